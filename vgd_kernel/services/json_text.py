@@ -1,4 +1,4 @@
-"""JSON as files and requests have it: fast, and with every text and number that JavaScript has."""
+"""Fast JSON parsing and writing that accepts every string and number that JavaScript does."""
 
 from __future__ import annotations
 
@@ -12,14 +12,10 @@ from vgd_kernel.model.errors import FlowSyntaxError
 
 
 def read_json(text: bytes, what: str) -> Any:
-    """Return the value of a JSON text.
-
-    Args:
-        text: UTF-8.
-        what: Where it comes from, for the error.
+    """Parse UTF-8 JSON; ``what`` names its source in errors.
 
     Raises:
-        FlowSyntaxError: It is not JSON; says where it breaks.
+        FlowSyntaxError: The JSON is invalid; the message gives the position.
     """
     try:
         with without_collector():  # it would take most of the time

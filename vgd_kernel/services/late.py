@@ -1,4 +1,4 @@
-"""Services that few flows ask for: they are made, and their modules loaded, on first use."""
+"""A lazy proxy, so that rarely used services are imported and created on first use."""
 
 from __future__ import annotations
 
@@ -10,12 +10,11 @@ from vgd_kernel.engine.folder import outside
 
 
 class Late:
-    """Stands for an object that is made when something is first asked of it."""
+    """A proxy that creates its object on the first attribute access."""
 
     def __init__(self, make: Callable[[], object]) -> None:
-        """Take what makes the object; it is called once, outside the folder of any run."""
+        """``make`` is called once, outside the folder of any run."""
         self._make = cache(partial(outside, make))
 
     def __getattr__(self, name: str) -> Any:
-        """Return what the object has."""
         return getattr(self._make(), name)

@@ -1,4 +1,4 @@
-"""The time zone of who types a time: times without a zone are meant in it."""
+"""Applies the local time zone to schedules and times that specify none."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ def local_zone() -> str:
     Raises:
         FlowError: The zone has no name: ``TZ`` holds rules, or ``/etc/localtime`` is a copy.
     """
-    import tzlocal  # it reads files, and only who schedules needs it
+    import tzlocal  # it reads files, and only scheduling needs it
 
     name, zone = "", None
-    with warnings.catch_warnings(action="ignore"):  # what it doubts is checked below
+    with warnings.catch_warnings(action="ignore"):  # its result is verified below
         try:
-            name = tzlocal.reload_localzone().key  # anew: TZ may have been changed
+            name = tzlocal.reload_localzone().key  # reload, since TZ may have changed
             zone = ZoneInfo(name)
         except (ZoneInfoNotFoundError, ValueError, OSError, LookupError):
-            pass  # said below
+            pass  # reported below
     year = datetime.now().astimezone().year
-    # a name found in some file need not be what this process's clock goes by
+    # a name from a configuration file may not match this process's clock
     for day in (datetime(year, 1, 1), datetime(year, 7, 1)):  # noqa: DTZ001 - local time is meant
         if zone is None or day.astimezone().utcoffset() != day.replace(tzinfo=zone).utcoffset():
             raise FlowError(
@@ -42,13 +42,10 @@ def local_zone() -> str:
 
 
 def with_zone(trigger: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the trigger of a job with its time in the local zone, where it names none.
+    """Return a job's trigger with the local time zone filled in, if it specifies none.
 
-    The zone of a cron expression is logged, once per process. It is UTC if the local zone has no
-    name.
-
-    Args:
-        trigger: See `vgd_kernel.features.jobs.model`; what is wrong with it is left to the server.
+    The zone for cron expressions is logged once per process, and is UTC if the local zone has no
+    name. The server validates the trigger (`vgd_kernel.features.jobs.model`).
     """
     match trigger:
         case {"kind": "cron"} if not trigger.get("timezone"):
@@ -78,11 +75,9 @@ def _log_zone(zone: str, reason: str) -> None:
 
 
 def moment_in(text: str, timezone: str = "") -> str:
-    """Return a moment with its distance to UTC; one that is no ISO date stays as it is.
+    """Add a UTC offset to an ISO time that has none; return other strings unchanged.
 
-    Args:
-        text: Such as ``2026-12-24 06:00``; the zone that it names itself wins.
-        timezone: IANA name of the zone that it is meant in; the local one when empty.
+    ``timezone`` is an IANA name, and defaults to the local zone.
     """
     try:
         moment = datetime.fromisoformat(text)

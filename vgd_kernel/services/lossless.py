@@ -1,4 +1,4 @@
-"""Values as JSON data without any loss, or an error that says what cannot be stored.
+"""Lossless JSON encoding of values, which fails rather than approximate them.
 
 `exact` is for looking at values, so it truncates tables, redacts secrets and falls back to a
 description. This module builds on its format for values that replace the original. Reading never

@@ -1,9 +1,9 @@
-"""Messages as bytes and back, big binary values apart from them.
+"""Serializes messages for transfer between processes, with large buffers out of band.
 
-A *parcel* is one message that travels: the message as MessagePack, then its big values, which are
-never copied into it. What values survive says `vgd_kernel.services.contexts.encoding`; besides them
-NumPy arrays, pandas DataFrames and Series, and open HTTP requests, which can be answered at the
-other end (`Responses`). Nothing that is read can run code.
+A *parcel* is one message as MessagePack, followed by its large values, which are never copied into
+it. It supports the types of `vgd_kernel.services.contexts.encoding`, plus NumPy arrays, pandas
+DataFrames and Series, and open HTTP requests, which the receiver can respond to (`Responses`).
+Decoding never runs code.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ PORTABLE = "strings, numbers, lists, objects, dates, buffers, arrays or tables"
 """What can be packed, for error messages."""
 
 APART_BYTES = 8192
-"""From this size on a binary value travels apart: copying less is cheaper than a frame of it."""
+"""Binary values of this size are sent out of band; copying smaller ones is cheaper."""
 
 _APART, _ARRAY, _OBJECTS, _TABLE, _REQUEST, _RESPONSE, _ARROW = range(40, 47)
 """Codes of extensions, beside those of `encoding`; both ends must know them."""
@@ -35,17 +35,17 @@ _ARRAY_32 = b"\xdd"
 
 
 Lend = Callable[[HttpResponse], int]
-"""Returns what names an HTTP response at the other end."""
+"""Returns the handle that identifies an HTTP response to the other side."""
 
 Borrow = Callable[[int, HttpRequest], HttpResponse]
-"""Returns what stands for a response of the other end."""
+"""Returns a proxy for the other side's HTTP response."""
 
 
 class Packer:
-    """Makes parcels."""
+    """Encodes messages as parcels."""
 
     def __init__(self, lend: Lend, most_bytes: int, *, arrow: bool = False) -> None:
-        """Refuse messages with more than so many bytes; who reads them may know Arrow."""
+        """``arrow`` says whether the reader has pyarrow."""
         import msgpack
 
         self._lend = lend
@@ -109,7 +109,7 @@ class Packer:
         return True
 
     def _nested(self, value: Any) -> bytes:
-        """Pack what is inside of an extension, with a packer of its own: this one is busy."""
+        """Encode an extension's contents with a new packer, because this one is in use."""
         import msgpack
 
         packed: bytes = msgpack.packb(value, default=self._extend, strict_types=True)
@@ -163,7 +163,7 @@ class Packer:
 
 
 class _Apart:
-    """A binary value that travels apart."""
+    """A binary value that is sent out of band."""
 
     __slots__ = ("data",)
 
@@ -178,10 +178,9 @@ class Incomplete(dict[str, Any]):
 
 
 class Unpacker:
-    """Makes messages of parcels."""
+    """Decodes parcels into messages."""
 
     def __init__(self) -> None:
-        """Begin."""
         import msgspec
 
         self._borrow: Borrow
@@ -190,15 +189,10 @@ class Unpacker:
         self._decode = msgspec.msgpack.Decoder(ext_hook=self._restore).decode
 
     def unpack(self, body: bytes, apart: Sequence[bytes], borrow: Borrow) -> list[Message]:
-        """Return the messages of some parcels.
-
-        Args:
-            body: What `join` made.
-            apart: The values that travelled apart, in order.
-            borrow: Takes HTTP responses.
+        """Decode the result of `join`, given the out-of-band values in order.
 
         Raises:
-            ValueError: It is no such thing.
+            ValueError: The data is invalid.
         """
         self._apart, self._next, self._borrow = apart, 0, borrow
         messages: list[Message] = self._decode(body)

@@ -1,4 +1,4 @@
-"""The output of a node as the pin that a flow file holds, and back; see `model.document.pins`."""
+"""Converts a node's output to and from a pin in a flow file; see `model.document.pins`."""
 
 from __future__ import annotations
 

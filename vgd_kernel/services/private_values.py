@@ -1,4 +1,4 @@
-"""Copies that share nothing mutable with their originals, and exact comparison with them.
+"""Deep copies of values and tables, and exact comparison with their originals.
 
 The engine's own clones of tables are shallow, and pandas protects those only against its usual
 ways of writing. That is not enough for a user's variable or for a result that is used again.
@@ -22,7 +22,7 @@ _PLAIN = frozenset({str, int, bool, bytes, type(None), datetime.date})
 
 
 def is_pandas(value: Any, *names: str) -> bool:
-    """Tell whether a value is an instance of one of these pandas classes, without importing it."""
+    """Return whether a value is an instance of these pandas classes, without importing it."""
     pandas = sys.modules.get("pandas")
     return any(issubclass(type(value), getattr(pandas, name, ())) for name in names)
 
@@ -81,7 +81,7 @@ def _copy_table(table: Any, memo: dict[int, Any]) -> Any:
 
 
 def is_identical(one: Any, other: Any) -> bool:
-    """Tell whether two values cannot be told apart; False where that is not known.
+    """Return whether two values are indistinguishable; False if that is unknown.
 
     Stricter than ``==``: types, order and the sign of zero count, and NaN equals itself.
     """

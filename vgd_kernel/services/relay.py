@@ -1,7 +1,7 @@
-"""The client of a hub's relay, which uses the platform's credentials on behalf of a space.
+"""The client for a hub's relay, which uses the platform's credentials on behalf of a space.
 
-A space runs under a person's account, so it never gets those credentials. It gets one address for
-each thing that it may ask for, with a token that is good for that space and that purpose only.
+A space runs under a user's account, so it never gets those credentials. It gets one URL per kind of
+request, with a token that is valid only for that space and purpose.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Python values as the JSON of a request to the server."""
+"""Converts Python values to JSON for requests to the server."""
 
 from __future__ import annotations
 

@@ -1,13 +1,13 @@
-"""Isolated JavaScript for the nodes of a flow: V8 by mini-racer.
+"""Runs the JavaScript of nodes in V8 isolates, using mini-racer.
 
-Simple function bodies are translated to Python and never get here. The others share one isolate
-for each run; js-yaml, sax and moment have another. A function that names a module runs the same
-prelude in a restricted Node.js process (`vgd_kernel.services.nodejs.functions`). Without Node.js,
-`modules` provides the common modules in the isolate.
+Simple function bodies are translated to Python and never get here. The others share one isolate per
+run; js-yaml, sax and moment have another. A function that uses a module runs the same prelude in a
+restricted Node.js process (`vgd_kernel.services.nodejs.functions`). Without Node.js, `modules`
+provides the common modules in the isolate.
 
 - `mini_racer`: creates isolates. `direct` and `posted`: the two ways to call one (`v8`).
-- `guard`: ends direct calls that exceed their time or memory.
-- `mailbox`, ``posted.js`` and ``realms.js``: give `posted` what only the C++ interface has.
+- `watchdog`: terminates direct calls that exceed their time or memory limit.
+- ``posted.js`` and ``realms.js``: emulate for `posted` what only the C++ interface has.
 """
 
 from vgd_kernel.services.javascript.mini_racer import MiniRacerFactory

@@ -1,14 +1,13 @@
-"""One V8 isolate, called on the caller's own thread: 3 us for a text there and back.
+"""Calls a V8 isolate directly on the caller's thread: 3 us for a string round trip.
 
-mini-racer has a thread for each isolate, and a call wakes it and is woken by it: 14 us while both
-processors are awake, 60 us when they are not. Its library exports V8's own interface as well, with
-which any thread may enter an isolate, one at a time:
+mini-racer uses a thread per isolate, so its calls take 14 us if both cores are awake and 60 us
+otherwise. Its library also exports V8's C++ interface, which lets any one thread enter an isolate:
 
-* The handles that a call makes lie on V8's handle stack; a scope is opened when the isolate is
-  made, and the stack is set back to where it was after every call.
-* V8 tells a stack overflow by the address; the address is set when another thread enters.
-* Scripts may call us in the middle of a call: they ask, look at the clock, want another realm.
-* JavaScript that runs, microtasks included, is ended by ``TerminateExecution`` of another thread.
+* One handle scope is opened when the isolate is created, and V8's handle stack is reset after every
+  call.
+* V8 detects stack overflow by address, so the limit is updated when another thread enters.
+* Scripts may call back mid-call, to make a request, read the clock or create a realm.
+* Another thread stops running JavaScript, including microtasks, with ``TerminateExecution``.
 """
 
 from __future__ import annotations
@@ -25,16 +24,16 @@ from vgd_kernel.services.javascript.native import HeapStatistics, MemoryWatch, N
 from vgd_kernel.services.javascript.v8 import BOOT, EndedError
 
 _STACK_BYTES = 984 * 1024
-"""How deep JavaScript may call; V8's own number, and so Node-RED's."""
+"""The JavaScript stack size; V8's default, as in Node-RED."""
 
 _TASKS_EVERY = 64
 """After how many calls V8's own tasks run (finalizers, steps of the garbage collector)."""
 
 _END_S = 5.0
-"""How long freeing waits for a call in another thread that was cancelled."""
+"""How long `close` waits for a canceled call in another thread."""
 
 _AGAIN_S = 0.05
-"""How often it cancels meanwhile: a call that is just beginning misses the first one."""
+"""Interval for repeating the cancellation, which a call that is just starting can miss."""
 
 _EVERY_GC = 0x3F
 _ENTRIES = b"""
@@ -50,23 +49,22 @@ _ENTRIES = b"""
   };
   return { run, settle, evaluate: port.evaluate, question, answer, realm, join, cell: cell.buffer };
 """
-"""What is called here gives a text or throws: nothing else can be read."""
+"""The entry points. Each returns a string or throws, because only strings can be read."""
 
 _CALLBACK = ctypes.CFUNCTYPE(None, ctypes.c_void_p)
 
 _silent = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_void_p)(lambda message, data: None)
-"""Hears of what nobody caught, which V8 would print."""
+"""A message listener that stops V8 from printing uncaught exceptions."""
 
 
 class DirectV8:
-    """An isolate as `vgd_kernel.services.javascript.v8.V8` says.
+    """Implements `vgd_kernel.services.javascript.v8.V8` through V8's C++ interface.
 
     Attributes:
         answer: Answers what scripts ask in the middle of a call; must not raise.
     """
 
     def __init__(self, native: Native, guard: Guard, memory_limit_bytes: int) -> None:
-        """Make an isolate."""
         self.answer: Callable[[bytes], bytes] = lambda asked: b""
         self._native = native
         self._guard = guard
@@ -156,11 +154,9 @@ class DirectV8:
         return found
 
     def evaluate(self, source: bytes, timeout_s: float) -> bytes:
-        """Evaluate a script."""
         return self._guarded(self._evaluate, source, timeout_s, settle=False)
 
     def enter(self, text: bytes, timeout_s: float, *, settle: bool) -> bytes:
-        """Call the entry."""
         return self._guarded(self._run, text, timeout_s, settle=settle)
 
     def _guarded(self, function: int, text: bytes, timeout_s: float, *, settle: bool) -> bytes:
@@ -204,16 +200,16 @@ class DirectV8:
                 native.isolate_exit(isolate)
 
     def _run_tasks(self) -> None:
-        """Let V8 do what it has put off."""
+        """Run V8's deferred tasks."""
         while self._native.run_task(self._platform, self._isolate, 0):
             pass
 
     def _tick(self, _call: int) -> None:
-        """Tell the time, for ``__host.clock()``, which is called in the middle of a call."""
+        """Handle ``__host.clock()``."""
         self._clock.value = perf_counter() * 1000
 
     def _knock(self, _call: int) -> None:
-        """Answer ``__host.ask(text)``, which is called in the middle of a call."""
+        """Handle ``__host.ask(text)``."""
         native, isolate = self._native, self._isolate
         asked = self._call(self._question, isolate, self._context, self._global, 0, None)
         if not asked:
@@ -222,7 +218,7 @@ class DirectV8:
         native.call(self._answer, isolate, self._context, self._global, 1, arguments)
 
     def _make_realm(self, _call: int) -> None:
-        """Make globals of their own, for ``__host.realm()``, which gives their ``eval``."""
+        """Handle ``__host.realm()``: create a new context and return its ``eval``."""
         native, isolate = self._native, self._isolate
         context = native.context_make(isolate, *[None] * 7)
         native.set_token(context, native.token(self._context))
@@ -238,7 +234,7 @@ class DirectV8:
                 self._native.terminate(self._isolate)
 
     def weigh(self) -> None:
-        """End the call in progress when its buffers, which lie beside the heap, are too much."""
+        """Terminate the current call if its off-heap buffers exceed the limit."""
         with self._cancelling:
             limit = self._retained_buffer_bytes + 2 * self._limit
             if self._running and self._native.external_bytes(self._isolate, 0) > limit:
@@ -267,12 +263,12 @@ class DirectV8:
         return int(statistics.used_bytes + self._retained_buffer_bytes)
 
     def close(self) -> None:
-        """End what runs and free the isolate; harmless when it is free."""
+        """Terminate any call and free the isolate; safe to call more than once."""
         until_s = perf_counter() + _END_S
         self.cancel()
         while not self._busy.acquire(timeout=_AGAIN_S):
             if perf_counter() > until_s:
-                return  # its thread cannot go on, for the interpreter ends
+                return  # its thread is frozen because the interpreter is exiting
             self.cancel()
         try:
             isolate, self._isolate = self._isolate, 0
@@ -282,5 +278,4 @@ class DirectV8:
             self._busy.release()
 
     def __repr__(self) -> Any:
-        """Name it for a log."""
         return f"<DirectV8 {self._isolate:#x}>"

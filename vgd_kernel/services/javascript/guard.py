@@ -1,7 +1,7 @@
-"""Ends JavaScript that runs too long or holds too much: one thread for all isolates.
+"""A watchdog thread that terminates JavaScript calls that exceed their time or memory limit.
 
-The thread looks at the calls in progress every `_LOOK_S`, and sleeps when there was none for
-`_QUIET_S`. Only a call that begins then wakes it, so a call costs two set operations and a lock.
+One thread checks all isolates every `_CHECK_S`, and sleeps after `_QUIET_S` without a call. Only a
+call that starts then has to wake it, so a call costs two dict operations and a lock.
 """
 
 from __future__ import annotations
@@ -11,14 +11,14 @@ from time import perf_counter
 from typing import Protocol
 
 _LOOK_S = 0.05
-"""How often; a cancel that came in the moment in which a task begins is repeated as well."""
+"""The check interval; a cancellation that a starting call missed is also repeated."""
 
 _QUIET_S = 10.0
 """After how long without a call the thread sleeps."""
 
 
 class Cancellable(Protocol):
-    """Something that runs."""
+    """An isolate whose calls the watchdog can terminate."""
 
     def cancel(self) -> None:
         """End the call in progress."""
@@ -28,10 +28,9 @@ class Cancellable(Protocol):
 
 
 class Guard:
-    """Knows the calls in progress."""
+    """Tracks the deadlines of the calls in progress."""
 
     def __init__(self) -> None:
-        """Start without a thread."""
         self._active: dict[Cancellable, float] = {}
         self._ending = threading.Lock()
         self._asleep = False
@@ -40,7 +39,7 @@ class Guard:
         self._thread: threading.Thread | None = None
 
     def begin(self, isolate: Cancellable, timeout_s: float) -> float:
-        """Take note of a call; return its deadline (of `perf_counter`)."""
+        """Register a call, and return its deadline on the `perf_counter` clock."""
         if self._thread is None:
             self._thread = threading.Thread(target=self._watch, name="vgd-javascript", daemon=True)
             self._thread.start()
@@ -52,7 +51,7 @@ class Guard:
         return deadline_s
 
     def end(self, isolate: Cancellable) -> None:
-        """Forget a call; from now on nothing that was meant for it reaches the isolate."""
+        """Unregister a call; no late cancellation reaches the isolate after this."""
         with self._ending:
             self._active.pop(isolate, None)
 

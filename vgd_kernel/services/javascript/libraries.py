@@ -1,4 +1,4 @@
-"""JavaScript that isolates get from us: libraries of npm, and the globals that V8 alone lacks.
+"""Loads bundled npm libraries and Node.js globals into isolates.
 
 The libraries are bundled when the package is built (``labextension/libraries``). Those that nodes
 call from Python (js-yaml, sax, moment) run in one isolate for the whole process, which keeps
@@ -61,7 +61,7 @@ def part(name: str) -> str:
 
 
 def load_library(isolate: JavaScript, name: str) -> Callable[[bytes], bytes]:
-    """Load a library unless the isolate has it; return what calls it."""
+    """Load a library unless the isolate has it, and return a function that calls it."""
     if isolate.evaluate("typeof libraries") == "undefined":
         isolate.evaluate(_ENTRY)
     if not isolate.evaluate(f"'{name}' in libraries"):

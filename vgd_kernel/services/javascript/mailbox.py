@@ -1,4 +1,4 @@
-"""The memory through which scripts in a `posted` isolate ask their host; see ``posted.js``."""
+"""Shared memory for requests from scripts in a `posted` isolate."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class _Header(ctypes.Structure):
 
 
 class Mailbox:
-    """A header and one chunk of text.
+    """The shared memory through which scripts call Python in chunks; see ``posted.js``.
 
     Attributes:
         header: The request, the start of the chunk and the length of the whole text.

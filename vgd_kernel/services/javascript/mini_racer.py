@@ -1,6 +1,6 @@
-"""V8 isolates by mini-racer: no files, no network, bounded time and memory.
+"""Creates V8 isolates with mini-racer: no files, no network, limited time and memory.
 
-An isolate is shared by all who ask for the same key, and freed when the last of them closes.
+Callers with the same key share an isolate, which is freed when the last one closes it.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ _loading = threading.Lock()
 
 
 class _Engine:
-    """One V8 isolate and how many hold it."""
+    """A reference-counted V8 isolate."""
 
     def __init__(self, memory_bytes: int) -> None:
         self.v8: V8 | None = _new_v8(memory_bytes)
@@ -53,7 +53,7 @@ class _Engine:
         _open.add(self)
 
     def close(self) -> None:
-        """Free the isolate; harmless when it is free."""
+        """Free the isolate; safe to call more than once."""
         _open.discard(self)
         v8, self.v8 = self.v8, None
         if v8 is not None:
@@ -61,11 +61,10 @@ class _Engine:
 
 
 def _new_v8(memory_bytes: int) -> V8:
-    """Make an isolate that is called on the caller's thread, where that is known to be good.
+    """Create a direct isolate if that is known to work here, or else a posted one.
 
     Raises:
-        PlatformError: mini-racer is not installed, or another version than is known here; or V8
-            would end this process.
+        PlatformError: mini-racer is missing or unsupported, or V8 would crash this process.
     """
     if why := address_space_problem():
         raise PlatformError(why)
@@ -83,16 +82,15 @@ _open: weakref.WeakSet[_Engine] = weakref.WeakSet()
 
 @atexit.register
 def _close_all() -> None:
-    """Free what is still open: V8 waits for ever when the interpreter ends around it."""
+    """Free all open isolates, because V8 hangs if the interpreter exits first."""
     for engine in list(_open):
         engine.close()
 
 
 class MiniRacerIsolate:
-    """A hold on an isolate; implements `vgd_kernel.model.services.JavaScript`."""
+    """A handle on an isolate; implements `vgd_kernel.model.services.JavaScript`."""
 
     def __init__(self, factory: MiniRacerFactory, key: str, engine: _Engine) -> None:
-        """Bind to the engine of a key."""
         self._factory = factory
         self._key = key
         self._engine: _Engine | None = engine
@@ -127,7 +125,7 @@ class MiniRacerIsolate:
         return json.loads(text[1:])
 
     def enter(self, text: bytes, *, timeout_s: float = 10.0, settle: bool = False) -> bytes:
-        """Hand a text to the isolate's entry; errors as in evaluate."""
+        """Call the isolate's entry point with a string; raises as `evaluate` does."""
         try:
             return self._v8().enter(text, timeout_s, settle=settle)
         except EndedError as end:
@@ -189,14 +187,14 @@ class MiniRacerIsolate:
         )
 
     def _give_up(self) -> None:
-        """End an isolate that hangs; whoever asks for its key next gets a new one."""
+        """Discard a hung isolate; the next request for its key creates a new one."""
         self._factory.forget(self._key)
         if self._engine is not None:
             self._engine.is_given_up = True
             self._engine.close()
 
     def close(self) -> None:
-        """Let go of the isolate; the last one frees it. Harmless when closed."""
+        """Release the isolate; the last handle frees it. Safe to call more than once."""
         if self._engine is not None:
             engine, self._engine = self._engine, None
             self._factory.release(self._key, engine)
@@ -210,7 +208,7 @@ def _too_long(timeout_s: float) -> NodeTimeoutError:
 
 
 def _located(source: str) -> str:
-    """Return a syntax error with its line, which V8 tells only when it compiles a script anew."""
+    """Return a syntax error with its line number, which requires compiling the script again."""
     from concurrent.futures import ThreadPoolExecutor
 
     from py_mini_racer import JSEvalException, JSTimeoutException, MiniRacer
@@ -241,13 +239,13 @@ class MiniRacerFactory:
     """Makes isolates; implements `vgd_kernel.model.services.JavaScriptFactory`."""
 
     def __init__(self, memory_bytes: int | None = None) -> None:
-        """Start without an isolate; each may have a heap of that size, or the usual one."""
+        """``memory_bytes`` is the heap limit per isolate."""
         self.memory_bytes = memory_bytes or MEMORY_LIMIT_BYTES
         self._engines: dict[str, _Engine] = {}
         self._lock = threading.Lock()
 
     def isolate(self, key: str) -> JavaScript:
-        """Return a hold on the isolate of a key (the flow's id), made when it is not there yet."""
+        """Return a handle on the isolate for a key (the flow's ID), creating it if needed."""
         with self._lock:
             engine = self._engines.get(key)
             if engine is None:
@@ -256,12 +254,12 @@ class MiniRacerFactory:
         return MiniRacerIsolate(self, key, engine)
 
     def library(self, name: str) -> Callable[[bytes], bytes]:
-        """Return what calls a bundled library: JSON of its arguments to JSON of the outcome."""
+        """Return a function that calls a bundled library, with JSON arguments and result."""
         with _loading:
             return load_library(_libraries(), name)
 
     def release(self, key: str, engine: _Engine) -> None:
-        """Take a hold back."""
+        """Release a handle."""
         with self._lock:
             engine.holders -= 1
             if engine.holders > 0:
@@ -271,7 +269,7 @@ class MiniRacerFactory:
         engine.close()
 
     def forget(self, key: str) -> None:
-        """Give the next one who asks a new isolate: this one has run out of memory."""
+        """Drop an unusable isolate, so that the next request creates a new one."""
         with self._lock:
             self._engines.pop(key, None)
 

@@ -1,7 +1,7 @@
-"""V8's own C++ interface, as mini-racer's library exports it, for `direct`.
+"""ctypes bindings for V8's C++ interface, as exported by mini-racer's library, for `direct`.
 
-The names are mangled (Itanium C++ ABI), so a name that is there has the parameters that are
-written in it. What a name does not say (results, three small structures) is known for `_KNOWN`.
+The symbols are mangled (Itanium C++ ABI), so finding one verifies its parameters. Return types and
+three small structures are not in the name, and were checked for version `_KNOWN`.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from vgd_kernel.services.javascript.v8 import FLAGS
 from vgd_kernel.system.host import HAS_ELF_LIBRARIES
 
 _KNOWN = b"14.4.258.23"
-"""The V8 whose interface was read for this file; mini-racer 0.14.1 has it."""
+"""The V8 version that these bindings were written for; mini-racer 0.14.1 includes it."""
 
 _P, _INT, _BOOL = ctypes.c_void_p, ctypes.c_int, ctypes.c_bool
 _SHORT: dict[str, tuple[str, Any, tuple[Any, ...]]] = {
@@ -95,7 +95,7 @@ _SHORT: dict[str, tuple[str, Any, tuple[Any, ...]]] = {
     "view_make": ("_ZN2v86String9ValueViewC1EPNS_7IsolateENS_5LocalIS0_EE", None, (_P, _P, _P)),
     "view_free": ("_ZN2v86String9ValueViewD1Ev", None, (_P,)),
 }
-"""What takes no time, and so keeps the GIL: our name, its symbol, result, arguments."""
+"""Fast functions, which keep the GIL: name to symbol, return type and argument types."""
 
 _LONG: dict[str, tuple[str, Any, tuple[Any, ...]]] = {
     "holder_free": ("_ZN9MiniRacer13IsolateHolderD1Ev", None, (_P,)),
@@ -118,7 +118,7 @@ _LONG: dict[str, tuple[str, Any, tuple[Any, ...]]] = {
     ),
     "collect_garbage": ("_ZN2v87Isolate21LowMemoryNotificationEv", None, (_P,)),
 }
-"""What may run JavaScript or collect garbage, without the GIL."""
+"""Functions that may run JavaScript or collect garbage, which release the GIL."""
 
 _AFTER_GC = (
     "_ZN9MiniRacer20IsolateMemoryMonitor16StaticGCCallbackEPN2v87IsolateENS1_6GCTypeE"
@@ -127,7 +127,7 @@ _AFTER_GC = (
 
 
 class MemoryWatch(ctypes.Structure):
-    """What mini-racer's callback compares after every collection; 0 means no limit."""
+    """The limits that mini-racer checks after every collection; 0 means no limit."""
 
     _fields_ = (
         ("soft_limit", ctypes.c_size_t),
@@ -160,7 +160,7 @@ class TextView(ctypes.Structure):
 
 
 class Native:
-    """The functions, by our names."""
+    """The bound V8 functions, as attributes."""
 
     def __init__(self, path: str) -> None:
         """Look all of them up.
@@ -183,9 +183,9 @@ class Native:
 
 @lru_cache(1)
 def native() -> Native | None:
-    """Return V8's functions; None where this way to call it is not known to be good.
+    """Return V8's functions, or None if direct calls are not known to be safe.
 
-    That is: another system or V8, or a V8 that someone else in this process has started.
+    That is the case on other systems and V8 versions, or if other code has already initialized V8.
     """
     from py_mini_racer._dll import LibAlreadyInitializedError, init_mini_racer
 

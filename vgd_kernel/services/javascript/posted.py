@@ -1,4 +1,4 @@
-"""One V8 isolate on mini-racer's C interface, which every system has.
+"""Calls a V8 isolate through mini-racer's portable C interface.
 
 The isolate has a thread of its own. A call posts two tasks to it: the first runs the code, and the
 second returns the result. Microtasks run between them. Meanwhile the caller waits on a queue,
@@ -86,7 +86,7 @@ def _process_bytes() -> int:
 
 
 class PostedV8:
-    """An isolate as `vgd_kernel.services.javascript.v8.V8` says.
+    """Implements `vgd_kernel.services.javascript.v8.V8` by posting tasks to its thread.
 
     Attributes:
         answer: Answers what scripts ask in the middle of a call; must not raise.
@@ -168,11 +168,9 @@ class PostedV8:
         return self._answers.get()
 
     def evaluate(self, source: bytes, timeout_s: float) -> bytes:
-        """Evaluate a script."""
         return self._guarded(self._evaluate, self._take, source, timeout_s)
 
     def enter(self, text: bytes, timeout_s: float, *, settle: bool) -> bytes:
-        """Call the entry."""
         return self._guarded(self._run, self._settle if settle else self._take, text, timeout_s)
 
     def _guarded(self, function: Any, finish: Any, text: bytes, timeout_s: float) -> bytes:
@@ -295,7 +293,7 @@ class PostedV8:
             self._dll.mr_free_context(self._context)
 
     def close(self) -> None:
-        """End what runs and free the isolate; harmless when it is free."""
+        """Terminate any call and free the isolate; safe to call more than once."""
         self._is_closing = True
         # The calling thread may never return if the interpreter is ending.
         if self._busy.acquire(timeout=2 * _GRACE_POLLS * _POLL_S):

@@ -16,7 +16,7 @@ logger = logging.getLogger(__name__)
 
 @cache
 def verified(functions: Native, guard: Guard) -> bool:
-    """Return whether direct calls work; log the reason if they do not."""
+    """Test that V8 can be called directly; if not, log the reason and return False."""
     try:
         _check(functions, guard)
     except Exception as error:  # noqa: BLE001 - any failure selects the fallback

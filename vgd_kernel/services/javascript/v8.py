@@ -1,4 +1,4 @@
-"""What an isolate of V8 can do for us, whichever way it is called."""
+"""The interface and bootstrap script that direct and posted V8 isolates share."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Protocol
 from vgd_kernel.model.errors import PlatformError
 
 FLAGS = ("--single-threaded", "--no-memory-protection-keys")
-"""mini-racer's own flag, and: threads that were there before V8 may run its code."""
+"""mini-racer's default flag, and one that lets threads older than V8 run its code."""
 
 BOOT = rb"""(() => {
   'use strict';
@@ -26,11 +26,12 @@ BOOT = rb"""(() => {
   globalThis.__host = host;
   return { host, evaluate };
 })()"""
-"""Makes ``__host`` and the evaluator: ``V`` and JSON, ``S`` and a syntax error, ``X`` and any."""
+"""Defines ``__host`` and ``evaluate``, whose result is ``V`` and JSON, ``S`` and a syntax error, or
+``X`` and another error."""
 
 
 def missing() -> PlatformError:
-    """Return the error that says what is not installed."""
+    """Return the error for a missing or unsupported mini-racer."""
     return PlatformError(
         "JavaScript requires a supported version of the mini-racer package. Install it, or write "
         "the function node in Python."
@@ -38,22 +39,21 @@ def missing() -> PlatformError:
 
 
 class EndedError(Exception):
-    """A call ended without a result.
+    """A call was terminated without a result.
 
     Attributes:
-        late: It took longer than it may.
-        stuck: It could not be ended; the isolate is of no use any more.
+        late: It exceeded its time limit.
+        stuck: It could not be stopped, so the isolate is unusable.
     """
 
     def __init__(self, *, late: bool, stuck: bool = False) -> None:
-        """Say why."""
         super().__init__(f"late: {late}, stuck: {stuck}")
         self.late = late
         self.stuck = stuck
 
 
 class V8(Protocol):
-    """An isolate with an entry: a JavaScript function of one text, which gives one text.
+    """An isolate with an entry point: a JavaScript function from a string to a string.
 
     Calls come one at a time, of any thread; `cancel` may come from another one meanwhile.
 
@@ -71,7 +71,7 @@ class V8(Protocol):
         """
 
     def enter(self, text: bytes, timeout_s: float, *, settle: bool) -> bytes:
-        """Call ``__host.enter`` with a text and return its text.
+        """Call ``__host.enter`` with a string and return its result.
 
         With ``settle`` it is that of ``__host.settle``, called after microtasks have run.
 
@@ -86,4 +86,4 @@ class V8(Protocol):
         """If the limit was reached, collect garbage and return the bytes still held; else 0."""
 
     def close(self) -> None:
-        """End what runs and free the isolate."""
+        """Terminate any call and free the isolate."""

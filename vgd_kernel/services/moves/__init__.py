@@ -1,4 +1,4 @@
-"""What follows a file or folder that was renamed or moved: jobs, revisions, notebook nodes."""
+"""Updates jobs, revisions and notebook nodes after a file or folder is renamed or moved."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A rename, and what it does to paths. Pure."""
+"""Maps paths and glob patterns across a rename; no I/O."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Keeps notebook nodes pointing at the same notebook when it or their flow moves. All of it blocks.
+"""Updates the paths of notebook nodes when a notebook or its flow moves. All calls block.
 
 Only paths in flow documents change. Code in cells is never edited, and neither are paths with
 ``${VARIABLES}``, whose meaning is known only in a run.

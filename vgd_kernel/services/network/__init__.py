@@ -1,4 +1,4 @@
-"""The network for nodes: HTTP server, HTTP and WebSocket client, MQTT."""
+"""Network services for nodes: the HTTP server, and HTTP, WebSocket and MQTT clients."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from vgd_kernel.services.network.port_holders import PortHolders
 def network_services(
     settings: NetworkSettings, holders: PortHolders | None = None
 ) -> Mapping[type, Any]:
-    """Return what network nodes ask for: protocol to implementation."""
+    """Return the network services, keyed by the protocol that each implements."""
     return {
         HttpServer: FlowHttpServer(settings, holders),
         HttpClient: AiohttpClient(settings.http_user_agent),

@@ -1,4 +1,4 @@
-"""What the HTTP server sends back."""
+"""Sends HTTP responses, including streamed ones, over ASGI."""
 
 from __future__ import annotations
 
@@ -12,14 +12,13 @@ from vgd_kernel.model.net.http import Body, StreamedBody
 
 Send = Callable[[dict[str, Any]], Awaitable[None]]
 Receive = Callable[[], Awaitable[dict[str, Any]]]
-"""ASGI's."""
 
 Answer = tuple[int, Sequence[tuple[str, str]], Body]
 """Status, headers and body."""
 
 
 async def send_answer(send: Send, answer: Answer | None, receive: Receive | None = None) -> None:
-    """Send an answer by ASGI, nothing when there is none; a stream ends when its client leaves."""
+    """Send a response over ASGI, if there is one. Streaming stops if the client disconnects."""
     if answer is None:
         return
     status, headers, body = answer
@@ -63,7 +62,7 @@ async def _send_parts(send: Send, body: StreamedBody, receive: Receive | None) -
 
 
 async def until_gone(receive: Receive) -> None:
-    """Wait until the client of a request has left."""
+    """Wait until the client disconnects."""
     while (await receive())["type"] != "http.disconnect":
         pass
 
@@ -72,7 +71,7 @@ _dates: dict[int, bytes] = {}
 
 
 def date_header() -> bytes:
-    """Return the value of the Date header; that of this second is remembered."""
+    """Return the value of the Date header, cached for the current second."""
     second = int(time.time())
     known = _dates.get(second)
     if known is None:

@@ -1,4 +1,4 @@
-"""The ASGI application of flows: finds the route of a request, waits for the flow's answer."""
+"""The ASGI application for flows, which routes a request and awaits the flow's response."""
 
 from __future__ import annotations
 
@@ -40,13 +40,13 @@ from vgd_kernel.system.http import TooLargeError, read_all
 logger = logging.getLogger(__name__)
 
 WATCH_AFTER_S = 1.0
-"""An answer that takes longer than this is given up when its client goes away."""
+"""A request that takes longer than this is abandoned if its client disconnects."""
 
 Deliver = Callable[[int, Sequence[tuple[str, str]], Body], bool]
-"""Takes status, headers and body of an answer; tells whether it was the first."""
+"""Takes a response's status, headers and body; returns whether it was the first response."""
 
 Serve = Callable[[Any, str, Receive], Awaitable[Answer | None]]
-"""Takes the ASGI scope, the path and what reads the body; None: the client went away."""
+"""Takes the ASGI scope, the path and ``receive``; returns None if the client disconnected."""
 _TEXT = (("Content-Type", "text/plain; charset=utf-8"),)
 _HTML = (
     ("Content-Security-Policy", "default-src 'none'"),
@@ -60,34 +60,34 @@ _PAGE = (
 
 
 class Mount(Protocol):
-    """Other routes of the same server, asked before those of flows."""
+    """Additional routes on the same server, which take precedence over those of flows."""
 
     def find(self, method: str, path: str) -> Serve | None:
-        """Return what serves a request, None when it is none of this mount's."""
+        """Return the handler for a request, or None."""
 
     def find_last(self, method: str, path: str) -> Serve | None:
-        """Return what serves a request that no route of flows serves, None when nothing does."""
+        """Return the fallback handler for a request that no flow route matches, or None."""
 
     def find_socket(self, scope: Any) -> Callable[[MessageSocket], Awaitable[None]] | None:
-        """Return what serves a WebSocket (its ASGI scope), None when it is none of this mount's."""
+        """Return the handler for a WebSocket's ASGI scope, or None."""
 
 
 class Routes:
-    """Routes and WebSocket paths, and the application that serves them.
+    """The routing table for HTTP and WebSocket paths, and the ASGI app that serves it.
 
     Attributes:
-        waiting: What takes the answers of flows that have not answered yet.
-        apps: Applications that get what no route takes.
-        elsewhere: Finds what serves a request in another process; asked before the applications.
-        outer: Layers before everything, the mount included.
-        extensions: Layers for what no mount or route takes: the admin routes of packages.
+        waiting: The response callbacks of pending requests.
+        apps: Applications for requests that no route matches.
+        elsewhere: Finds a handler in another process; consulted before the applications.
+        outer: Middleware that runs first, even before the mount.
+        extensions: Middleware for unmatched requests: the admin routes of packages.
         admin_root: The prefix of those routes; None if there is no admin API.
-        admin_user: Tells packages who sent a request; None if there are no logins.
+        admin_user: Identifies a request's user for packages; None if there are no logins.
         password: Protects everything that flows serve, and all other paths below the root.
         guard: Does the same, except for applications whose ``applies_guard`` is true.
         serves_flows: If false, the routes of flows are unreachable.
         refusals: Why Python nodes may not add ``http`` routes or ``websocket`` paths.
-        fallbacks: Layers for the requests that nothing else serves: static files.
+        fallbacks: Middleware for requests that nothing else serves: static files.
     """
 
     def __init__(
@@ -99,14 +99,14 @@ class Routes:
         cors: CorsSettings | None = None,
         socket_wait_s: float = 0.0,
     ) -> None:
-        """Start without a route.
+        """Create an empty table.
 
         Args:
-            root: Path that routes of flows are below.
-            body_limit_bytes: Largest JSON or form body of a request.
-            upload_limit_bytes: Largest other body.
-            cors: What pages of other origins may ask of flows; None: nothing.
-            socket_wait_s: How long a WebSocket waits for a path that is not there (yet).
+            root: The path prefix of flow routes.
+            body_limit_bytes: Maximum size of a JSON or form body.
+            upload_limit_bytes: Maximum size of any other body.
+            cors: CORS settings; None disables cross-origin requests.
+            socket_wait_s: How long a WebSocket waits for its path to be added.
         """
         self._body_limit_bytes = body_limit_bytes
         self._upload_limit_bytes = upload_limit_bytes
@@ -132,11 +132,11 @@ class Routes:
 
     @property
     def empty(self) -> bool:
-        """There is nothing to serve."""
+        """Whether there is nothing to serve."""
         return not (self._routes or self._sockets or self.apps) and self._mount is None
 
     def claims(self) -> list[Claim]:
-        """Return the routes of flows, with their whole paths."""
+        """Return the routes of flows, with their full paths."""
         root = self._root
         return [
             *(Claim("http", route.method.upper(), root + route.url) for route, _ in self._routes),
@@ -145,7 +145,7 @@ class Routes:
         ]
 
     def mount(self, mount: Mount) -> Callable[[], None]:
-        """Ask a mount before the routes of flows; one at a time."""
+        """Set the single mount, and return a function that removes it."""
         self._mount = mount
 
         def unmount() -> None:
@@ -154,7 +154,7 @@ class Routes:
         return unmount
 
     def is_taken(self, route: HttpRoute) -> bool:
-        """Tell whether a route of another run gets the requests for a route's URL."""
+        """Return whether another run's route already handles this route's URL."""
         return any(
             other.run is not route.run
             and None not in (other.run, route.run)
@@ -190,12 +190,12 @@ class Routes:
         return lambda: self._sockets.pop(path, None) and None
 
     def refuse(self) -> None:
-        """Answer all that waits: the server closes."""
+        """Respond to all pending requests with 503, because the server is closing."""
         for deliver in tuple(self.waiting):
             deliver(503, _TEXT, b"Service Unavailable")
 
     def find_plain(self, scope: Any) -> tuple[HttpRoute, HttpRequest] | None:
-        """Return the route of a GET and what its flow gets, None when `app` must serve it."""
+        """Return the route and request for a fast-path GET, or None if `app` must serve it."""
         if scope["method"] != "GET" or self._cors is not None or not self.serves_flows:
             return None
         if self.outer or self.guard or (self.password and not self.password.knows(scope)):
@@ -277,7 +277,7 @@ class Routes:
         await app(scope, receive, send)
 
     def _find_app(self, scope: Any, least: str = "") -> AsgiApp | None:
-        """Return another process, or else the application of a path if its prefix begins so."""
+        """Return a handler in another process, or an app whose prefix starts with ``least``."""
         if not self.serves_flows:
             return None
         if self.elsewhere is not None and (other := self.elsewhere(scope)):
@@ -402,7 +402,7 @@ class Routes:
     async def _later_socket(
         self, scope: Any, receive: Receive
     ) -> Callable[[MessageSocket], Awaitable[None]] | None:
-        """Wait until a path is served, for a while: its flow may just be deployed."""
+        """Wait briefly for a WebSocket path to appear, since its flow may be deploying."""
         leaving = asyncio.ensure_future(receive())
         try:
             async with asyncio.timeout(self._socket_wait_s):
@@ -422,7 +422,7 @@ class Routes:
         return None
 
     def is_mounted_socket(self, scope: Any) -> bool:
-        """Tell whether the mount serves a WebSocket."""
+        """Return whether the mount serves a WebSocket."""
         return self._mount is not None and self._mount.find_socket(scope) is not None
 
     def _socket_app(self, scope: Any) -> AsgiApp:
@@ -465,18 +465,13 @@ async def _by_mount(serve: Serve, scope: Any, receive: Receive, send: Send) -> N
     await send_answer(send, await serve(scope, _raw_path(scope), receive))
 
 
-# Whole ASGI applications below paths of the flows' port: dashboards, a chat page, MCP.
-
-
 class Apps:
-    """Applications by prefix; the longest prefix of a path has it."""
+    """ASGI applications by path prefix, such as dashboards and MCP; the longest prefix wins."""
 
     def __init__(self) -> None:
-        """Begin without any."""
         self._apps: dict[str, AsgiApp] = {}
 
     def __bool__(self) -> bool:
-        """Tell whether there is any."""
         return bool(self._apps)
 
     def __iter__(self) -> Iterator[str]:
@@ -484,7 +479,7 @@ class Apps:
         return iter(self._apps)
 
     def add(self, prefix: str, app: AsgiApp) -> Callable[[], None]:
-        """Add an application; return what removes it.
+        """Add an application, and return a function that removes it.
 
         Raises:
             FlowError: The prefix is taken.
@@ -503,7 +498,7 @@ class Apps:
         return remove
 
     def find(self, path: str) -> tuple[str, AsgiApp] | None:
-        """Return the prefix and the application of a path, None when none has it."""
+        """Return the prefix and application that match a path, or None."""
         prefixes = [each for each in self._apps if f"{path}/".startswith(f"{each}/")]
         if not path or not prefixes:
             return None

@@ -1,4 +1,4 @@
-"""A WebSocket that a client opened to us, over ASGI."""
+"""The server side of a WebSocket, over ASGI."""
 
 from __future__ import annotations
 
@@ -13,21 +13,20 @@ from vgd_kernel.model.values.well_formed import well_formed
 logger = logging.getLogger(__name__)
 
 QUEUE_SIZE = 10_000
-"""Messages that wait for a slow client; one that is slower is closed."""
+"""Maximum queued messages; a client that falls further behind is disconnected."""
 
 CLOSE_LIMIT_S = 1.0
-"""A client gets what is still queued for it, when it takes that within this time."""
+"""Timeout for sending the queued messages when closing."""
 
 
 class AsgiSocket:
-    """Implements `model.net.http.MessageSocket`."""
+    """An accepted WebSocket over ASGI; implements `model.net.http.MessageSocket`."""
 
     def __init__(
         self,
         receive: Callable[[], Awaitable[dict[str, Any]]],
         send: Callable[[dict[str, Any]], Awaitable[None]],
     ) -> None:
-        """Take an accepted socket."""
         self._receive = receive
         self._send = send
         self._open = True
@@ -56,13 +55,13 @@ class AsgiSocket:
             await self._send({"type": "websocket.send", "bytes": data})
 
     async def close(self) -> None:
-        """Close it; harmless when it is closed."""
+        """Close the socket; safe to call more than once."""
         was_open, self._open = self._open, False
         self._writer.cancel()
         with contextlib.suppress(asyncio.CancelledError, OSError, RuntimeError):
             await self._writer
         if was_open:
-            # the client was faster, or it reads nothing any more
+            # the client may have closed first, or stopped reading
             with contextlib.suppress(OSError, RuntimeError, TimeoutError):
                 async with asyncio.timeout(CLOSE_LIMIT_S):
                     while not self._out.empty():

@@ -52,16 +52,15 @@ class BasicAuth(BaseModel):
 
 
 class Password:
-    """A layer that asks for a password."""
+    """Middleware that requires HTTP Basic authentication."""
 
     def __init__(self, auth: BasicAuth) -> None:
-        """Take the user and the hash."""
         self._auth = auth
         self._accepted = b""
         self._hashing = asyncio.Lock()  # wrong passwords must not occupy all threads
 
     def knows(self, scope: Any) -> bool:
-        """Tell whether a request has the credentials that were last accepted; costs no hashing."""
+        """Return whether a request has the last accepted credentials, without hashing."""
         return bool(self._accepted) and hmac.compare_digest(self._accepted, _credentials(scope))
 
     async def __call__(self, scope: Any, receive: Receive, send: Send, proceed: AsgiApp) -> None:

@@ -1,4 +1,4 @@
-"""Bodies of HTTP requests, read as Node-RED's http in node does; no I/O."""
+"""Parses HTTP request bodies as Node-RED's http in node does; no I/O."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _GZIP_OR_ZLIB = 47
 """Window bits by which zlib takes both; ``deflate`` is zlib's format (RFC 9110, 8.4.1.2)."""
 _BINARY = frozenset({"octet-stream", "cbor", "x-protobuf"})
 _MARK = "\ufeff"
-"""What some begin a text in UTF-8 with; it is no part of it."""
+"""The byte order mark, which is stripped from text."""
 _WORD = r"[!#$%&'*+.^_`|~0-9a-zA-Z-]+"
 _KIND = re.compile(rf"{_WORD}/{_WORD}")
 _PARAMETERS = re.compile(rf'(?: *{_WORD} *= *(?:"(?:[^"\\]|\\.)*"|{_WORD}) *(?:;|\Z))*')
@@ -34,13 +34,13 @@ _KEY = re.compile(r"\[([^\]]+)\]")
 
 
 def is_parsed(headers: dict[str, Any]) -> bool:
-    """Tell whether the body of a request is one that is parsed as a whole: JSON, or a form."""
+    """Return whether a request body is JSON or a URL-encoded form."""
     kind = str(headers.get("content-type", "")).partition(";")[0]
     return kind.strip().lower() in _PARSED
 
 
 def _inflated(body: bytes, encoding: str, limit_bytes: int) -> bytes:
-    """Return a body without its compression; the limit counts what comes out, as body-parser's."""
+    """Decompress a body. As in body-parser, the limit applies to the decompressed size."""
     if encoding in ("", "identity"):
         if len(body) > limit_bytes:
             raise TooLargeError(len(body), limit_bytes)
@@ -69,17 +69,17 @@ def read_body(
     raw: bool = False,
     limit_bytes: int = LIMIT_BYTES,
 ) -> tuple[Any, list[dict[str, Any]] | None]:
-    """Return what a body holds, and the files in it; None when it is no form with files.
+    """Return the parsed body and its uploaded files (None unless it is a multipart form).
 
     Args:
-        headers: Of the request, names in small letters.
-        body: All of it.
-        upload: Read ``multipart/form-data``.
-        raw: Return bytes whatever it is.
-        limit_bytes: Largest JSON or form when it is not compressed any more.
+        headers: The request headers, with lowercase names.
+        body: The complete body.
+        upload: Parse ``multipart/form-data``.
+        raw: Return bytes regardless of the content type.
+        limit_bytes: Maximum decompressed size of JSON or a form.
 
     Raises:
-        FlowError: It is not what its content type says, or too large.
+        FlowError: The body does not match its content type, or is too large.
     """
     if raw:
         return body, None
@@ -125,7 +125,7 @@ def _json(text: str) -> Any:
 
 
 def _is_text(kind: str, parameters: str) -> bool:
-    """Tell whether Node-RED reads a body of a media type as text; only few others are bytes."""
+    """Return whether Node-RED decodes a body of this media type as text."""
     if not kind and not parameters:
         return True
     if not _KIND.fullmatch(kind) or not _PARAMETERS.fullmatch(parameters):
@@ -143,7 +143,7 @@ def _boundary(content_type: str) -> str:
 
 
 def _latin(name: str) -> str:
-    """Return the name of a field or file as Node-RED reads it: its bytes one by one."""
+    """Decode a field or file name as Latin-1, as Node-RED does."""
     return name.encode("utf-8", "surrogateescape").decode("latin-1")
 
 
@@ -188,13 +188,11 @@ def _parts(content_type: str, body: bytes) -> tuple[dict[str, Any], list[dict[st
     return fields, files
 
 
-# Names of the fields of a form with files, as Node-RED reads them: ``a[b][0]``; no I/O.
-#
-# Source: the package append-field, which multer uses.
+# Multipart field names such as ``a[b][0]`` are parsed as in append-field, which multer uses.
 
 
 def put_field(fields: dict[str, Any], name: str, value: str) -> None:
-    """Put the value of a field where its name says.
+    """Store a form field's value at the nested path that its name specifies.
 
     >>> fields = {}
     >>> put_field(fields, "a[b]", "1"), put_field(fields, "c[]", "2"), put_field(fields, "c", "3")

@@ -1,4 +1,4 @@
-"""Which requests a route takes, and whether two routes compete for a request; no I/O."""
+"""Matches requests to routes, and detects routes that overlap; no I/O."""
 
 from __future__ import annotations
 
@@ -35,12 +35,12 @@ class Claim(NamedTuple):
     path: str
 
     def __str__(self) -> str:
-        """Return the route as people write it, such as ``GET /orders/:id``."""
+        """Return a readable form, such as ``GET /orders/:id``."""
         prefix = "WebSocket" if self.kind == "websocket" else self.method
         return f"{prefix} {self.path or '/'}".strip()
 
     def takes(self, scope: Mapping[str, Any]) -> bool:
-        """Tell whether the route takes a request, given as its ASGI scope."""
+        """Return whether the route matches a request's ASGI scope."""
         if self.kind == "app":
             return _is_below(self.path, scope["path"])
         if self.kind == "websocket":
@@ -51,7 +51,7 @@ class Claim(NamedTuple):
         return _matches(self.path, scope["raw_path"].decode("latin-1"))
 
     def overlaps(self, other: Claim) -> bool:
-        """Tell whether some request is meant for both routes.
+        """Return whether some request matches both routes.
 
         An app may have other apps below it, and an app at the root takes only what is left over.
 
@@ -79,7 +79,7 @@ class Claim(NamedTuple):
         )
 
     def covers(self, other: Claim) -> bool:
-        """Tell whether this route leaves no request for another one."""
+        """Return whether this route completely shadows another."""
         if "http" not in (self.kind, other.kind):
             return self.overlaps(other)
         if other.kind == "app":
@@ -98,7 +98,7 @@ def _is_below(prefix: str, path: str) -> bool:
 
 @lru_cache(maxsize=8192)
 def _literal_start(pattern: str) -> str:
-    """Return what all paths of a pattern begin with; most pairs of patterns differ there."""
+    """Return a pattern's literal prefix; most pairs of patterns already differ there."""
     special = re.search(r"[^\w/.~@%-]", pattern)
     return (pattern[: max(special.start() - 1, 0)] if special else pattern.rstrip("/")).lower()
 

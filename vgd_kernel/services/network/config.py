@@ -23,7 +23,7 @@ def _as_tables(value: Any) -> Any:
 
 
 _SettingsPath = Annotated[Path, AfterValidator(_from_folder)]
-"""A relative one starts at the folder of ``vgd.toml``."""
+"""A path that is relative to the folder of ``vgd.toml``."""
 
 
 class StaticFolder(BaseModel):
@@ -48,7 +48,7 @@ class StaticFolder(BaseModel):
 
 
 class NetworkSettings(BaseModel):
-    """Where flows are reached over HTTP, and how long network nodes wait."""
+    """The address, limits and timeouts of the HTTP server and network nodes."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
@@ -106,7 +106,7 @@ class NetworkSettings(BaseModel):
         return "https" if self.https_cert or self.https_key else "http"
 
     def times(self) -> NetworkTimes:
-        """Return the waits and bounds, as nodes ask for them."""
+        """Return the timeouts and limits as the service that nodes use."""
         return NetworkTimes(
             socket_reconnect_s=self.socket_reconnect_s,
             mqtt_reconnect_s=self.mqtt_reconnect_s,

@@ -1,7 +1,7 @@
-"""Cross-origin requests: which pages of others may use HTTP nodes and the admin API.
+"""CORS settings and middleware for HTTP nodes and the admin API.
 
-The keys are those of Node-RED's ``httpNodeCors`` and ``httpAdminCors`` (the options of the package
-cors), in small letters with underscores. Source: Fetch standard, "CORS protocol".
+The keys are those of Node-RED's ``httpNodeCors`` and ``httpAdminCors`` (the options of the cors
+package), in snake case. Source: Fetch standard, "CORS protocol".
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ _METHODS = ("GET", "HEAD", "PUT", "PATCH", "POST", "DELETE")
 
 
 def _several(value: object) -> object:
-    """Return a list as it is, texts with commas as one."""
+    """Split a comma-separated string into a tuple; return other values unchanged."""
     if isinstance(value, str):
         return tuple(part.strip() for part in value.split(",") if part.strip())
     return value
 
 
 def _as_table(value: object) -> object:
-    """Return a table as it is; origins alone, or true, stand for one."""
+    """Expand the shorthand forms, origins alone or true, into a table."""
     if value in (True, "true"):
         return {}
     return {"origin": value} if isinstance(value, (str, list, tuple)) else value
@@ -41,7 +41,7 @@ Texts = Annotated[tuple[str, ...], BeforeValidator(_several)]
 
 
 class CorsSettings(BaseModel):
-    """What pages of other origins may ask for."""
+    """The origins, methods and headers that cross-origin requests may use."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
@@ -52,24 +52,20 @@ class CorsSettings(BaseModel):
     allowed_headers: Texts = ()
     """Headers that a page may send; whatever it asks for when there are none."""
     exposed_headers: Texts = ()
-    """Headers of answers that a page may read, besides the usual ones."""
+    """Response headers that a page may read, besides the safelisted ones."""
     credentials: bool = False
-    """A page may send cookies and log-ins."""
+    """Whether a page may send cookies and credentials."""
     max_age_s: int | None = Field(default=None, ge=0)
-    """How long a browser may remember what is allowed."""
+    """How long a browser may cache a preflight response."""
     success_status: int = Field(default=204, ge=200, le=299)
-    """Status of the answer to a browser that asks first."""
+    """Status code of a preflight response."""
 
     def names(self, origin: str) -> bool:
-        """Tell whether an origin is allowed by its name, not because every one is."""
+        """Return whether an origin is allowed explicitly, rather than by ``*``."""
         return any(_matches(allowed, origin) for allowed in self.origin if allowed != "*")
 
     def headers(self, asked: Mapping[str, Any]) -> list[Header]:
-        """Return the headers of an answer.
-
-        Args:
-            asked: Headers of the request, names in small letters.
-        """
+        """Return the CORS response headers, given request headers with lowercase names."""
         found = self._origin(str(asked.get("origin", "")))
         if self.credentials:
             found.append(("Access-Control-Allow-Credentials", "true"))
@@ -89,7 +85,7 @@ class CorsSettings(BaseModel):
         return bool(origin) and ("*" in self.origin or self.names(origin))
 
     def preflight(self, asked: Mapping[str, Any]) -> Answer:
-        """Return the answer to a browser that asks before it sends a request."""
+        """Return the response to a preflight request."""
         found = self.headers(asked)
         found.append(("Access-Control-Allow-Methods", ",".join(self.methods)))
         wanted = ",".join(self.allowed_headers)
@@ -112,11 +108,11 @@ class CorsSettings(BaseModel):
 
 
 Cors = Annotated[CorsSettings, BeforeValidator(_as_table)]
-"""A table of settings; a text with origins, or true for all of them, will do."""
+"""`CorsSettings`, also accepting a string of origins, or true for all origins."""
 
 
 def with_headers(answer: Answer, more: Sequence[Header]) -> Answer:
-    """Return an answer with headers that it has none of its own of."""
+    """Return a response with additional headers, unless it already has them."""
     status, headers, body = answer
     own = {name.lower() for name, _ in headers}
     return status, (*(pair for pair in more if pair[0].lower() not in own), *headers), body
@@ -133,7 +129,7 @@ def _matches(allowed: str, origin: str) -> bool:
 
 
 def _one_vary(headers: Sequence[Header]) -> list[Header]:
-    """Return headers with what answers vary by in one of them."""
+    """Merge all ``Vary`` headers into one."""
     names = [value for name, value in headers if name == "Vary"]
     rest = [pair for pair in headers if pair[0] != "Vary"]
     return [*rest, ("Vary", ", ".join(names))] if names else rest

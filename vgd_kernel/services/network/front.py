@@ -40,7 +40,7 @@ def _claims(rows: Iterable[Sequence[Any]]) -> list[Claim]:
 
 
 class Front:
-    """The side of ``vgd serve``."""
+    """The ``vgd serve`` side, which forwards matching requests to the gateway."""
 
     def __init__(self, server: FlowHttpServer, reserved: Sequence[Claim]) -> None:
         """Take the listening server and the routes of its admin API."""
@@ -105,7 +105,7 @@ class Front:
 
 
 class FrontLink:
-    """The side of the gateway.
+    """The gateway's connection to the front.
 
     Attributes:
         holder: The front's address.
@@ -115,7 +115,6 @@ class FrontLink:
     """
 
     def __init__(self, holder: Holder) -> None:
-        """Prepare; `run` connects."""
         self.holder = holder
         self.scheme = "http"
         self.reserved: list[Claim] = []

@@ -1,4 +1,4 @@
-"""HTTP requests and outgoing WebSockets, by aiohttp."""
+"""The HTTP and WebSocket client for nodes, based on aiohttp."""
 
 from __future__ import annotations
 
@@ -37,10 +37,10 @@ HEADER_BYTES = 16384
 """Longest header line; Node.js has the same."""
 
 QUEUE_SIZE = 10_000
-"""Messages that wait for a slow server; one that is slower is left."""
+"""Maximum queued messages; the client disconnects if a server falls further behind."""
 
 _PATH_SAFE, _QUERY_SAFE = "!$%&'()*+,/:;=@[]|", "!$%&()*+,/:;=?@[]|^`{}\\"
-"""What stands in a URL as it is; source: URL Standard, percent-encode sets."""
+"""Characters that are not percent-encoded; see the URL Standard's percent-encode sets."""
 _OWN_HEADERS = ("Accept", "Accept-Encoding", "Content-Type", "User-Agent")
 _PLACES = {
     "user-agent": -2, "cookie": -1, "authorization": 1, "content-type": 2, "content-length": 3,
@@ -48,7 +48,7 @@ _PLACES = {
 }  # fmt: skip
 _BREAK = re.compile("[\t\r\n]")
 _TRIED = re.compile(r"Connect call failed \('([^']+)', (\d+)")
-"""The address in an error of asyncio; aiohttp's own names the host that was asked for."""
+"""Matches the IP address in asyncio's error; aiohttp's error has only the host name."""
 
 
 async def _loaded() -> None:
@@ -60,15 +60,15 @@ async def _loaded() -> None:
 
 @cache
 def _usual_tls() -> ssl.SSLContext:
-    """Return whom requests without a TLS configuration trust: one context, as it takes 30 ms."""
+    """Return the default TLS context, cached because creating one takes 30 ms."""
     return relax_x509_checks(ssl.create_default_context())
 
 
 @cache
 def _request_class() -> type[aiohttp.ClientRequest]:
-    """Return requests with the headers of Node-RED's.
+    """Return a request class that sends the same headers, in the same order, as Node-RED.
 
-    They tell no length where Node.js tells none, a DELETE without a body, and have its order.
+    Like Node.js, it omits Content-Length from a DELETE without a body.
     """
     import aiohttp
 
@@ -88,11 +88,10 @@ class AiohttpClient:
     """Implements `model.net.http.HttpClient`."""
 
     def __init__(self, user_agent: str) -> None:
-        """Take what requests call themselves when they do not say it."""
         self._user_agent = user_agent
 
     def session(self, guard: Guard = NO_GUARD) -> AiohttpSession:
-        """Return connections of one's own; close them in the end."""
+        """Return a new connection pool, which the caller must close."""
         import_in_background("aiohttp")
         return AiohttpSession(self._user_agent, guard)
 
@@ -101,7 +100,6 @@ class AiohttpSession:
     """Implements `model.net.http.HttpSession`; nothing is open before the first request."""
 
     def __init__(self, user_agent: str = "", guard: Guard = NO_GUARD) -> None:
-        """Open nothing yet."""
         self._guard = guard
         self._own_headers = {"User-Agent": user_agent, "Connection": "keep-alive"}
         self._connector: aiohttp.TCPConnector | None = None
@@ -122,11 +120,11 @@ class AiohttpSession:
         return Guarded
 
     def _client(self, cookies: dict[str, str], url: yarl.URL) -> aiohttp.ClientSession:
-        """Return a session over the kept connections, with cookies of its own."""
+        """Return a session that shares the connection pool but has its own cookies."""
         import aiohttp  # only flows with HTTP requests need it
 
         if self._connector is None:
-            # the system's resolver, whose errors have Node.js's names, also where aiodns is
+            # use the system resolver even if aiodns is installed, so error codes match Node.js
             resolver = aiohttp.ThreadedResolver()
             self._connector = aiohttp.TCPConnector(limit=0, resolver=resolver, ssl=_usual_tls())
         jar = aiohttp.CookieJar(unsafe=True, quote_cookie=False)
@@ -149,7 +147,6 @@ class AiohttpSession:
         return own | dict(given)
 
     async def request(self, call: HttpCall) -> HttpAnswer:
-        """Make a request."""
         await _loaded()
         import aiohttp
 
@@ -180,7 +177,6 @@ class AiohttpSession:
                 )
 
     async def open_socket(self, call: SocketCall) -> MessageSocket:
-        """Open a WebSocket."""
         await _loaded()
         import aiohttp
 
@@ -219,7 +215,6 @@ class ClientSocket:
     def __init__(
         self, client: aiohttp.ClientSession, opened: aiohttp.ClientWebSocketResponse
     ) -> None:
-        """Take an open socket and the session that it belongs to."""
         self._client = client
         self._socket = opened
         self._out: asyncio.Queue[str | bytes] = asyncio.Queue(QUEUE_SIZE)
@@ -246,7 +241,7 @@ class ClientSocket:
                 await self._socket.send_bytes(data)
 
     async def close(self) -> None:
-        """Close it; harmless when it is closed."""
+        """Close the socket; safe to call more than once."""
         self._writer.cancel()
         with contextlib.suppress(asyncio.CancelledError, OSError, RuntimeError):
             await self._writer
@@ -261,7 +256,7 @@ class ClientSocket:
 
 
 def href(text: str) -> str:
-    """Return a URL as it is asked for, with its fragment."""
+    """Return a URL normalized as it is requested, including its fragment."""
     import yarl
 
     before, hash, fragment = _BREAK.sub("", text.strip()).partition("#")

@@ -1,18 +1,16 @@
-"""uvicorn's HTTP protocol, with a short way for requests that a flow takes without their body.
+"""A uvicorn HTTP protocol with a fast path for flow requests that have no body.
 
-By ASGI a request costs a task, a future, three turns of the loop and two packets: one for the head
-of the answer, one for its body. A GET of a flow needs none of these: it is handed over where it was
-parsed, and its answer is written at once. Whatever is unusual about an answer (a head that says
-more than the plain one, HTTP/1.0, a slow client) goes uvicorn's way.
+Through ASGI, a request costs a task, a future, three loop iterations and two packets (head and
+body). A GET for a flow is instead dispatched directly from the parser, and its response is written
+immediately. Unusual responses (special headers, HTTP/1.0, a slow client) still go through uvicorn.
 
-The protocol also limits the size of a request's head, and how long the head and the body may take.
-Whoever opens connections and says nothing, or goes on with a header for ever, would else keep
-memory and connections. Node.js has the same limits: ``--max-http-header-size``,
-``server.headersTimeout`` and ``server.requestTimeout`` (https://nodejs.org/api/http.html).
+The protocol also limits the size of a request's head and the time for its head and body, so that
+slow or silent clients cannot hold memory and connections. Node.js has the same limits:
+``--max-http-header-size``, ``server.headersTimeout`` and ``server.requestTimeout``.
 
-Source: uvicorn 0.45 to 0.54, ``httptools_impl.py``: `_Exchange.answer` does what
-``RequestResponseCycle.send`` does at the end of an answer. uvicorn promises none of this, so
-`missing_parts` looks whether all of it is there; without it uvicorn's own protocol serves flows.
+`_Exchange.answer` mirrors ``RequestResponseCycle.send`` in ``httptools_impl.py`` of uvicorn 0.45 to
+0.54. These are internals, so `missing_parts` checks for them; if any is missing, uvicorn's own
+protocol is used.
 """
 
 from __future__ import annotations
@@ -41,10 +39,10 @@ HEAD_BYTES = 16 * 1024
 """Largest request line with all headers."""
 
 HEAD_S = 60.0
-"""Longest time from the begin of a request, or of a connection, until its headers are there."""
+"""Timeout from the start of a request or connection until its headers are complete."""
 
 REQUEST_S = 300.0
-"""Longest time until its body is there, too."""
+"""Timeout until the body is complete as well."""
 
 _TOO_LARGE = b"431 Request Header Fields Too Large"
 _PER_HEADER = 4
@@ -68,7 +66,7 @@ _CYCLE_STATE = (
 
 
 def missing_parts() -> tuple[str, ...]:
-    """Return what uvicorn does not have any more of all that this protocol is built upon."""
+    """Return the uvicorn internals that this protocol needs and that are missing."""
     own, cycle = HttpToolsProtocol, RequestResponseCycle
     return (
         *(name for name in _METHODS if not callable(getattr(own, name, None))),
@@ -82,10 +80,10 @@ class HeadTooLargeError(Exception):
 
 
 class _Exchange:
-    """A request that waits for the answer of a flow.
+    """A request that awaits a flow's response.
 
     Attributes:
-        response: Kept for code that has only its number.
+        response: A strong reference, for code that holds only its numeric handle.
     """
 
     __slots__ = ("_answered", "_cycle", "_protocol", "response")
@@ -97,7 +95,7 @@ class _Exchange:
         self.response: HttpResponse | None = None
 
     def answer(self, status: int, headers: Sequence[tuple[str, str]], body: Body) -> bool:
-        """Write the answer; tell whether it is the first."""
+        """Write the response, and return whether it is the first."""
         if self._answered:
             return False
         self._answered = True
@@ -124,7 +122,6 @@ class FlowHttpProtocol(HttpToolsProtocol):
     """One connection; most of what it overrides are callbacks of the parser."""
 
     def __init__(self, *, routes: Routes, **options: Any) -> None:
-        """Take the routes of flows, and what uvicorn's protocol takes."""
         super().__init__(**options)
         self._routes = routes
         self._exchange: _Exchange | None = None
@@ -137,10 +134,10 @@ class FlowHttpProtocol(HttpToolsProtocol):
         self._began_s = self.loop.time()
 
     def data_received(self, data: bytes) -> None:
-        """Parse what came; a head that is not complete must not grow on."""
+        """Parse data, and reject an incomplete head that exceeds the size limit."""
         super().data_received(data)
         if self._in_head:
-            if self._is_new:  # what came before it in the same piece does not count
+            if self._is_new:  # earlier data in the same chunk does not count
                 self._is_new = False
             else:
                 self._head_bytes += len(data)
@@ -148,13 +145,12 @@ class FlowHttpProtocol(HttpToolsProtocol):
                 self._refuse(_TOO_LARGE)
 
     def on_message_begin(self) -> None:
-        """Take note of the time."""
         super().on_message_begin()
         self._in_head = self._is_new = True
         self._head_bytes, self._began_s = 0, self.loop.time()
 
     def on_headers_complete(self) -> None:
-        """Look at the size of the head, before anything is made of it."""
+        """Check the head's size before processing it."""
         size, has_cookies = len(self.url), False
         for name, value in self.headers:
             size += len(name) + len(value) + _PER_HEADER
@@ -168,7 +164,6 @@ class FlowHttpProtocol(HttpToolsProtocol):
         super().on_headers_complete()
 
     def on_message_complete(self) -> None:
-        """Take note that all is there."""
         self._in_body = False
         super().on_message_complete()
 
@@ -178,7 +173,7 @@ class FlowHttpProtocol(HttpToolsProtocol):
         super().handle_websocket_upgrade()
 
     def send_400_response(self, msg: str) -> None:
-        """Refuse what is no HTTP, or has too large a head."""
+        """Reject a malformed request or an oversized head."""
         self._refuse(_TOO_LARGE if self._is_too_large else b"400 Bad Request")
 
     def look_at_time(self, now_s: float) -> None:
@@ -194,8 +189,8 @@ class FlowHttpProtocol(HttpToolsProtocol):
         self.transport.close()
 
     def _start_asgi_task(self, cycle: Any, app: Any) -> None:
-        # a request that has waited for the last answer gets a task: else thousands that came in
-        # one packet, and are answered at once, would be answered one within the other
+        # A pipelined request gets a task; otherwise thousands from one packet would be handled
+        # recursively.
         found = None if self._goes_on else self._routes.find_plain(cycle.scope)
         if found is None:
             super()._start_asgi_task(cycle, app)
@@ -213,7 +208,7 @@ class FlowHttpProtocol(HttpToolsProtocol):
             exchange.answer(500, (), b"Internal Server Error")
 
     def answer_by_asgi(self, cycle: Any, answer: Answer) -> None:
-        """Write an answer in uvicorn's way."""
+        """Write a response through uvicorn's ASGI path."""
 
         async def respond(scope: Any, receive: Any, send: Any) -> None:
             await send_answer(send, answer, receive)
@@ -221,7 +216,7 @@ class FlowHttpProtocol(HttpToolsProtocol):
         super()._start_asgi_task(cycle, respond)
 
     def next(self, cycle: Any) -> None:
-        """Go on with what the client sent meanwhile."""
+        """Continue with any pipelined requests."""
         self._goes_on = True
         try:
             cycle.on_response()
@@ -229,12 +224,11 @@ class FlowHttpProtocol(HttpToolsProtocol):
             self._goes_on = False
 
     def end(self, exchange: _Exchange) -> None:
-        """Wait no more for the answer of a request."""
+        """Stop waiting for a request's response."""
         self._routes.waiting.discard(exchange.answer)
         self._exchange = exchange.response = None
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Wait for no answer: nobody hears it."""
         super().connection_lost(exc)
         if self._exchange is not None:
             self.end(self._exchange)
@@ -245,16 +239,11 @@ STATUS_LINE.update({status: b"HTTP/1.1 %d unknown\r\n" % status for status in ra
 
 
 def plain_head(status: int, headers: Sequence[tuple[str, str]], size: int) -> bytes | None:
-    """Return the head of an answer as uvicorn writes it.
-
-    Args:
-        status: Its code.
-        headers: Its headers, without or with Date and Content-Length.
-        size: Of its body, in bytes.
+    """Return the head of a response with a body of ``size`` bytes, as uvicorn writes it.
 
     Returns:
-        None when uvicorn must write it: it has no body by its code, its headers say how it is
-        sent, or something in them is wrong.
+        None if uvicorn must write it: the status has no body, or a header controls the transfer or
+        is invalid.
     """
     if not 200 <= status < 600 or status in _BODILESS:
         return None

@@ -1,8 +1,8 @@
-"""The HTTP server of a process: routes and WebSockets of flows on one port, by uvicorn.
+"""The uvicorn-based HTTP server that serves a process's flow routes and WebSockets on one port.
 
-The port is bound at once when the first route comes, so that a port in use is an error of that
-node and a client that is early waits; it is given back when the last route goes. A run that finds
-a server's deployments on its port moves to a free one, so that both work.
+The port is bound when the first route is added, so a port in use is that node's error and early
+clients wait. It is released with the last route. If a server's deployments hold the port, a run
+moves to a free one.
 """
 
 from __future__ import annotations
@@ -40,11 +40,11 @@ KEEP_ALIVE_S = 5
 
 
 CHECK_S = 5.0
-"""How often is looked for requests that take too long; Node.js does it every 30 s."""
+"""Interval between checks for request timeouts; Node.js checks every 30 s."""
 
 
 def root_of(settings: NetworkSettings) -> str:
-    """Return what precedes all paths of flows, such as ``/api``; empty when nothing does."""
+    """Return the path prefix of flow routes, such as ``/api``, or an empty string."""
     return as_prefix(settings.http_node_root)
 
 
@@ -89,18 +89,19 @@ def tls_of(settings: NetworkSettings) -> ssl.SSLContext | None:
 
 
 class FlowHttpServer:
-    """Implements `model.net.http.HttpServer`. All methods on one event loop.
+    """Implements `model.net.http.HttpServer`. Call all methods on one event loop.
+
+    Methods that add a route return a function that removes it.
 
     Attributes:
-        routes: What it serves.
-        holders: Records who has which port.
-        detour: Why it listens on another port than ``http_port``; empty when it does not.
-        on_change: Called when a route was added or removed.
-        tls: A TLS context to use in place of the one that the settings name.
+        routes: The routing table.
+        holders: Records which process holds which port.
+        detour: Why it listens on a port other than ``http_port``; otherwise empty.
+        on_change: Called when a route is added or removed.
+        tls: A TLS context that overrides the settings.
     """
 
     def __init__(self, settings: NetworkSettings, holders: PortHolders | None = None) -> None:
-        """Take address and port."""
         self._settings = settings
         self.routes = routes_of(settings)
         self.holders = holders or PortHolders()
@@ -113,12 +114,11 @@ class FlowHttpServer:
 
     @property
     def settings(self) -> NetworkSettings:
-        """Its address and the root of its paths."""
         return self._settings
 
     @property
     def port(self) -> int:
-        """Where it listens, 0 when it does not."""
+        """The listening port, or 0."""
         return self._listener.port if self._listener is not None else 0
 
     @property
@@ -136,11 +136,11 @@ class FlowHttpServer:
 
     @property
     def root(self) -> str:
-        """What stands before all its paths."""
+        """The prefix of all its paths."""
         return root_of(self._settings)
 
     def add_route(self, route: HttpRoute) -> Callable[[], None]:
-        """Serve a route; return what ends that."""
+        """Serve an HTTP route."""
         if self.routes.is_taken(route):
             route.warn(
                 f"Another running flow already serves {route.method.upper()} {route.url}, so this "
@@ -151,15 +151,15 @@ class FlowHttpServer:
     def add_socket(
         self, path: str, handle: Callable[[MessageSocket], Awaitable[None]]
     ) -> Callable[[], None]:
-        """Accept WebSockets on a path; return what ends that."""
+        """Accept WebSockets on a path."""
         return self._listening(self.routes.add_socket(path, handle))
 
     def add_app(self, prefix: str, app: AsgiApp) -> Callable[[], None]:
-        """Hand an application what comes below a path; return what ends that."""
+        """Serve an ASGI application below a prefix."""
         return self._listening(self.routes.apps.add(prefix, app))
 
     def mount(self, mount: Mount) -> Callable[[], None]:
-        """Serve other routes on the same port, before those of flows; return what ends that."""
+        """Serve other routes on the same port, ahead of those of flows."""
         return self._listening(self.routes.mount(mount), "server")
 
     def _listening(self, remove: Callable[[], None], role: Role = "run") -> Callable[[], None]:
@@ -224,7 +224,7 @@ class Listener:
     def __init__(
         self, bound: socket.socket, routes: Routes, tls: ssl.SSLContext | None = None
     ) -> None:
-        """Begin to accept connections."""
+        """Start accepting connections."""
         import uvicorn  # only flows with HTTP need it
         from uvicorn.server import ServerState
 
@@ -284,7 +284,7 @@ class Listener:
         self._state.default_headers[:] = [(b"connection", b"close")]
 
     def close(self) -> None:
-        """Give the port back at once; open requests are answered with 503."""
+        """Release the port immediately; open requests get a 503."""
         self._looking.cancel()
         self._starting.cancel()
         if isinstance(self.loop, asyncio.SelectorEventLoop):
@@ -298,7 +298,7 @@ class Listener:
         self._end_connections(turns=2)
 
     def _end_connections(self, turns: int) -> None:
-        """End them now and in further turns: an accepted one takes two to reach its protocol."""
+        """Close connections over several loop iterations: a new one takes two to appear."""
         for connection in self._state.connections - self._ended:
             self._ended.add(connection)
             if not connection.transport.is_closing():  # with TLS, closing takes a round trip
@@ -308,7 +308,7 @@ class Listener:
 
 
 def _protocol_of(config: Any, routes: Routes) -> Callable[..., Any]:
-    """Return the protocol of connections: ours, or uvicorn's own when that has changed."""
+    """Return `FlowHttpProtocol`, or uvicorn's protocol if its internals have changed."""
     try:
         from vgd_kernel.services.network.http_protocol import FlowHttpProtocol, missing_parts
 

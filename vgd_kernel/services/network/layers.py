@@ -11,10 +11,10 @@ from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.routes import below
 
 Layer = Callable[[Any, Receive, Send, AsgiApp], Awaitable[None]]
-"""An ASGI application that also gets what comes after it."""
+"""An ASGI application that also receives the next application in the chain."""
 
 NEXT = "vgd.next"
-"""Key of an application's scope: what serves the request if the application does not."""
+"""The scope key of the fallback application for requests that an app does not serve."""
 
 TRANSPORT = "vgd.transport"
 """Key of a WebSocket's ``state``: its connection, unless it came through a tunnel."""
@@ -29,12 +29,12 @@ def chain(layers: Sequence[Layer], last: AsgiApp) -> AsgiApp:
 
 
 def as_prefix(root: str) -> str:
-    """Return a root such as ``api/`` as ``/api``, and ``/`` as an empty text."""
+    """Normalize a root such as ``api/`` to ``/api``, and ``/`` to an empty string."""
     return f"/{root.strip('/')}".rstrip("/")
 
 
 def is_below(prefix: str, scope: Any) -> bool:
-    """Tell whether a request is for something below a prefix, however its path is spelled.
+    """Return whether a request is below a prefix, however its path is spelled.
 
     >>> is_below("/api", {"path": "/x/..//API/a"}), is_below("/api", {"path": "/apis"})
     (True, False)

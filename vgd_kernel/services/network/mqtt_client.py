@@ -1,4 +1,4 @@
-"""MQTT clients over TCP, TLS and WebSocket; they connect again whenever the broker is lost."""
+"""An MQTT client over TCP, TLS or WebSocket that reconnects automatically."""
 
 from __future__ import annotations
 
@@ -29,17 +29,17 @@ from vgd_kernel.services.network.mqtt_session import Session
 logger = logging.getLogger(__name__)
 
 CONNECT_LIMIT_S = 30.0
-"""Longest try to connect; MQTT.js has the same."""
+"""Connection timeout; the same as in MQTT.js."""
 
 CLOSE_LIMIT_S = 0.5
-"""How long an orderly end may take."""
+"""Timeout for a clean disconnect."""
 
 
 class OwnMqttConnector:
     """Implements `model.net.mqtt.MqttConnector`."""
 
     def __init__(self, handle: Handle | None = None) -> None:
-        """Take what tells when messages are handled; without it they are acknowledged at once."""
+        """``handle`` defers acknowledgements until a message has been handled."""
         self._handle = handle
 
     def acknowledging(self, handle: Handle) -> OwnMqttConnector:
@@ -47,19 +47,18 @@ class OwnMqttConnector:
         return OwnMqttConnector(handle)
 
     def connect(self, options: MqttOptions, listener: MqttListener) -> ReconnectingClient:
-        """Begin to connect."""
         return ReconnectingClient(options, listener, self._handle)
 
 
 class _InOrder:
-    """Lets calls happen in the order in which they were planned (4.6 wants it of PUBACK)."""
+    """Runs callbacks in their planned order, as section 4.6 requires for PUBACK."""
 
     def __init__(self) -> None:
         self._planned: deque[Callable[[], None]] = deque()
         self._due: set[Callable[[], None]] = set()
 
     def plan(self, call: Callable[[], None]) -> Callable[[], None]:
-        """Return what says that a call is due."""
+        """Queue a callback, and return a function that marks it as ready."""
         self._planned.append(call)
 
         def due() -> None:
@@ -90,10 +89,10 @@ class ReconnectingClient:
         self._room_changed: Callable[[bool], None] = lambda room: None
         self._task = asyncio.get_running_loop().create_task(self._run())
 
-    # what nodes ask for
+    # the interface for nodes
 
     def publish(self, message: MqttMessage, done: Done) -> None:
-        """Send a message; QoS 1 and 2 wait for a broker that is away, QoS 0 is dropped then."""
+        """Send a message. While disconnected, QoS 1 and 2 are queued and QoS 0 is dropped."""
         link = self._link
         packet = self._session.outbox.publish(message, done, connected=link is not None)
         if link is not None:
@@ -103,11 +102,11 @@ class ReconnectingClient:
                 self._look()
 
     def on_room(self, call: Callable[[bool], None]) -> None:
-        """Call with False when more waits for the broker than should, with True later on."""
+        """Set the back-pressure callback: False to pause publishing, True to resume."""
         self._room_changed = call
 
     def _look(self) -> None:
-        """Tell whether those who publish may go on; they may while there is no connection."""
+        """Update back-pressure; publishers are never paused while disconnected."""
         link, waiting = self._link, self._session.outbox.waiting
         most = WAITING_LIMIT if self._takes_more else WAITING_LIMIT // 2
         takes_more = link is None or (not link.is_slow and waiting <= most)
@@ -131,7 +130,7 @@ class ReconnectingClient:
             self._link.write(packets.unsubscribe_packet(topic, number, version=version))
 
     def read(self, *, on: bool) -> None:
-        """Read on, or leave what comes to the system; also for connections to come."""
+        """Resume or pause reading, on this and future connections."""
         self._reads = on
         if self._link is not None:
             self._link.read(on=on)
@@ -142,7 +141,7 @@ class ReconnectingClient:
             self._link.need(acknowledgements=True)
 
     async def close(self) -> None:
-        """Disconnect for good."""
+        """Disconnect permanently."""
         if self._closing:
             return
         self._closing = True
@@ -216,7 +215,7 @@ class ReconnectingClient:
 
     def _take(self, link: Link, packet: packets.Packet) -> None:
         if self._closing and packet.kind == packets.PUBLISH:
-            return  # nobody listens any more: it must not be acknowledged
+            return  # it cannot be delivered, so it must not be acknowledged
         step = self._session.take(packet)
         if not self._takes_more:
             self._look()
@@ -272,7 +271,7 @@ async def _connect(link: Link, options: MqttOptions) -> None:
 
 
 class _SocketTransport(asyncio.Transport):
-    """A WebSocket in the shape of a transport."""
+    """Adapts a WebSocket to an asyncio transport."""
 
     def __init__(self, opened: MessageSocket, link: Link, session: AiohttpSession) -> None:
         super().__init__()

@@ -1,7 +1,7 @@
-"""What a broker takes, as it says when it accepts a connection; no I/O.
+"""The limits that an MQTT broker announces in CONNACK; no I/O.
 
-A client that sends more is disconnected, and would be again whenever it sends the same message
-again. Source: OASIS, "MQTT Version 5.0", 3.2.2.3; brokers of older versions say nothing.
+A client that exceeds them is disconnected, and again on each resend. Source: OASIS, "MQTT Version
+5.0", 3.2.2.3. Older versions announce no limits.
 """
 
 from __future__ import annotations
@@ -13,26 +13,26 @@ from typing import Any
 from vgd_kernel.model.net.mqtt import MqttMessage, MqttSubscription
 
 LARGEST_ID = 65535
-"""So many packet ids there are, so this many messages may be under way (2.2.1)."""
+"""The number of packet IDs, and so of messages in flight (2.2.1)."""
 
 LARGEST_PACKET = 268_435_460
-"""A length of four bytes says 268,435,455, and it and the first byte come on top (2.1.4)."""
+"""The maximum remaining length of 268,435,455, plus five header bytes (2.1.4)."""
 
 _SHARED = "$share/"
 
 
 @dataclass(frozen=True, slots=True)
 class BrokerLimits:
-    """What one connection allows.
+    """The limits of one connection.
 
     Attributes:
-        under_way: Messages of QoS 1 and 2 at a time.
-        packet_bytes: Largest packet, its head included.
-        qos: Highest of a message.
-        keeps_retained: It takes retained messages.
-        topic_aliases: The highest one.
-        wildcards: It takes subscriptions with ``+`` and ``#``.
-        shared: It takes subscriptions that begin with ``$share/``.
+        under_way: Maximum QoS 1 and 2 messages in flight.
+        packet_bytes: Maximum packet size, including its header.
+        qos: Maximum QoS.
+        keeps_retained: Whether retained messages are supported.
+        topic_aliases: The highest topic alias.
+        wildcards: Whether subscriptions may contain ``+`` and ``#``.
+        shared: Whether ``$share/`` subscriptions are supported.
     """
 
     under_way: int = LARGEST_ID
@@ -45,7 +45,7 @@ class BrokerLimits:
 
     @classmethod
     def of(cls, properties: Mapping[str, Any]) -> BrokerLimits:
-        """Read the properties of CONNACK; what is not there is not limited."""
+        """Read the CONNACK properties; an absent one means no limit."""
         return cls(
             under_way=properties.get("receiveMaximum", LARGEST_ID) or LARGEST_ID,
             packet_bytes=properties.get("maximumPacketSize", LARGEST_PACKET) or LARGEST_PACKET,
@@ -57,7 +57,7 @@ class BrokerLimits:
         )
 
     def problem(self, message: MqttMessage, packet: bytes) -> str:
-        """Return why a message must not be sent, an empty text when it may."""
+        """Return why a message must not be sent, or an empty string."""
         if len(packet) > self.packet_bytes:
             return (
                 f"the message on {message.topic!r} is {len(packet):,} bytes, but the broker "
@@ -87,7 +87,7 @@ class BrokerLimits:
         return replace(message, properties=others)
 
     def subscription_problem(self, subscription: MqttSubscription) -> str:
-        """Return why a subscription must not be sent, an empty text when it may."""
+        """Return why a subscription must not be sent, or an empty string."""
         topic = subscription.topic
         if not self.shared and topic.startswith(_SHARED):
             return "it does not support shared subscriptions. Subscribe without $share/GROUP/"
@@ -97,10 +97,7 @@ class BrokerLimits:
 
 
 def allowed(subscription: MqttSubscription) -> MqttSubscription:
-    """Return a subscription as it may be sent: a shared one takes what this client publishes.
-
-    To ask for less there is a protocol error, which ends the connection (3.8.3.1).
-    """
+    """Clear No Local on a shared subscription, where it is a protocol error (3.8.3.1)."""
     if subscription.no_local and subscription.topic.startswith(_SHARED):
         return replace(subscription, no_local=False)
     return subscription

@@ -1,4 +1,4 @@
-"""One connection to an MQTT broker: bytes in, packets out, and its pulse."""
+"""One connection to an MQTT broker: packet parsing, flow control and keep-alive."""
 
 from __future__ import annotations
 
@@ -26,25 +26,25 @@ _FOR_SESSION = frozenset(
     }
 )  # fmt: skip
 MOST_UNSENT_BYTES = 4 * 1024 * 1024
-"""What may wait for a slow broker before those who publish are asked to pause."""
+"""Write buffer size above which publishers are asked to pause."""
 
 
 def _seen(future: asyncio.Future[bool]) -> None:
-    """Take note of an error that nobody waits for any more."""
+    """Retrieve a future's exception, so that asyncio does not log it."""
     if not future.cancelled():
         future.exception()
 
 
 class Link(asyncio.Protocol):
-    """One connection.
+    """The asyncio protocol of one MQTT connection.
 
     Attributes:
-        accepted: Done when the broker accepts; True when it knows the session.
-        lost: Done when the connection is; with the reason.
-        properties: Of the broker, MQTT 5.
-        cut: The broker has ended the connection, not the network or this side.
-        code: The reason code that it gave for that, 0 when none.
-        is_slow: More waits to be sent than should.
+        accepted: Resolves when the broker accepts; True if it resumed the session.
+        lost: Resolves with the reason when the connection closes.
+        properties: The broker's MQTT 5 properties.
+        cut: Whether the broker closed the connection, rather than the network or this side.
+        code: The broker's disconnect reason code, or 0.
+        is_slow: Whether the write buffer is over its limit.
     """
 
     def __init__(
@@ -53,7 +53,7 @@ class Link(asyncio.Protocol):
         take: Callable[[Link, packets.Packet], None],
         slow: Callable[[], None] = lambda: None,
     ) -> None:
-        """Take what handles the packets of the session, and what is told of `is_slow`."""
+        """``take`` handles session packets; ``slow`` is called when `is_slow` changes."""
         self._slow = slow
         self._loop = asyncio.get_running_loop()
         self._version = version
@@ -79,23 +79,20 @@ class Link(asyncio.Protocol):
     # asyncio.Protocol
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Keep the transport."""
         assert isinstance(transport, asyncio.Transport)
         self._transport = transport
         transport.set_write_buffer_limits(MOST_UNSENT_BYTES)
 
     def pause_writing(self) -> None:
-        """Take note that the broker reads more slowly than this side writes."""
         self.is_slow = True
         self._slow()
 
     def resume_writing(self) -> None:
-        """Take note that most has been sent."""
         self.is_slow = False
         self._slow()
 
     def data_received(self, data: bytes) -> None:
-        """Handle the packets that are complete; messages that nobody wants now are kept."""
+        """Handle complete packets, buffering messages while delivery is paused."""
         try:
             while self._reads and self._unread:
                 self._take(self, self._unread.popleft())
@@ -115,7 +112,7 @@ class Link(asyncio.Protocol):
         self._reads = False
 
     def read(self, *, on: bool) -> None:
-        """Hand on messages, or leave what comes to the system; what is read already is kept."""
+        """Resume or pause message delivery; messages that were already read are buffered."""
         if (on and self._reads) or self._transport is None:
             return
         self._reads = on
@@ -125,10 +122,10 @@ class Link(asyncio.Protocol):
             self._loop.call_soon(self.data_received, b"")
 
     def need(self, *, acknowledgements: bool) -> None:
-        """Say whether somebody cannot go on without acknowledgements.
+        """Set whether to keep reading acknowledgements while delivery is paused.
 
-        They come between messages. A flow that takes messages from a broker and publishes there
-        would wait for itself if nothing were read while it is full.
+        They are interleaved with messages, so a flow that subscribes and publishes on one broker
+        would otherwise deadlock when it is full.
         """
         self._needs_acknowledgements = acknowledgements
         self._throttle()
@@ -140,7 +137,6 @@ class Link(asyncio.Protocol):
             (self._transport.pause_reading if is_paused else self._transport.resume_reading)()
 
     def connection_lost(self, error: Exception | None) -> None:
-        """Tell who waits."""
         if self._pulse is not None:
             self._pulse.cancel()
         self._transport = None
@@ -201,7 +197,7 @@ class Link(asyncio.Protocol):
             self._pulse = self._loop.call_later(interval_s / 2, self._ping, interval_s)
 
     def _ping(self, interval_s: float) -> None:
-        if self._open_pings >= 2 and self._reads:  # an answer that is not read yet is no silence
+        if self._open_pings >= 2 and self._reads:  # a reply may be unread while paused
             self._reason = "the broker is not responding"
             self.abort()
             return
@@ -216,7 +212,7 @@ class Link(asyncio.Protocol):
             self._transport.close()
 
     def abort(self) -> None:
-        """Close at once."""
+        """Close immediately."""
         if self._pulse is not None:
             self._pulse.cancel()
         if self._transport is not None:

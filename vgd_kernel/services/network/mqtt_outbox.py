@@ -1,13 +1,12 @@
-"""What was published with QoS 1 or 2 and is not acknowledged; no I/O.
+"""The queue of unacknowledged MQTT messages with QoS 1 or 2; no I/O.
 
-Messages stay here until the broker has them, across lost connections; those that are published
-while there is none, or while as many are under way as the broker takes, wait here too. They leave
-in their order.
+Messages stay here across reconnects until the broker acknowledges them. They also wait here while
+disconnected or at the broker's in-flight limit, and are sent in order.
 
-A broker before MQTT 5 cannot say what it does not take: it ends the connection (mosquitto does,
-over ``max_packet_size`` and ``max_qos``), and again whenever the message comes again. So after such
-an end one message goes alone, then two together, four, and so on; one that ends `MOST_ENDS`
-connections alone is refused.
+Before MQTT 5, a broker rejects a message only by disconnecting (mosquitto does for
+``max_packet_size`` and ``max_qos``), and does so on every resend. After such a disconnect, messages
+are sent one at a time, then two, four and so on. One that causes `MAX_DISCONNECTS` disconnects by
+itself fails.
 
 Source: OASIS, "MQTT Version 3.1.1", 4.3 and 4.4; "MQTT Version 5.0", 3.3.4 and 4.9.
 """
@@ -27,14 +26,13 @@ from vgd_kernel.services.network.mqtt_reasons import OVER_MESSAGES, REFUSED, UNK
 from vgd_kernel.services.network.mqtt_reasons import reason as reason_of
 
 WAITING_LIMIT = 1000
-"""Messages kept for a broker that is away, further ones are errors; for one that is there, so many
-may wait before the flows that publish are asked to pause."""
+"""Queue length at which publishing fails while disconnected, or pauses while connected."""
 
 MOST_WAITING = 100_000
-"""Messages kept for a broker that is there: a flow has so many at most when it can pause."""
+"""The hard queue limit while connected; a flow that can pause stays below it."""
 
 MOST_ENDS = 3
-"""Connections that may end over one message before it is refused: one end can be a restart."""
+"""Disconnects that one message may cause before it fails; a single one may be a restart."""
 
 
 @dataclass(slots=True)
@@ -46,10 +44,10 @@ class _Sent:
 
 
 class Outbox:
-    """The messages of one session.
+    """The outgoing messages of one session.
 
     Attributes:
-        limits: What the broker of this connection takes.
+        limits: The broker's limits for the current connection.
     """
 
     def __init__(self, version: int, next_id: Callable[[], int]) -> None:
@@ -63,7 +61,7 @@ class Outbox:
         self.limits = BrokerLimits()
 
     def __contains__(self, number: int) -> bool:
-        """Tell whether a packet id is in use."""
+        """Return whether a packet ID is in use."""
         return number in self._sent
 
     @property
@@ -112,7 +110,7 @@ class Outbox:
         return packets.publish_packet(message, number, version=self._version, again=again)
 
     def _send(self, sent: _Sent, number: int = 0) -> bytes | None:
-        """Return the packet of a message; None when the broker takes no such message."""
+        """Return a message's packet, or None if it violates the broker's limits."""
         again = bool(number)
         number = number or self._next_id()
         packet = self._pack(sent.message, number, again=again)
@@ -125,7 +123,7 @@ class Outbox:
         return packet
 
     def begin(self) -> Iterator[bytes]:
-        """Yield what is sent first on a new connection: what is open, then what waits."""
+        """Yield the first packets of a new connection: retransmissions, then queued messages."""
         self._again.clear()
         for number, sent in self._sent.items():
             if sent.awaits == "completed":
@@ -135,7 +133,7 @@ class Outbox:
         yield from self.admit()
 
     def admit(self) -> Iterator[bytes]:
-        """Yield what may be sent now of what waits."""
+        """Yield the queued packets that may be sent now."""
         while self._again and self._has_room:
             number = self._again.popleft()
             if packet := self._send(self._sent[number], number):
@@ -145,13 +143,13 @@ class Outbox:
                 yield packet
 
     def received(self, number: int) -> None:
-        """Take note that the broker has the first half of a message of QoS 2."""
+        """Record the PUBREC of a QoS 2 message."""
         sent = self._sent.get(number)
         if sent is not None:
             sent.awaits = "completed"
 
     def ended(self, number: int, code: int) -> None:
-        """Take the last acknowledgement of a message."""
+        """Record the final acknowledgement of a message."""
         sent = self._sent.pop(number, None)
         if sent is None:
             return
@@ -165,11 +163,7 @@ class Outbox:
             sent.done(None)
 
     def cut(self, code: int) -> None:
-        """Take note that the broker has ended the connection.
-
-        Args:
-            code: Its reason code, 0 when it gives none.
-        """
+        """Handle a disconnect by the broker, with its reason code or 0."""
         if code and code not in OVER_MESSAGES:
             return
         again = set(self._again)
@@ -199,7 +193,7 @@ class Outbox:
             )
 
     def give_up(self) -> None:
-        """Tell everybody who waits that it is over."""
+        """Fail all pending messages."""
         error = PeerError("the connection closed before the broker received the message")
         for sent in (*self._sent.values(), *self._waiting):
             sent.done(error)

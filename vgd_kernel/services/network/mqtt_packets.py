@@ -1,4 +1,4 @@
-"""MQTT control packets as bytes, versions 3.1, 3.1.1 and 5; no I/O.
+"""Encodes and decodes MQTT 3.1, 3.1.1 and 5 control packets; no I/O.
 
 Source: OASIS, "MQTT Version 3.1.1" and "MQTT Version 5.0", chapters 2 and 3.
 """
@@ -31,7 +31,7 @@ _TWO = struct.Struct("!H")
 
 @dataclass(frozen=True, slots=True)
 class Packet:
-    """A packet that came.
+    """A received packet.
 
     Attributes:
         kind: Its type, 1 to 15.
@@ -48,7 +48,6 @@ class PacketReader:
     """Cuts a stream of bytes into packets."""
 
     def __init__(self) -> None:
-        """Start with an empty buffer."""
         self._buffer = bytearray()
 
     def feed(self, data: bytes) -> Iterator[Packet]:

@@ -1,4 +1,4 @@
-"""Values inside MQTT packets, and the properties of MQTT 5; no I/O.
+"""Encodes and decodes MQTT data types and MQTT 5 properties; no I/O.
 
 Source: OASIS, "MQTT Version 5.0", 1.5 and 2.2.2.2. Names are those of MQTT.js.
 """
@@ -60,7 +60,7 @@ def _read_number(data: bytes, at: int) -> tuple[int, int]:
 
 
 def pack_text(text: str) -> bytes:
-    """Return a text with its length."""
+    """Encode a length-prefixed string."""
     data = to_utf8(text)[:65535]
     return _TWO.pack(len(data)) + data
 
@@ -71,7 +71,7 @@ def _read_bytes(data: bytes, at: int) -> tuple[bytes, int]:
 
 
 def read_text(data: bytes, at: int) -> tuple[str, int]:
-    """Return the text that starts at a place, and where it ends.
+    """Return the string at an offset, and the offset after it.
 
     Raises:
         PeerError: There is none.
@@ -115,7 +115,7 @@ def _pack(kind: _Kind, value: Any) -> bytes:
 
 
 def read_properties(data: bytes, at: int) -> tuple[dict[str, Any], int]:
-    """Return the properties that start at a place, and where they end.
+    """Return the properties at an offset, and the offset after them.
 
     Raises:
         PeerError: They are broken.

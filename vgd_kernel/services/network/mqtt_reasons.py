@@ -1,4 +1,4 @@
-"""Reason codes of MQTT brokers in words; no I/O.
+"""Descriptions of MQTT reason codes; no I/O.
 
 Source: OASIS, "MQTT Version 5.0", 2.4, and "MQTT Version 3.1.1", 3.2.2.3 and 3.9.3.
 """
@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 REFUSED = 0x80
-"""From this code on the broker has refused something."""
+"""Reason codes from this value on are failures."""
 
 UNKNOWN_PACKET_ID = 0x92
 
@@ -35,11 +35,11 @@ _WORDS = {
 }  # fmt: skip
 
 OVER_MESSAGES = frozenset({0x81, 0x82, 0x90, 0x93, 0x94, 0x95, 0x99, 0x9A, 0x9B})
-"""What a broker ends a connection with when it does not like what was published."""
+"""Disconnect reasons that a published message can cause."""
 
 
 def reason(code: int, properties: Mapping[str, Any] | None = None) -> str:
-    """Return why a broker refused or ended something.
+    """Describe a reason code, with any explanation from the packet's properties.
 
     Args:
         code: Its reason code.

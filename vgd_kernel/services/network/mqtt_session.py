@@ -1,4 +1,4 @@
-"""One MQTT session: what was sent and not acknowledged, what came and not completed; no I/O.
+"""The state of an MQTT session: unacknowledged outgoing and incoming messages; no I/O.
 
 Source: OASIS, "MQTT Version 3.1.1", 4.3 and 4.4.
 """
@@ -20,11 +20,11 @@ from vgd_kernel.services.network.mqtt_reasons import REFUSED, reason
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """What a packet leads to.
+    """The result of handling a packet.
 
     Attributes:
-        reply: To send, in this order.
-        message: To hand on.
+        reply: Packets to send, in order.
+        message: The message to deliver.
     """
 
     reply: list[bytes] = field(default_factory=list)
@@ -32,14 +32,13 @@ class Step:
 
 
 class Session:
-    """State of the exchange; survives connections.
+    """The protocol state, which survives reconnects.
 
     Attributes:
-        outbox: What was published.
+        outbox: The unacknowledged published messages.
     """
 
     def __init__(self, version: int) -> None:
-        """Start without anything under way."""
         self._version = version
         self._incomplete: set[int] = set()
         self._asked: dict[int, tuple[MqttSubscription, Done]] = {}
@@ -54,12 +53,7 @@ class Session:
                 return self._number
 
     def begin(self, limits: BrokerLimits, *, resumed: bool) -> Iterator[bytes]:
-        """Yield what is sent first on a new connection: what is open, then what waits.
-
-        Args:
-            limits: What the broker takes.
-            resumed: The broker knows the session.
-        """
+        """Yield the first packets of a new connection; ``resumed`` is Session Present."""
         self.outbox.limits = limits
         self._asked.clear()
         if not resumed:
@@ -67,7 +61,7 @@ class Session:
         yield from self.outbox.begin()
 
     def subscribe(self, subscription: MqttSubscription, done: Done) -> bytes | None:
-        """Return the packet that subscribes; None when the broker takes no such subscription."""
+        """Return the SUBSCRIBE packet, or None if the broker does not support the filter."""
         problem = self.outbox.limits.subscription_problem(subscription)
         if problem:
             done(_refusal(subscription, problem))

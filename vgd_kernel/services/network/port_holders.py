@@ -1,4 +1,4 @@
-"""Which of this user's processes holds an HTTP port, so that the others know what to do about it.
+"""Records which of this user's processes holds each HTTP port.
 
 Each holder writes a small file named after the port. A run that finds a server on its port moves
 to another one; a server that finds a run there takes the port when the run ends.
@@ -66,7 +66,7 @@ class PortHolders:
                 (self._folder / f"{port}.json").unlink()
 
     def of(self, port: int) -> Holder | None:
-        """Return the living holder of a port, or None when it is free or a foreign program's."""
+        """Return a port's running holder, or None if it is free or used by another program."""
         return _read(self._folder / f"{port}.json") if self._folder is not None else None
 
     def front_of(self, folder: Path) -> Holder | None:

@@ -1,4 +1,4 @@
-"""Query strings and forms as Express reads them: ``a[b]=1&c=2&c=3``; no I/O.
+"""Parses query strings and forms as Express does: ``a[b]=1&c=2&c=3``; no I/O.
 
 Source: the package qs, with the options of Express for queries and of body-parser for forms.
 """

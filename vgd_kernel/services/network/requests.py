@@ -1,4 +1,4 @@
-"""A request as flows see it: the properties of Express's ``req``; no I/O."""
+"""Builds the Express-style ``req`` properties that flows see for a request; no I/O."""
 
 from __future__ import annotations
 

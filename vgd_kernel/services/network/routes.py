@@ -18,7 +18,7 @@ _TOKEN = re.compile(r"(\\.)|(/)?(\.)?:(\w+)(\((?:\\.|[^()\\])+\))?(\*)?(\?)?|(/\
 
 
 class UndecodableError(FlowError):
-    """A parameter of a path that percent signs make no text."""
+    """A path parameter has invalid percent-encoding."""
 
 
 def compile_route(url: str) -> Match:
@@ -94,7 +94,7 @@ def allowed_methods(methods: Iterable[str]) -> str:
 
 
 def below(root: str, path: str) -> str:
-    """Return the part of a path below a root, an empty text when it is not below it.
+    """Return the part of a path below a root, or an empty string if it is outside.
 
     >>> below("/api", "/api/flows"), below("/api", "/api"), below("/api", "/apis")
     ('/flows', '/', '')

@@ -1,4 +1,4 @@
-"""A folder's files on the flows' port, as Node-RED's ``httpStatic`` (Express's serve-static)."""
+"""Serves static files on the flows' port, like Node-RED's ``httpStatic`` (serve-static)."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _TYPES = {
     ".js": "application/javascript", ".mjs": "application/javascript", ".map": "application/json",
     ".woff": "font/woff", ".woff2": "font/woff2", ".webp": "image/webp", ".gz": "application/gzip",
 }  # fmt: skip
-"""Those that differ between machines, or that Python lacks."""
+"""MIME types that differ between machines or that Python lacks."""
 
 
 def static_layers(folder: StaticFolder, auth: BasicAuth | None) -> list[Layer]:
@@ -42,7 +42,6 @@ class StaticFiles:
     """A layer that answers the requests for which a folder has a file."""
 
     def __init__(self, folder: StaticFolder) -> None:
-        """Take the folder; it need not exist yet."""
         self._folder = folder
         self._prefix = as_prefix(folder.root)
 

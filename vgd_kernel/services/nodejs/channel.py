@@ -1,7 +1,8 @@
-"""One channel to Node.js: frames of four bytes of length and data, over a socket that never blocks.
+"""A non-blocking socket to Node.js that carries length-prefixed frames.
 
-Node.js inherits its end, so there is no address that somebody else could connect to. Windows cannot
-hand sockets down: there Node.js opens a named pipe, which two threads join to the socket.
+Node.js inherits its end, so there is no address for other processes to connect to. Windows cannot
+pass sockets to children, so there Node.js opens a named pipe, which two threads bridge to the
+socket.
 """
 
 from __future__ import annotations
@@ -30,7 +31,6 @@ class Channel:
     """
 
     def __init__(self, selector: Selector) -> None:
-        """Open both ends."""
         self.socket, self._far = socket.socketpair()
         self.socket.setblocking(False)
         self._selector = selector
@@ -48,7 +48,7 @@ class Channel:
 
     @property
     def unsent_bytes(self) -> int:
-        """How much waits here because Node.js does not read."""
+        """The number of bytes that Node.js has not accepted yet."""
         return len(self._outgoing)
 
     def handed_over(self) -> None:
@@ -60,7 +60,7 @@ class Channel:
         self._outgoing += framed(data, "little")
 
     def send(self, data: bytes) -> bool:
-        """Queue a frame and flush; tell whether everything was sent."""
+        """Queue a frame and flush; return whether everything was sent."""
         self._outgoing += framed(data, "little")
         self.flush()
         return not self._outgoing
@@ -93,7 +93,7 @@ class Channel:
         return len(data) or None
 
     def frames(self) -> Iterator[bytearray]:
-        """Yield the frames that have come whole."""
+        """Yield the complete frames."""
         return take_frames(self._incoming, "little")
 
     def close(self) -> None:

@@ -1,10 +1,9 @@
-"""Values on their way to Node.js and back, as MessagePack; the twin is ``scripts/codec.js``.
+"""Encodes values for Node.js as MessagePack; ``scripts/codec.js`` is the counterpart.
 
-What MessagePack lacks is an extension. A value without parts is the extension alone (`Atom`); one
-with parts is an array that begins with its `Form`. Both sides count objects and arrays in the order
-in which they stand, so a second place of the same object is its number: circles and shared parts
-survive. What cannot be copied stays where it is and crosses as a number, until the other side has
-no use for it any more.
+Other types use extensions: a simple value is a bare extension (`Atom`), and a compound one is an
+array that starts with its `Form`. Both sides number objects and arrays in order of appearance, so
+cycles and shared references survive. A value that cannot be copied is sent as a numeric handle,
+which is valid until the other side releases it.
 """
 
 from __future__ import annotations
@@ -38,7 +37,7 @@ MAX_DEPTH = 200
 """Levels of nesting; Python's stack has room for this walk, Node.js's for many more."""
 
 MAX_BYTES = 256 * 2**20
-"""Size of one call; V8's longest text is twice that."""
+"""Maximum size of one call; V8's longest string is twice that."""
 
 _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
 _MILLISECOND = datetime.timedelta(milliseconds=1)
@@ -46,7 +45,7 @@ _LEAVES = frozenset({str, int, float, bool, bytes, type(None)})
 
 
 class Atom(IntEnum):
-    """Extensions that are a whole value; data: milliseconds in decimal, hex digits, UTF-16."""
+    """Extensions that encode a complete value: decimal milliseconds, hex digits or UTF-16."""
 
     UNDEFINED = 1
     DATE = 2
@@ -72,14 +71,13 @@ _MARKS = {form: msgpack.ExtType(form, b"") for form in Form}
 
 
 class Codec:
-    """Packs and unpacks for one process, and keeps what that process has only a number of.
+    """Encodes values for one process, and holds the objects that it has handles to.
 
     Attributes:
-        let_go: Numbers of Node.js's objects that nobody here holds any more.
+        let_go: Handles of Node.js objects that Python no longer references.
     """
 
     def __init__(self) -> None:
-        """Start with nothing held."""
         self.let_go: deque[int] = deque()
         self._held: dict[int, Any] = {}
         self._numbers = itertools.count(1)
@@ -214,7 +212,7 @@ class Codec:
         return made
 
     def _shell(self, form: Form, head: list[Any], parts: Any) -> Any:
-        """Return the object of a form, still without what may refer to it."""
+        """Create a form's empty object, so that its contents can refer to it."""
         match form:
             case Form.ERROR:
                 return ErrorValue("")
@@ -233,7 +231,7 @@ class Codec:
         return ObjectValue(form.name.lower())
 
     def _borrow(self, kind: type[Lent], number: int, text: str) -> Lent:
-        """Return what stands for an object of Node.js: below 0, as isolates count upwards."""
+        """Return a proxy for a Node.js object; its ID is negative, unlike an isolate's."""
         let_go = self.let_go
         lent = kind(-number, lambda negative: let_go.append(-negative), text)
         self._lent[lent] = number
@@ -241,7 +239,7 @@ class Codec:
 
 
 def _is_tree(value: Any, seen: set[int], depth: int) -> bool:
-    """Tell whether MessagePack holds a value as it is: the usual message."""
+    """Return whether plain MessagePack can encode a value, as for most messages."""
     kind = type(value)
     if kind is dict:
         items = value.values()

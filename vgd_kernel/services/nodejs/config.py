@@ -10,7 +10,7 @@ from vgd_kernel.model.units.times import Seconds
 
 
 class NodeJsSettings(BaseModel):
-    """Which Node.js runs community nodes, and where their packages lie."""
+    """The Node.js executable for community nodes, and the location of their packages."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 

@@ -1,4 +1,4 @@
-"""Finding Node.js, and calling the npm that comes with it."""
+"""Locates Node.js and its npm."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from vgd_kernel.system.host import program_in
 from vgd_kernel.system.process import TimeoutExpired, run
 
 OLDEST = (22, 9, 0)
-"""What Node-RED 5 asks for."""
+"""The minimum version for Node-RED 5."""
 
 _INSTALL = 'pip install "visualgriddev[nodejs]"'
 _LAUNCHERS = Path(__file__).with_name("bin")
@@ -24,10 +24,9 @@ _NPM = Path("node_modules", "npm", "bin", "npm-cli.js")
 
 
 class NoNodeJsError(PlatformError):
-    """There is no Node.js that will do; the text is one sentence that says how to get it."""
+    """No suitable Node.js was found; the message says how to install one."""
 
     def __init__(self, seen: str, remedy: str = "") -> None:
-        """Keep what is missing and how to get it."""
         super().__init__(f"{seen}: {remedy}" if remedy else seen)
         self.seen = seen
         self.remedy = remedy

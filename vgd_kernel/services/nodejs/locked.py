@@ -1,7 +1,7 @@
-"""Packages of npm that are not in the wheel, installed exactly as a lock file in it says.
+"""Installs npm packages that are not in the wheel, exactly as a bundled lock file specifies.
 
-No install script runs, so nothing is fetched but the registry's own archives, whose digests the
-lock file has. A folder beside the lock file stands in for a package that is never used.
+No install scripts run, so only registry archives with digests in the lock file are fetched. A
+folder next to the lock file replaces a package that is never used.
 """
 
 from __future__ import annotations
@@ -34,14 +34,14 @@ _NPM_CI = (
 
 @dataclass(frozen=True)
 class LockedPackages:
-    """One lock file.
+    """The packages of one lock file.
 
     Attributes:
-        manifest: Folder with ``package.json`` and ``package-lock.json``.
-        prefix: Begins the name of the folder that they are installed in.
-        package: One of the packages; a folder that has it has them all.
-        title: What sentences call them.
-        offline: What to do on a machine without a network, as the end of a sentence.
+        manifest: The folder with ``package.json`` and ``package-lock.json``.
+        prefix: The name prefix of the installation folder.
+        package: One of the packages, whose presence marks a complete installation.
+        title: Their name in error messages.
+        offline: Advice for machines without a network, as the end of a sentence.
     """
 
     manifest: Path
@@ -52,25 +52,25 @@ class LockedPackages:
 
     @cached_property
     def name(self) -> str:
-        """Name of their folder; another lock file has another one."""
+        """The installation folder's name, which includes a hash of the lock file."""
         lock = (self.manifest / "package-lock.json").read_text("utf-8")
         return f"{self.prefix}-{hashlib.sha256(lock.encode()).hexdigest()[:12]}"
 
     @property
     def shared(self) -> Path:
-        """Where they lie when they are a part of the Python environment."""
+        """Their location when they are installed with the Python environment."""
         folder = Path(sys.prefix, "share", "visualgriddev", self.name)
         return folder.resolve() if folder.is_symlink() else folder  # a link on an upgraded worker
 
     def are_in(self, folder: Path) -> bool:
-        """Tell whether a folder has them."""
+        """Return whether they are installed in a folder."""
         return (folder / "node_modules" / self.package / "package.json").is_file()
 
     def install(self, target: Path, nodejs: NodeJs, environment: Mapping[str, str]) -> None:
-        """Install beside the target and rename, so that nobody ever sees half of it; blocks.
+        """Install atomically, by renaming a staging folder. Blocks.
 
         Raises:
-            PlatformError: They cannot be installed; says what npm said.
+            PlatformError: The installation failed; the message includes npm's error.
         """
         try:
             target.parent.mkdir(parents=True, exist_ok=True)

@@ -1,9 +1,9 @@
-"""One Node.js process from start to end: calls in both directions, and its heartbeat.
+"""Manages one Node.js process: its lifetime, calls in both directions, and its heartbeat.
 
-The script's end is ``scripts/border.js``. All handlers run on the loop, in the order in which
-Node.js called, also those that it waits for; so they need no locks, and a value that is stored in a
-context before a message is sent is there when the message is. Python never waits for Node.js,
-except in `NodeProcess.pump`, which goes on answering.
+The script's side is ``scripts/border.js``. All handlers run on the loop in call order, including
+those that Node.js waits for. They therefore need no locks, and a context value that is set before a
+message is sent arrives first. Python blocks on Node.js only in `NodeProcess.pump`, which keeps
+answering its requests.
 """
 
 from __future__ import annotations
@@ -35,10 +35,10 @@ logger = logging.getLogger(__name__)
 SCRIPTS = Path(__file__).with_name("scripts")
 
 START_S = 60.0
-"""Silence that is allowed before the first heartbeat: a small device loads packages slowly."""
+"""Timeout for the first heartbeat; small devices load packages slowly."""
 
 TRACE_S = 3.0
-"""Time for a hung process to say where it is and end; without that no package can be blamed."""
+"""Time for a hung process to print its stack, which identifies the package at fault."""
 
 _LINE_BYTES = 4000
 _LAST_LINES = 40
@@ -48,7 +48,7 @@ Handlers = Mapping[str, Callable[..., Any]]
 
 @dataclass(frozen=True, slots=True)
 class Launch:
-    """How a process is started.
+    """The command and environment of a Node.js process.
 
     Attributes:
         nodejs: The program.
@@ -75,12 +75,12 @@ class Launch:
 
 @dataclass(frozen=True, slots=True)
 class Ending:
-    """Why a process is gone.
+    """The reason that a process exited.
 
     Attributes:
-        reason: Goes on from "Node.js": ``ended with code 1``, ``did not answer for 10 s``.
-        is_hung: It was ended because it did not answer.
-        output: The last lines that it wrote; of a hung one these say where it was.
+        reason: Completes "Node.js …", such as ``ended with code 1``.
+        is_hung: Whether it was killed for missing heartbeats.
+        output: Its last output lines; for a hung process, these include its stack.
     """
 
     reason: str
@@ -89,22 +89,22 @@ class Ending:
 
 
 class NodeProcess:
-    """A Node.js process; made and used on the loop.
+    """A Node.js process. Create and use it on the event loop.
 
     Attributes:
-        ended: Gives the `Ending`, after all that the process had said was handled.
-        pid: Its id; 0 until it runs.
-        silence_s: How long it may be silent from now on.
-        cleanups: Called on another thread when the process is gone.
+        ended: Resolves with the `Ending`, after all of its calls were handled.
+        pid: Its process ID; 0 until it starts.
+        silence_s: The current heartbeat timeout.
+        cleanups: Called in another thread after the process exits.
     """
 
     _on_bytes: Callable[[int], None] | None = None
-    """Is told how much has come, before it is handled."""
+    """Called with the size of received data, before it is handled."""
 
     def __init__(
         self, launch: Launch, handlers: Handlers, on_output: Callable[[str], None] | None = None
     ) -> None:
-        """Start the process; calls may be made at once.
+        """Start the process; calls may be made immediately.
 
         Args:
             launch: What to start.
@@ -134,7 +134,7 @@ class NodeProcess:
         threading.Thread(target=self._run, args=(launch,), name="vgd-nodejs", daemon=True).start()
 
     def pack(self, *call: Any) -> bytes:
-        """Return a call as it crosses; good for this process alone.
+        """Encode a call; the result is valid only for this process.
 
         Raises:
             ThrownError: A value is too deep or too large.
@@ -142,7 +142,7 @@ class NodeProcess:
         return self._codec.pack(call)
 
     def tell(self, *call: Any) -> None:
-        """Call a handler of the script: its name, then arguments. Packed at once, sent soon.
+        """Call a script handler by name. The call is encoded now and sent soon.
 
         Raises:
             ThrownError: A value is too deep or too large.
@@ -154,7 +154,7 @@ class NodeProcess:
                 self._loop.call_soon(self.flush)
 
     def exchange(self, call: tuple[Any, ...], timeout_s: float) -> None:
-        """Send a call of plain values now, and handle what the script says first, if it is soon.
+        """Send a call of plain values now, and handle the first reply within the timeout.
 
         Bytes arrive as a string, and must be UTF-8.
         """
@@ -165,17 +165,17 @@ class NodeProcess:
             self._receive()
 
     def flush(self) -> None:
-        """Send what was told, now."""
+        """Send the queued calls now."""
         self._is_flush_due = False
         self._calls.flush()
 
     @property
     def unsent_bytes(self) -> int:
-        """How much of what was told Node.js has not read."""
+        """The size of the queued calls that Node.js has not read."""
         return self._calls.unsent_bytes
 
     def read(self, is_reading: bool) -> None:
-        """Pause or resume reading; an unread process stands still once it has much to say."""
+        """Pause or resume reading; a paused process blocks once its buffer is full."""
         if is_reading != self._is_reading and not self.ended.done():
             self._is_reading = is_reading
             if is_reading:
@@ -184,7 +184,7 @@ class NodeProcess:
                 self._selector.remove_reader(self._answers.socket)
 
     def pump(self, timeout_s: float) -> bool:
-        """Hold up the loop until the script says something, and handle that; False: it is gone."""
+        """Block the loop until data arrives, and handle it; False if the process exited."""
         if self.ended.done():
             return False
         channels = (self._calls, self._answers)
@@ -195,7 +195,7 @@ class NodeProcess:
         return self._receive() is not None
 
     def kill(self, reason: str = "was stopped") -> None:
-        """End the process and those that it started, at once."""
+        """Kill the process and its children immediately."""
         self._kill_reason = self._kill_reason or reason
         child = self._child
         if child is not None and child.returncode is None:
@@ -211,7 +211,7 @@ class NodeProcess:
         await asyncio.shield(self.ended)
 
     def last_words(self) -> tuple[str, ...]:
-        """Return the last lines of a process that is ending; holds up the loop for a moment."""
+        """Return an exiting process's last output lines; blocks the loop for up to 1 s."""
         self._is_silent.wait(1.0)
         return tuple(self._output)
 
@@ -245,7 +245,7 @@ class NodeProcess:
         self._codec.release(collected)
 
     def _beat(self) -> None:
-        """Count silence in beats, not by the clock: a loop that was held up has heard nothing."""
+        """Send a heartbeat. Counting beats instead of time tolerates a blocked loop."""
         interval_s = min(1.0, self.silence_s / 4)
         limit_s = self.silence_s if self._has_answered else max(self.silence_s, START_S)
         if self._is_hung:
@@ -263,7 +263,7 @@ class NodeProcess:
         self._heartbeat = self._loop.call_later(interval_s, self._beat)
 
     def _run(self, launch: Launch) -> None:
-        """Start the process and wait for its end; on a thread of its own."""
+        """Start the process and wait for it to exit; runs in a dedicated thread."""
         channels = (self._calls, self._answers)
         command: tuple[str | Path, ...] = (
             *launch.launcher,

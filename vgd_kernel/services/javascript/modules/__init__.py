@@ -1,4 +1,4 @@
-"""Modules of Node.js for an isolate, where no Node.js is available.
+"""Implementations of Node.js modules for isolates, used when Node.js is not available.
 
 Each folder holds scripts that share one scope and return the modules that they define. Scripts call
 ``ask(kind, ...)`` for the work that the Python files beside them do. That work runs in the process

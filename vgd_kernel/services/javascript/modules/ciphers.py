@@ -1,7 +1,7 @@
-"""Ciphers, keys and signatures for the module ``crypto`` of JavaScript functions.
+"""Symmetric ciphers for the ``crypto`` module of JavaScript functions.
 
-Failures are told as ``{"code", "message"}`` in the words of Node.js 24. A cipher is worked anew on
-all that came so far: scripts hand in little, and so nothing has to be kept here.
+Failures are returned as ``{"code", "message"}``, worded as in Node.js 24. Each call reprocesses all
+data so far, which keeps this module stateless; scripts pass little data.
 """
 
 from __future__ import annotations
@@ -37,14 +37,13 @@ Told = dict[str, Any]
 
 
 class CipherError(Exception):
-    """What Node.js says of a wrong key or wrong data.
+    """A Node.js-style error for an invalid key or invalid data.
 
     Attributes:
         code: Its code; empty where it has none.
     """
 
     def __init__(self, code: str, message: str) -> None:
-        """Keep both."""
         super().__init__(message)
         self.code = code
 
@@ -97,7 +96,7 @@ def cipher(
     data: bytes,
     how: Mapping[str, Any],
 ) -> Told:
-    """Return what comes of all data so far: ``data``, at the end of an encryption also ``tag``."""
+    """Process all data so far and return ``data``, plus ``tag`` at the end of an encryption."""
     if name == "chacha20-poly1305":
         return _chacha(encrypts, key, iv or b"", data, how)
     algorithm, mode, block = _algorithm(name, key, iv)
@@ -133,7 +132,7 @@ _NO_TAG = "Unsupported state or unable to authenticate data"
 def _blocks(
     context: Any, data: bytes, block: int, *, encrypts: bool, how: Mapping[str, Any]
 ) -> bytes:
-    """Return whole blocks; a padding is added or taken off at the end."""
+    """Process complete blocks, adding or removing padding at the end."""
     padded = how["padded"]
     if not how["last"]:
         held = 1 if padded and not encrypts and data else 0  # the last block may be padding
@@ -179,7 +178,7 @@ def _chacha(
 
 
 def told(work: Callable[..., Told]) -> Callable[..., Told]:
-    """Return a function that tells what it raises in place of raising it."""
+    """Wrap a function so that it returns its errors instead of raising them."""
 
     def answer(*given: Any) -> Told:
         try:

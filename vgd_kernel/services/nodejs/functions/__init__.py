@@ -1,1 +1,1 @@
-"""The restricted Node.js companion, for function nodes that name modules."""
+"""The restricted Node.js sidecar for function nodes that use modules."""

@@ -1,11 +1,11 @@
-"""One Node.js process that function nodes call as they call an isolate; its end is ``host.js``.
+"""A Node.js sidecar that function nodes call like an isolate; ``host.js`` is its other side.
 
-A call is one write and one read, on the loop's own thread, which waits for it: so nothing else has
-its turn while a function runs, and the order between branches is that of an isolate. Questions of
-the code (contexts, ``msg.res``) are answered while it waits.
+A call is one write and one read that block the event loop, so nothing else runs meanwhile and
+branches execute in the same order as with an isolate. Requests from the code (contexts,
+``msg.res``) are answered during the wait.
 
-Callbacks run between calls. One that asks a question holds the loop until it is over, for the same
-reason: nobody may change a context value between its ``get`` and its ``set``.
+Callbacks run between calls. One that makes a request also blocks the loop until it finishes, so
+that a context value cannot change between its ``get`` and its ``set``.
 """
 
 from __future__ import annotations
@@ -31,26 +31,26 @@ from vgd_kernel.services.nodejs.process import (
 from vgd_kernel.system.process import Restarts
 
 LOOK_S = 0.05
-"""Time between two looks at the memory while a call lasts; between calls it is a second."""
+"""Interval between memory checks during a call; between calls it is one second."""
 
 SMALL_BYTES = 2**16
 QUICK_S = 0.005
 """A small call that is answered this soon needs none of the checks of a longer wait."""
 
 GRACE_S = 0.5
-"""What a process gets beyond a time limit to report it itself, and at the end to finish writing."""
+"""Extra time for the process to report a timeout itself, or to flush its output at stop."""
 
 REST_PAUSE_S = 0.02
 PROMPT_CALLS = 500
-"""Asking whether the process rests costs more than a call, so under traffic it is asked only after
-a pause. If no call came meanwhile, somebody may be waiting: then so many calls go without one."""
+"""An idle check costs more than a call, so under load it is delayed. If no call arrives during the
+delay, a caller may be waiting, so the next this many calls skip the delay."""
 
 STEADY_S = 30.0
-"""A process that has lived so long is started again without a pause."""
+"""A process that ran this long is restarted without backoff."""
 
 
 class _Process(NodeProcess):
-    """Calls back once all that came in one piece is handled and answered."""
+    """A `NodeProcess` that calls back after handling each received chunk."""
 
     def __init__(
         self,
@@ -64,7 +64,7 @@ class _Process(NodeProcess):
         super().__init__(launch, handlers, on_output)
 
     def detach(self) -> None:
-        """Ignore all that it says from now on, except its output."""
+        """Ignore everything from the process except its printed output."""
         self._on_received, self._on_bytes = lambda: None, None
         self._handlers = {**self._handlers, **dict.fromkeys(self._names, lambda *_: None)}
 
@@ -79,7 +79,6 @@ class FunctionCompanion:
     """Implements `vgd_kernel.model.js.sidecar.Sidecar`."""
 
     def __init__(self, launch: Launch, listener: SidecarListener, memory_bytes: int) -> None:
-        """Take what to start, and how much the process may hold."""
         self._launch = launch
         self._listener = listener
         self._memory_bytes = memory_bytes
@@ -98,7 +97,7 @@ class FunctionCompanion:
         self._answer = answer
 
     def provide(self, name: str) -> None:
-        """Do nothing: Node.js has its whole library."""
+        """Do nothing, because Node.js has its full standard library."""
 
     def evaluate(self, source: str, *, timeout_s: float = START_S) -> Any:
         """Evaluate a script and return its value (JSON types)."""
@@ -109,7 +108,7 @@ class FunctionCompanion:
         self._call(timeout_s, "load", list(modules))
 
     def enter(self, text: bytes, *, timeout_s: float = 10.0, settle: bool = False) -> bytes:
-        """Hand a text to ``__host.enter``; promises always settle before the result is taken."""
+        """Call ``__host.enter``; promises always settle before the result is read."""
         self._calls += 1
         effects = self._call(timeout_s, "enter", text)
         if self._effects:  # of callbacks that ran just before the call, or just after it
@@ -118,7 +117,7 @@ class FunctionCompanion:
         return effects.encode()
 
     async def rest(self) -> None:
-        """Wait until nothing is under way there but what listens for connections."""
+        """Wait until the process is idle, apart from listening sockets."""
         while self._process is not None and self._calls_at_rest != self._calls:
             if (calls := self._calls) >= self._pauses_from:
                 await asyncio.sleep(REST_PAUSE_S)
@@ -133,7 +132,7 @@ class FunctionCompanion:
             await self._rested.wait()
 
     def close(self) -> None:
-        """End the process at once."""
+        """Kill the process immediately."""
         if process := self._forget():
             process.kill()
 
@@ -169,7 +168,7 @@ class FunctionCompanion:
         is_over: Callable[[], bool],
         call: tuple[Any, ...] = (),
     ) -> None:
-        """Send a small call, if there is one, and hold up the loop until something is so.
+        """Send an optional small call, and block the loop until ``is_over`` returns true.
 
         Raises:
             CompanionEndedError: The process ended, or was ended for its time or its memory.
@@ -228,7 +227,7 @@ class FunctionCompanion:
         return "ended"
 
     def _on_bytes(self, count: int) -> None:
-        """Take note of what the process has sent or printed; there is no limit here."""
+        """A hook for subclasses that limit the process's output."""
 
     def _on_output(self, line: str) -> None:
         self._on_bytes(len(line))
@@ -260,7 +259,7 @@ class FunctionCompanion:
             self._listener.on_effects(effects.encode())
 
     def _excess(self, process: NodeProcess) -> str:
-        """Return the reason to end a process that holds too much; else nothing."""
+        """Return why the process must be killed for its resource use, or an empty string."""
         with suppress(psutil.Error):
             if process.pid and psutil.Process(process.pid).memory_info().rss > self._memory_bytes:
                 return f"used more than {self._memory_bytes >> 20} MiB and was stopped"
@@ -294,5 +293,5 @@ class FunctionCompanion:
 
 
 def _joined(lists: Sequence[str]) -> str:
-    """Return lists of JSON as one."""
+    """Concatenate JSON arrays."""
     return f"[{','.join(text[1:-1] for text in lists if text != '[]')}]"

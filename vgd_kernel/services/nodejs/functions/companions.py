@@ -1,4 +1,4 @@
-"""Starts Node.js for function nodes, with no more rights than the settings give their code."""
+"""Creates Node.js sidecars for function nodes, with the permissions that the settings allow."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ class FunctionCompanions:
     """Implements `vgd_kernel.model.js.sidecar.Sidecars`.
 
     Attributes:
-        node: The program; empty: the one that `find_nodejs` chooses.
+        node: The executable; if empty, `find_nodejs` chooses one.
         may_use_network: Whether code may open connections and ports.
-        memory_mib: Size of the heap; with its buffers the process may hold twice as much.
-        silence_s: How long a callback may keep the process from answering.
-        palette: Folder of the palette manager; has the packages that lie not beside the flows.
+        memory_mib: The heap size; including buffers, the process may use twice as much.
+        silence_s: The heartbeat timeout.
+        palette: The palette manager's folder, for packages that are not next to the flows.
     """
 
     node: str = ""
@@ -41,7 +41,7 @@ class FunctionCompanions:
     palette: Path | None = None
 
     def check(self, *, restricted: bool = True) -> None:
-        """Make sure that there is a Node.js."""
+        """Raise an error unless a suitable Node.js is installed."""
         self._nodejs(restricted=restricted)
 
     def _nodejs(self, *, restricted: bool) -> NodeJs:
@@ -51,7 +51,7 @@ class FunctionCompanions:
     def companion(
         self, limits: FlowLimits, environment: Mapping[str, str], listener: SidecarListener
     ) -> Sidecar:
-        """Return a new companion."""
+        """Return a new sidecar."""
         nodejs = self._nodejs(restricted=not limits.code_files)
         folder = Path(limits.module_folder).absolute()
         options = [f"--max-old-space-size={self.memory_mib}", "--no-warnings"]
@@ -99,7 +99,7 @@ class FunctionCompanions:
                 _HERE / "host.js",
                 folder=Path(scratch),
                 environment={**variables, "TMPDIR": scratch},
-                silence_s=max(policy.time_s, 2.0),  # a busy machine is no overstep
+                silence_s=max(policy.time_s, 2.0),  # tolerate a busy machine
                 launcher=launcher,
             )
             if not needs_nodejs:

@@ -1,8 +1,8 @@
-"""The process of one confined function node, and the watch over its limits.
+"""The process of one sandboxed function node, and the enforcement of its limits.
 
-The kernel keeps files, processes and sockets from it (`launcher`). Time, memory, output and the
-scratch folder are watched from here, and the answer to each is ``SIGKILL``: nothing relies on the
-engine, whose built-in functions cannot all be interrupted.
+The kernel blocks files, processes and sockets (`launcher`). This module monitors time, memory,
+output and the scratch folder, and enforces each with ``SIGKILL``, because some of the engine's
+built-in functions cannot be interrupted.
 """
 
 from __future__ import annotations
@@ -26,13 +26,13 @@ from vgd_kernel.services.nodejs.process import Ending, Handlers, Launch, NodePro
 from vgd_kernel.system.tasks import TaskSet
 
 ENGINE_MIB = 96
-"""What the process holds before any code runs (about 60 MiB), and room for its young objects."""
+"""The baseline memory of the process (about 60 MiB), plus room for young objects."""
 
 LOAD_CPU_S = 20.0
 """Processor time for loading the prelude, packages and the code."""
 
 _BRIEF_S = 0.005
-"""A call that is over so soon cannot have filled much; the look of each second will do."""
+"""A call this short cannot have used much, so the check every second is enough."""
 
 _MOST_FILES = 10_000
 _MOST_NAMES = 1000
@@ -51,7 +51,7 @@ class ConfinedProcess(FunctionCompanion):
         *,
         is_isolate: bool,
     ) -> None:
-        """Take what to start, given a scratch folder; ``is_isolate``: it is not Node.js."""
+        """``launch_in`` takes a scratch folder; ``is_isolate`` means bare V8, not Node.js."""
         super().__init__(launch_in(""), listener, (policy.memory_mib + ENGINE_MIB) * 2**20)
         self.overstep: Violation = "crash"
         self._launch_in, self._policy, self._is_isolate = launch_in, policy, is_isolate
@@ -67,7 +67,7 @@ class ConfinedProcess(FunctionCompanion):
             self._call(self._policy.time_s + LOAD_CPU_S, "provide", name)
 
     def enter(self, text: bytes, *, timeout_s: float = 10.0, settle: bool = False) -> bytes:
-        """Hand a text to ``__host.enter``, for no longer than the policy allows."""
+        """Call ``__host.enter`` within the policy's time limit."""
         limit_s = self._policy.time_s
         # a shorter limit is the node's own, which the isolate keeps without being killed
         self._options = (timeout_s if timeout_s < limit_s else 0, settle)
@@ -134,7 +134,7 @@ class ConfinedProcess(FunctionCompanion):
         return ""
 
     def _spent_s(self, pid: int) -> float:
-        """Return the processor time of this call, or of callbacks since they last were calm."""
+        """Return the CPU time of this call, or of callbacks since they were last idle."""
         now_s, cpu_s = monotonic(), float(sum(psutil.Process(pid).cpu_times()[:2]))
         (looked_s, then_s), self._looked = self._looked, (now_s, cpu_s)
         if not self._is_waiting and cpu_s - then_s < (now_s - looked_s) / 10:
@@ -166,7 +166,7 @@ class ConfinedProcess(FunctionCompanion):
             self._lose(process, reason)
 
     def _allows(self, host: str, port: int) -> bool:
-        """Tell whether a name is allowed, or an address that an allowed name has led to."""
+        """Return whether a host is allowed, or is an address of an allowed host."""
         if self._policy.allows(host, port):
             if len(self._addresses) >= _MOST_NAMES:
                 del self._addresses[next(iter(self._addresses))]
@@ -193,7 +193,7 @@ class ConfinedProcess(FunctionCompanion):
 
 
 def _is_fuller(folder: str, size_bytes: int) -> bool:
-    """Tell whether a folder holds more than so many bytes, or too many files."""
+    """Return whether a folder exceeds the size or file count limit."""
     folders, count = [folder], 0
     while folders:
         with suppress(OSError), os.scandir(folders.pop()) as entries:

@@ -1,5 +1,5 @@
-// What Node.js's permission model leaves open. Before version 25 it knows nothing of the network, so
-// the modules refuse: that stops packages and mistakes, but not code that is written to get past it.
+// Blocks what Node.js's permission model does not cover. Before version 25 it ignores the network,
+// so this patches the modules, which stops packages and mistakes but not deliberate bypasses.
 'use strict';
 const net = require('node:net');
 
@@ -8,7 +8,7 @@ function denied(what, setting) {
   return Object.assign(new Error(text), { code: 'ERR_ACCESS_DENIED' });
 }
 
-/** Let methods throw the error that `check` returns for their arguments, if any. */
+/** Wrap methods so that they throw the error that `check` returns for their arguments, if any. */
 function guard(object, names, check) {
   for (const name of names) {
     const original = object[name];

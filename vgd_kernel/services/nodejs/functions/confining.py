@@ -1,4 +1,4 @@
-"""What a policy and this machine make of the process of a confined function."""
+"""Builds the launcher command that sandboxes a function node's process."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ _CREATE_RULESET, _GET_SECCOMP = 444, 21
 
 
 def launcher_for(policy: Policy, readable: Iterable[str], *, is_isolate: bool) -> tuple[str, ...]:
-    """Return the command that confines a process.
+    """Return the command prefix that sandboxes a process.
 
     Raises:
-        SandboxError: This machine cannot do it as well as the policy demands.
+        SandboxError: This machine's sandbox level is below the policy's minimum.
     """
     ports = [] if is_isolate else _ports(policy)
     layers, version = _layers()

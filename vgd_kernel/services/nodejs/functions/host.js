@@ -1,5 +1,5 @@
-// Node.js in the place of an isolate: gives the scripts of function nodes `__host` and `__parts`.
-// The other end is companion.py.
+// The entry point of the function sidecar. Like an isolate, it gives function nodes `__host` and
+// `__parts`. The Python side is sidecar.py.
 'use strict';
 const vm = require('node:vm');
 const border = require('../scripts/border');
@@ -38,7 +38,7 @@ function endCallback() {
   }
 }
 
-/** Take note that code did something; outside of a call Python hears of it when that is over. */
+/** Record activity; outside of a call, Python is notified when the callback finishes. */
 function stir() {
   if (isInCall || isEndDue) return;
   isEndDue = true;
@@ -71,7 +71,7 @@ const host = {
 };
 Object.defineProperties(globalThis, { __host: { value: host }, __parts: { value: parts } });
 
-/** Do a piece of a call; what it has begun settles before the next message runs. */
+/** Run one step of a call; its promises settle before the next message runs. */
 function step(work) {
   try {
     const text = work();

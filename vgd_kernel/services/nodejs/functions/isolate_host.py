@@ -1,4 +1,4 @@
-"""An isolate in a process of its own, which answers as ``host.js`` does; see `companion`."""
+"""Runs a V8 isolate in its own process, speaking the same protocol as ``host.js``."""
 
 from __future__ import annotations
 
@@ -13,14 +13,13 @@ from vgd_kernel.model.errors import ExpressionError, NodeMemoryError, NodeTimeou
 from vgd_kernel.services.javascript import MiniRacerFactory
 
 _NEVER_S = 1e6
-"""Time limit of the isolate where the other side keeps one."""
+"""The isolate's timeout when the parent process enforces the limit."""
 
 
 class IsolateHost:
     """Carries out the calls that come over two sockets."""
 
     def __init__(self, calls: int, answers: int, memory_mib: int) -> None:
-        """Take the descriptors of the channels."""
         self._calls = socket.socket(fileno=calls).makefile("rb")
         self._answers = socket.socket(fileno=answers).makefile("rwb")
         self._isolate = MiniRacerFactory(memory_mib * 2**20).isolate("confined")

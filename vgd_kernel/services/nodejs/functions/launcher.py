@@ -1,4 +1,4 @@
-"""Confines its own process, then becomes Node.js or holds an isolate.
+"""Sandboxes its own process, then executes Node.js or hosts an isolate.
 
     python -m vgd_kernel.services.nodejs.functions.launcher RULES PROGRAM ARGUMENT…
 
@@ -23,7 +23,7 @@ _SPARE_MIB = 1024
 
 
 class Rules(TypedDict):
-    """What the process may do.
+    """The restrictions of the process.
 
     Attributes:
         is_isolate: It holds an isolate; the program is not started.
@@ -67,7 +67,7 @@ def confine(rules: Rules, program: str) -> None:
 
 
 def main() -> None:
-    """Do what the command line says; never returns."""
+    """Apply the rules and run the program; never returns."""
     rules: Rules = json.loads(sys.argv[1])
     command = sys.argv[2:]
     confine(rules, command[0])

@@ -1,4 +1,4 @@
-// Loads what a function node names, from the flows' folder or one above it, else the palette's.
+// Loads a function node's modules from the flow's folder, its ancestors, or the palette.
 'use strict';
 const fs = require('node:fs');
 const { createRequire } = require('node:module');
@@ -8,7 +8,7 @@ const vm = require('node:vm');
 
 const ONLY_BY_IMPORT = /^ERR_(REQUIRE_ESM|REQUIRE_ASYNC_MODULE|PACKAGE_PATH_NOT_EXPORTED)$/;
 
-/** Of an ES module its default, where it has one, as in Node-RED. */
+/** The default export of an ES module, if it has one, as in Node-RED. */
 const main = exported => (types.isModuleNamespaceObject(exported) && exported.default) || exported;
 
 const packageOf = name => /^(?:@[^/]+\/)?[^/]+/.exec(name)[0];
@@ -21,7 +21,7 @@ function has(folder, name) {
   }
 }
 
-/** Where to look; asked of the disk, since Node.js remembers packages that it has missed. */
+/** The folder to resolve from. Checks the disk, because Node.js caches failed lookups. */
 function homeOf(name, folder, palette) {
   for (let place = folder; !has(place, name); place = path.dirname(place))
     if (place === path.dirname(place)) return palette && has(palette, name) ? palette : folder;

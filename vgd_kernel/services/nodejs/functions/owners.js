@@ -1,4 +1,4 @@
-// Which function node a callback belongs to, and what each one has opened: that is closed with it.
+// Tracks the function node that owns each callback and resource, so that they close with it.
 'use strict';
 const { AsyncLocalStorage } = require('node:async_hooks');
 const { subscribe } = require('node:diagnostics_channel');
@@ -14,7 +14,7 @@ function own(thing, close) {
   queueMicrotask(() => thing.once('close', () => open.delete(close))); // it may be half made
 }
 
-// What only listens is a source of messages: a run is idle beside it.
+// A listening server is a message source, so it does not keep a run busy.
 subscribe('tracing:net.server.listen:asyncStart', ({ server }) => {
   own(server.unref(), () => server.close());
   const key = owner.getStore();

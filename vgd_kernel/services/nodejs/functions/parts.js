@@ -1,11 +1,11 @@
-// What the scripts of function nodes take from their engine: here, Node.js's own library.
+// The built-ins that function node scripts need from their engine, taken from Node.js.
 'use strict';
 const { EventEmitter } = require('node:events');
 const util = require('node:util');
 
 const { types } = util;
 
-/** An error as Node.js's own are: as a text it names its code. */
+/** Create an error whose string form includes its code, like Node.js's own errors. */
 function fault(Kind, code, text) {
   const error = Object.assign(new Kind(text), { code });
   return Object.defineProperty(error, 'toString', {
@@ -30,7 +30,7 @@ module.exports = {
   isPromise: types.isPromise,
   isRegExp: types.isRegExp,
   isSet: types.isSet,
-  /** Connections, streams and clients: what is in them is nobody's data. */
+  /** Connections, streams and clients, whose properties are not message data. */
   isOpaque: value => value instanceof EventEmitter || value instanceof EventTarget,
   tagOf: value => Object.prototype.toString.call(value)
 };

@@ -1,5 +1,5 @@
-// The sandbox as confined code meets it: connections by name, and errors that say what was refused.
-// The kernel knows only ports, so here each address is checked too; confined.py has the rules.
+// Enforces the sandbox's host rules in Node.js, and explains denied operations. The kernel filters
+// only ports, so each address is also checked here against the rules in confined.py.
 'use strict';
 const dgram = require('node:dgram');
 const dns = require('node:dns');
@@ -106,7 +106,7 @@ function refusalBehind(error) {
   return null;
 }
 
-/** Let an error that the sandbox has caused say so, since Node.js's own text names its options. */
+/** Rewrite an error that the sandbox caused, since Node.js's message refers to its own options. */
 function explain(error) {
   const reason = refusalBehind(error);
   if (reason) Object.assign(error, { code: reason.code, message: reason.message });

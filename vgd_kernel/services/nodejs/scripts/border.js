@@ -1,18 +1,17 @@
-// This process's end of the border; ../process.py is the other one.
-//
-// Calls of Python come over one channel and are handled by the event loop. All that goes to Python
-// is written to a second one, in order and blocking: so a question can wait for its answer in the
-// middle of a call, and a Python that does not read slows this process down.
+// The Node.js side of the connection to Python (../process.py). Calls from Python arrive on one
+// channel and are handled by the event loop. Calls to Python are written to a second one, in order
+// and blocking, so a request can wait for its reply mid-call and a slow Python applies
+// back-pressure.
 'use strict';
 const fs = require('node:fs');
 const net = require('node:net');
 const codec = require('./codec');
 
-/** More than this is written at once, so that a loop that sends meets back-pressure. */
+/** Larger batches are flushed immediately, so that a sending loop meets back-pressure. */
 const BATCH_BYTES = 32768;
 /** Heartbeats between collections, while Python holds objects that may be large. */
 const COLLECT_EVERY = 5;
-/** The delay of what can wait, and the same under steady traffic that nobody looks at. */
+/** The delay of low-priority calls: normally, and under steady traffic without viewers. */
 const [LATE_MS, STEADY_LATE_MS] = [100, 1000];
 const STEADY_WAITS = 10;
 
@@ -33,7 +32,7 @@ let packer = new codec.Packer();
 let isDue = false;
 let beats = 0;
 
-/** Write what has been told. */
+/** Write the queued calls. */
 function flush() {
   try {
     for (let at = 0; at < packer.at;) at += writeSync(out, packer.bytes, at, packer.at - at);
@@ -55,7 +54,7 @@ function schedule() {
   isDue = true;
 }
 
-/** Call a handler of Python. Packed at once: what cannot be packed throws here, and alone. */
+/** Call a Python handler. The call is encoded now, so an invalid value throws only here. */
 function tell(...call) {
   packer.frame(call);
   if (packer.at > BATCH_BYTES) flush();
@@ -77,7 +76,7 @@ function wait() {
   isWaiting = true;
 }
 
-/** As `tell`, for what is not worth waking Python: written with the next call, or after a delay. */
+/** Like `tell`, for low-priority calls: written with the next call, or after a delay. */
 function tellLater(...call) {
   packer.frame(call);
   if (packer.at > BATCH_BYTES) flush();
@@ -90,7 +89,7 @@ function beforeLateFlush(call) {
   wait();
 }
 
-/** Like `tell`, but written now, with all that was told before. */
+/** Like `tell`, but flushes immediately. */
 function tellNow(...call) {
   packer.frame(call);
   flush();
@@ -112,7 +111,7 @@ function ask(...call) {
   return value;
 }
 
-/** Call once, before what this turn of the event loop has told is written. */
+/** Call once, before this event loop iteration's calls are flushed. */
 function atTurnEnd(call) {
   turnEnds.push(call);
   schedule();

@@ -1,5 +1,5 @@
-// Values on their way to Python and back; ../codec.py describes the format.
-// Kinds are told by `util.types`: `instanceof` fails for what code in a `vm` context has made.
+// Encodes and decodes values for Python; ../codec.py describes the format. Types are detected with
+// `util.types`, because `instanceof` fails for objects from a `vm` context.
 'use strict';
 const { EventEmitter } = require('node:events');
 const { isDeepStrictEqual, types } = require('node:util');
@@ -14,7 +14,7 @@ const MAX_BYTES = 256 * 2 ** 20;
 const [FIRST_MS, LAST_MS] = [-62135596800000, 253402300799999]; // Python's years 1 to 9999
 const ERRORS = { EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError };
 
-/** Under this key stands a function with Python's number: clones of messages share functions. */
+/** The key of a function that holds Python's handle; message clones share functions. */
 const TICKET = Symbol('python');
 
 /** An object that stays in Python, such as `msg.res` or a table. */
@@ -234,7 +234,7 @@ class Unpacker extends Reader {
     }
   }
 
-  /** The object itself while nobody has changed it, so that its private fields are there. */
+  /** Return the original object if it is unchanged, which preserves its private fields. */
   instance(original) {
     const index = this.seen.length;
     const copy = this.note(Object.create(Object.getPrototypeOf(original)));
@@ -272,7 +272,7 @@ const codec = {
   adopt() {},
   /** How many objects Python holds for this process. */
   heldCount: 0,
-  /** Forget what Python has let go of; returns the numbers that Python may forget in turn. */
+  /** Drop the handles that Python released, and return those that Python may drop. */
   exchange(numbers) {
     for (const number of numbers) lent.delete(number);
     return collected.splice(0);

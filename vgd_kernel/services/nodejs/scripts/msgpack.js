@@ -1,5 +1,5 @@
-// MessagePack's own types, written and read one at a time. No library: functions run on a bare
-// Node.js, and the libraries know neither circles nor the values of another realm.
+// A minimal MessagePack writer and reader. Functions run on a bare Node.js, and libraries handle
+// neither cycles nor values from another realm.
 'use strict';
 
 class Writer {
@@ -82,7 +82,7 @@ class Writer {
   }
 }
 
-/** Reads what has no parts; a subclass says what `array`, `map` and `extension` make. */
+/** Reads scalar values; a subclass implements `array`, `map` and `extension`. */
 class Reader {
   constructor(bytes) {
     this.bytes = bytes;

@@ -1,5 +1,6 @@
-// Buffer of Node.js, and the errors of its modules. Source of names, results and errors: Node.js 24, documentation of
-// "Buffer" and "Errors". The scripts of function nodes share what they make by __parts.
+// String encodings for Buffer, and Node.js-style errors. Names, results and errors follow the
+// Node.js 24 documentation of "Buffer" and "Errors". The scripts share their exports through
+// __parts.
 
 const HEX = Array.from({ length: 256 }, (_, i) => i.toString(16).padStart(2, '0'));
 const { toBase64, toHex } = Uint8Array.prototype;
@@ -9,7 +10,7 @@ for (let i = 0; i < 64; i++) B64_VALUES[B64.charCodeAt(i)] = i;
 B64_VALUES[45] = 62;
 B64_VALUES[95] = 63; // - and _ of URLs
 
-// The codes have realms of their own, so that instanceof does not tell what a value of theirs is.
+// Each function has its own realm, so instanceof is unreliable for its values.
 const tagOf = value => Object.prototype.toString.call(value);
 const tagged = (Kind, tag) => value =>
   value instanceof Kind || (typeof value === 'object' && value !== null && tagOf(value) === tag);
@@ -18,8 +19,8 @@ const isBytes = tagged(Uint8Array, '[object Uint8Array]'),
     tagged(ArrayBuffer, '[object ArrayBuffer]')(value) ||
     tagOf(value) === '[object SharedArrayBuffer]';
 
-// -- errors ----------------------------------------------------------------------------------
-// An error as the C++ part of Node.js makes them, and one of its JavaScript part, whose text names the code.
+// `thrown` mimics errors from Node.js's C++ code; `fault` mimics those from its JavaScript code,
+// whose message includes the error code.
 const thrown = (Kind, code, text) => Object.assign(new Kind(text), { code });
 function fault(Kind, code, text) {
   const error = thrown(Kind, code, text),
@@ -123,7 +124,7 @@ function characters(units) {
     out += String.fromCharCode.apply(null, units.subarray(i, i + CHUNK));
   return out;
 }
-// What is no UTF-8 becomes U+FFFD, once for the longest piece that could have begun a character (Encoding Standard, 4.1).
+// Each maximal invalid UTF-8 subsequence becomes one U+FFFD (Encoding Standard, 4.1).
 function fromUtf8(bytes) {
   let n = 0;
   while (n < bytes.length && bytes[n] < 0x80) n++;
@@ -159,7 +160,7 @@ function fromUtf8(bytes) {
   }
   return characters(out.subarray(0, n));
 }
-// What V8 reads at once; else null: Node.js takes what is spelled wrong up to there, or without it.
+// Try V8's strict decoder. Returns null for malformed input, which Node.js decodes leniently.
 const atOnce = read => {
   try {
     return read();
@@ -240,7 +241,7 @@ function codec(name) {
   return CODECS[found];
 }
 const encode = (text, encoding) => codec(encoding)[0](text);
-// How many bytes are whole characters; the others begin one whose rest is still to come.
+// The number of bytes that form complete characters; the rest start an incomplete one.
 function wholeLength(bytes, encoding) {
   const end = bytes.length;
   if (encoding === 'utf16le') {

@@ -1,5 +1,5 @@
-// The module util of Node.js, but for inspect and format, which come in a bundle. Source of names, results and errors:
-// Node.js 24, documentation of "Util".
+// Type checks for the util module; inspect and format come from a bundle. Names, results and errors
+// follow the Node.js 24 documentation of "Util".
 
 const parts = globalThis.__parts;
 const { Buffer, fault, isArrayBuffer, isBytes, mustBe, tagOf, tagged, utf8, wholeLength } = parts;

@@ -1,4 +1,4 @@
-// TextEncoder and TextDecoder. The host reads what is neither UTF-8, UTF-16 nor Latin-1.
+// TextEncoder and TextDecoder. Python decodes encodings other than UTF-8, UTF-16 and Latin-1.
 
 class TextEncoder {
   get encoding() {

@@ -1,4 +1,4 @@
-// What else the module util has, and the list of the modules that an isolate has.
+// The rest of the util module, and the registry of an isolate's modules.
 
 function equal(a, b, strict = true, seen = new Map()) {
   if (strict ? Object.is(a, b) : a == b || (a !== a && b !== b)) return true;

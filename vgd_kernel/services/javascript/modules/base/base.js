@@ -1,4 +1,4 @@
-// What the modules share: calls to Python, callbacks, and the error for what only Node.js has.
+// Helpers for all modules: calls to Python, callbacks, and errors for unsupported features.
 
 const parts = globalThis.__parts;
 const { Buffer, isBytes, mustBe } = parts;

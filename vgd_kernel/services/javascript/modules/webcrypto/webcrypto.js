@@ -306,7 +306,7 @@ const subtle = {
       ...rest
     )
 };
-// What was asked for comes in a later turn, as from Node.js's threads.
+// Results arrive in a later event loop iteration, as they do from Node.js's thread pool.
 for (const [name, work] of Object.entries(subtle)) {
   subtle[name] = async (...args) => {
     const found = await work(...args);

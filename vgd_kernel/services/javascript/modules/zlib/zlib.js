@@ -18,7 +18,7 @@ let lastStream = 0;
 const Z_NO_FLUSH = 0,
   Z_FULL_FLUSH = 3,
   Z_FINISH = 4;
-const flushes = new WeakMap(); // pieces that ask for all that there is, to how much that is
+const flushes = new WeakMap(); // marker chunks that request a flush, to their flush mode
 function kindOf(name, title) {
   const { Transform } = modules.stream;
   const Kind = {
@@ -69,7 +69,7 @@ function kindOf(name, title) {
       this.reset();
       done(error);
     },
-    // What was written comes out, though more will follow.
+    // Emit everything written so far, without ending the stream.
     flush(kind, back) {
       if (typeof kind === 'function') [kind, back] = [undefined, kind];
       if (this.writableEnded) {
@@ -156,7 +156,7 @@ for (const name of [
     return work('zlib', name, bytesOf(data), { level, most, params });
   };
   zlib[name + 'Sync'] = call;
-  // The class of streams that do the same; made when somebody asks, because the module stream comes later.
+  // The matching stream class, created lazily because the stream module loads later.
   const title = name[0].toUpperCase() + name.slice(1);
   let Kind = null;
   Object.defineProperty(zlib, title, {
