@@ -79,7 +79,7 @@ def test_a_flow_and_its_canvas_name_the_type_that_failed_to_load(tmp_path, monke
 def test_a_canvas_that_fails_to_load_says_why_it_is_a_picture(monkeypatch, caplog):
     monkeypatch.setitem(sys.modules, "vgd_kernel.notebook.canvas", None)
     assert "image/svg+xml" in Flow()._repr_mimebundle_()[0]
-    assert "only a picture: An installed package failed to load" in caplog.text
+    assert "only a static image: An installed package failed to load" in caplog.text
 
 
 @pytest.mark.parametrize(

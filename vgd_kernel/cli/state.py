@@ -59,7 +59,7 @@ def run(arguments: argparse.Namespace) -> int:
         {
             "name": each.path.name,
             "folder": each.origin.path,
-            "standing": "here" if each.path == state else _standing(each),
+            "standing": "here" if each.path == state else _standing(each, arguments.json),
             "jobs": each.jobs,
             "deployments": each.deployments,
         }
@@ -69,9 +69,9 @@ def run(arguments: argparse.Namespace) -> int:
     return 0
 
 
-def _standing(state: KeptState) -> str:
+def _standing(state: KeptState, as_json: bool) -> str:
     if state.origin.set_aside:
-        return "set aside"
+        return "set aside" if as_json else "replaced"  # scripts read the JSON value
     if state.is_used():
         return "in use"
     return "moved or gone" if state.origin.path else "not known"

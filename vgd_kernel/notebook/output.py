@@ -52,7 +52,7 @@ def output_of(flow: Flow) -> tuple[dict[str, Any], dict[str, Any]]:
     except ImportError as error:
         if not is_missing(error) or error.name != "anywidget":  # an edge worker has no Jupyter
             reason = import_failure(error, "full")
-            logging.getLogger(__name__).error("The canvas is only a picture: %s", reason)
+            logging.getLogger(__name__).error("The canvas is only a static image: %s", reason)
         return saved_output(flow), {}
     return {**shown, **saved_output(flow)}, metadata
 

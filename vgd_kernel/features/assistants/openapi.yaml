@@ -41,7 +41,7 @@ paths:
         "403": {$ref: "#/components/responses/Refused"}
   /canvases/edits:
     post:
-      summary: Propose an edit on an open canvas, where a person accepts or rejects it.
+      summary: Propose an edit on an open canvas, where the user accepts or rejects it.
       operationId: proposeCanvasEdit
       x-permission: flows:change
       requestBody:

@@ -2,7 +2,7 @@ paths:
   /offers/{name}/{path}:
     parameters:
       - {name: name, in: path, required: true, schema: {type: string}, description: The deployment name.}
-      - {name: path, in: path, required: true, schema: {type: string}, description: "The offer's name and a subpath, such as `shipping/mcp`."}
+      - {name: path, in: path, required: true, schema: {type: string}, description: "The offer node's name and a subpath, such as `shipping/mcp`."}
     get:
       summary: Get a resource from a deployment's published tools, such as the agent card or OpenAPI document.
       operationId: readOffer
@@ -1079,7 +1079,7 @@ components:
               node: {type: string, description: The node ID. Empty if only the worker knows the route.}
               name: {type: string, description: Name of the node.}
               kind: {enum: [http, websocket, chat, dashboard, offer, questions]}
-              method: {type: string, description: Uppercase; empty for WebSockets and offers.}
+              method: {type: string, description: Uppercase; empty for WebSockets and published tools.}
               url: {type: string, description: "May contain parameters, such as /orders/:id."}
         url_notes: {type: array, items: {type: string}, description: Explanations for URLs with a nondefault port or path.}
         rollout: {oneOf: [{$ref: "#/components/schemas/Rollout"}, {type: "null"}]}

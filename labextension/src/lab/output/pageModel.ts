@@ -1,8 +1,8 @@
 /**
- * A flow's widget in the kernel, over a comm of this page (`vgd_kernel/notebook/widget.py`).
+ * A widget model for a flow, over this page's own comm (`vgd_kernel/notebook/widget.py`).
  *
- * It stands where the model of Jupyter's widgets stands elsewhere, and waits for nobody: neither for
- * the notebook's widget manager, nor for code that the kernel would send.
+ * It replaces the ipywidgets model, so it waits neither for the notebook's widget manager nor for
+ * code from the kernel.
  */
 
 import { KernelMessage, type Kernel } from '@jupyterlab/services';

@@ -118,7 +118,7 @@ async def test_the_verdict_names_devices_that_never_ran_the_revision(fleet):
     await fleet.deploy(flow("env.get('LINE')", repeat=""), device_environment=values)
     await until(lambda: "2 of 3 devices; 1 failing (c)" in fleet.status["reason"])
     await fleet.deploy(flow("2 * env.get('LINE')", repeat=""), {"duration_s": 0.1})
-    assert "Already failing and not judged: c." in await fleet.ended()
+    assert "Already failing and not evaluated: c." in await fleet.ended()
 
 
 async def test_offline_devices_are_remembered_and_catch_up(fleet):

@@ -283,7 +283,7 @@ def test_scanned_pages_are_recognized_or_named_even_under_a_stamp(monkeypatch):
     for _ in range(2):
         writer.append(io.BytesIO(scan("No pets.")))
     monkeypatch.setattr(ocr, "find_spec", lambda _: None)
-    gaps = ["page 2 has unread pictures", "pages 3, 4 have no text"]
+    gaps = ["page 2 has unread images", "pages 3, 4 have no text"]
     assert read("a.pdf", saved(writer), gaps=gaps, ocr=True) == {
         "page 1": "Cover",
         "page 2": "Copy 7",

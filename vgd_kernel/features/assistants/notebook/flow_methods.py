@@ -119,7 +119,7 @@ class FlowAssistant(BaseFlow):
             model: A *chat model* node of the flow, or a dict of such a node's fields. Defaults to
                 the model under ``[assistant]`` in the settings, or else the flow's first one.
             selection: The nodes that the request is about.
-            samples: Also send sample values and error texts. Secrets are never sent.
+            samples: Also send sample values and error messages. Secrets are never sent.
             repairs: How often a proposal with errors is sent back to the model.
 
         Raises:

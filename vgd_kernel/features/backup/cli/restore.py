@@ -70,7 +70,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--same-paths", action="store_true", help="restore those folders to their original paths"
     )
     parser.add_argument(
-        "--replace", action="store_true", help="move existing files aside; nothing is deleted"
+        "--replace",
+        action="store_true",
+        help="move existing files to a sibling folder; nothing is deleted",
     )
     parser.add_argument(
         "--passphrase-file",

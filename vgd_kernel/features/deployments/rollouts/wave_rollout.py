@@ -299,7 +299,7 @@ class WaveRollout(RolloutState):
         if self.waves.failures:
             text += f" Within the allowed failures, {self.waves.reason}."
         if self.still_failing:
-            text += f" Already failing and not judged: {listed(self.still_failing)}."
+            text += f" Already failing and not evaluated: {listed(self.still_failing)}."
         return text + (" Offline devices get it when they reconnect." if self.offline else "")
 
     def text(self, revision: int) -> str:

@@ -37,7 +37,7 @@ class Load(Node):
     | Format | One document for each |
     | --- | --- |
     | Markdown, reStructuredText, HTML, Word, OpenDocument text, RTF, EPUB | `heading` |
-    | PDF, pictures | `page` |
+    | PDF, images | `page` |
     | PowerPoint, OpenDocument presentation | `slide` |
     | Email (`.eml`, `.msg`, `.mbox`) | message and `attachment` |
     | Notebook | `cell`, under its `heading` |
@@ -102,7 +102,7 @@ class Load(Node):
     ocr: Literal["auto", "off"] = Field(
         default="auto",
         title="OCR",
-        description="With auto, scans and pictures are read if visualgriddev[ocr] is installed.",
+        description="With auto, scans and images are read if visualgriddev[ocr] is installed.",
     )
 
     def input_files(self) -> Iterable[Input]:

@@ -34,9 +34,9 @@ _cache: dict[bytes, tuple[list[Line], int]] = {}
 def obstacle(reading: ReadContext) -> str:
     """Return the instructions for enabling OCR; empty if it can run."""
     if not reading.ocr:
-        return "Run OCR on scanned files and pictures by setting OCR to auto"
+        return "Run OCR on scanned files and images by setting OCR to auto"
     if find_spec("rapidocr") is None:
-        return f"Run OCR on scanned files and pictures with {install_command('ocr')}"
+        return f"Run OCR on scanned files and images with {install_command('ocr')}"
     return ""
 
 
@@ -115,7 +115,7 @@ def read_image(data: bytes, reading: ReadContext) -> list[Document]:
     from PIL import Image, ImageSequence
 
     if remedy := obstacle(reading):
-        raise ValueError(f"it is a picture. {remedy}")
+        raise ValueError(f"it is an image. {remedy}")
     documents = []
     with Image.open(io.BytesIO(data), formats=_FORMATS) as image:
         frames = ImageSequence.Iterator(image) if image.format == "TIFF" else [image]
@@ -140,7 +140,7 @@ def picture_text(data: bytes, name: str, reading: ReadContext) -> str:
                 return ""
             if not (remedy := obstacle(reading)):
                 return _text(image, f"picture {name}", reading)
-            reading.gaps.append(f"its pictures were not read. {remedy}")
+            reading.gaps.append(f"its images were not read. {remedy}")
     except (OSError, SyntaxError, ValueError, Image.DecompressionBombError):
         reading.gaps.append(f"picture {name} is a drawing, damaged or too large, and was not read")
     return ""

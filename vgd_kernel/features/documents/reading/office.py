@@ -229,7 +229,7 @@ _WORD_STORIES = {"headers and footers": (0x54, 16), "comments": (0x5C, 0), "text
 
 _WORD_SUPERSCRIPT = b"\x48\x2a\x01"  # sprmCIss
 _EXCEL_RECORDS = {
-    0x14: "headers", 0x15: "footers", 0x5D: "comments, text boxes or pictures", 0x1002: "charts",
+    0x14: "headers", 0x15: "footers", 0x5D: "comments, text boxes or images", 0x1002: "charts",
 }  # fmt: skip
 _RTF_SCRIPT = re.compile(
     rb"(?<!\\)(\\(super|sub)(?![a-z]) ?"

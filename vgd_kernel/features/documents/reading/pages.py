@@ -83,7 +83,7 @@ def read_html(text: str, reading: ReadContext, *, is_book: bool = False) -> list
         _number_items(node)
     documents = _sections([page.body or page.root], reading)
     if not documents and not is_book and (has_scripts or page.css_first("img")):
-        reading.gaps.append("it has only scripts or linked pictures. Print it to a PDF")
+        reading.gaps.append("it has only scripts or linked images. Print it to a PDF")
     return documents
 
 

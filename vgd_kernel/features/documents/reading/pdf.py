@@ -35,7 +35,7 @@ _OUTLINE_SEGMENTS = 100
 """Path segments on a page without text that may be letters converted to outlines."""
 
 _LIGATURES = str.maketrans({"ﬀ": "ff", "ﬁ": "fi", "ﬂ": "fl", "ﬃ": "ffi", "ﬄ": "ffl"})
-_NO_TEXT, _PICTURES, _UNDECODED = "no text", "unread pictures", "text that cannot be decoded"
+_NO_TEXT, _PICTURES, _UNDECODED = "no text", "unread images", "text that cannot be decoded"
 _lock = threading.Lock()
 """PDFium is not thread-safe, even across documents."""
 

@@ -148,7 +148,7 @@ def _scan_file(
         _has(line.removeprefix(b"\xef\xbb\xbf"), rf"\A{layout.row(allows_gaps=True)}\z")
         for line in header
     ):
-        raise NotScannedError("a repeated header could not be told from the data")
+        raise NotScannedError("a repeated header could not be distinguished from the data")
     label = body.splitlines()[-1].decode().split(layout.separator)[0].strip('"')
     if options.footer_rows is None and (
         not label or re.match(TOTAL, label) or re.match(MEAN, label)

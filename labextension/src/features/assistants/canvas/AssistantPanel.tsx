@@ -164,7 +164,7 @@ export function AssistantPanel({ graph }: { readonly graph: Graph }): JSX.Elemen
               session.set({ samples: event.target.checked });
             }}
           />
-          Share sample values and error texts
+          Share sample values and error messages
         </label>
       </footer>
     </div>
