@@ -22,7 +22,7 @@ export class ApiError extends Error {
 export type Query = Readonly<Record<string, string | readonly string[]>>;
 
 export class Api {
-  /** §param space A hub space other than the user's own. */
+  /** @param space A hub space other than the user's own. */
   constructor(
     private readonly settings: ServerConnection.ISettings,
     readonly space = ''

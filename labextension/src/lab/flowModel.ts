@@ -88,7 +88,7 @@ export class FlowModelFactory implements DocumentRegistry.IModelFactory<FlowMode
   private disposed = false;
 
   /**
-   * §param contentType The name of the server's shared document type with real-time collaboration.
+   * @param contentType The name of the server's shared document type with real-time collaboration.
    * Otherwise `file`, because the contents manager knows no other type.
    */
   constructor(readonly contentType: Contents.ContentType) {}

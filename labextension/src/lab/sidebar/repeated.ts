@@ -13,9 +13,9 @@ export class Repeated {
   private turn = 0;
 
   /**
-   * §param poll Fetches data and returns a function that applies it, which is not called if a later
+   * @param poll Fetches data and returns a function that applies it, which is not called if a later
    * poll has started.
-   * §param fail Called with the error text of a failed poll.
+   * @param fail Called with the error text of a failed poll.
    */
   constructor(
     private readonly look: () => Promise<() => void>,

@@ -36,8 +36,8 @@ export class SideStore<Facts extends object> {
   );
 
   /**
-   * §param facts The initial data.
-   * §param lookUp Fetches the data from the server.
+   * @param facts The initial data.
+   * @param lookUp Fetches the data from the server.
    */
   constructor(
     readonly api: Requests,

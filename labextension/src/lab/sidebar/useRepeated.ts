@@ -5,9 +5,9 @@ import { Repeated } from './repeated.js';
 import { useSide, type SideStore } from './store.js';
 
 /**
- * §param poll See `Poller`. A new function restarts the polling.
- * §param again If false, polling stops after the first success.
- * §returns The error of the last poll, or empty.
+ * @param poll See `Poller`. A new function restarts the polling.
+ * @param again If false, polling stops after the first success.
+ * @returns The error of the last poll, or empty.
  */
 export function useRepeated<Facts extends object>(
   store: SideStore<Facts>,

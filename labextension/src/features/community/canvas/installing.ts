@@ -27,7 +27,7 @@ export class Installing {
   /**
    * Sends a request that returns an installation, and polls until that ends.
    *
-   * §param place `{ space: true }` for the space of a hub.
+   * @param place `{ space: true }` for the space of a hub.
    */
   async follow(
     host: Host,

@@ -14,8 +14,8 @@ export interface Answer {
 const WAITING: Answer = { value: null, failed: '' };
 
 /**
- * §param args Null sends no request.
- * §param again Reloads when it changes; the old response stays until then.
+ * @param args Null sends no request.
+ * @param again Reloads when it changes; the old response stays until then.
  */
 export function useAnswer(question: string, args: JsonObject | null, again?: unknown): Answer {
   const { host } = useEditor();

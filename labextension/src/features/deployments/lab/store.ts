@@ -16,7 +16,7 @@ export interface ClusterState extends ClusterFacts, Side {
 }
 
 export class ClusterStore extends SideStore<ClusterFacts> {
-  /** §param withWorkers Listing the workers starts them, which guests are not allowed to do. */
+  /** @param withWorkers Listing the workers starts them, which guests are not allowed to do. */
   constructor(api: Requests, { withWorkers = true } = {}) {
     super(api, { ...NO_WORKERS, deployments: [] }, async glance => {
       const [workers, { deployments }] = (await Promise.all([

@@ -4,7 +4,7 @@ import type * as Rest from '../../../generated/rest.js';
 import { partitionsOf, type Deployment } from './cluster.js';
 import type { Place } from '../../../model/live.js';
 
-/** §param nodePartitions The partition names by node id, from `/deployments/NAME/nodes`. */
+/** @param nodePartitions The partition names by node id, from `/deployments/NAME/nodes`. */
 export function placesOf(
   deployment: Deployment,
   homes: Rest.Responses['listNodes']['nodes']

@@ -28,7 +28,7 @@ export class SpaceCanvas extends ReactWidget {
   private isEdited = false;
   private failure = '';
 
-  /** §param mayDiscard Asks for confirmation before closing with unsaved changes. */
+  /** @param mayDiscard Asks for confirmation before closing with unsaved changes. */
   constructor(
     home: Api,
     readonly shown: Shown,

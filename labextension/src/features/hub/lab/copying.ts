@@ -39,7 +39,7 @@ export class Copying {
   /**
    * Copies a group's file into a local folder named after the group, and returns the local path.
    *
-   * §param mayReplace Asks for confirmation if a different version exists.
+   * @param mayReplace Asks for confirmation if a different version exists.
    */
   async fetch(space: string, path: string, mayReplace: () => Promise<boolean>): Promise<string> {
     const answer = await this.api.inSpace(space).request('GET', ['files', ...path.split('/')]);

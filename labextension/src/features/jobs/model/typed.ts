@@ -23,7 +23,7 @@ export function readText(text: string): Json {
 /**
  * Returns the job with the input for untyped parameters parsed.
  *
- * §param before The job before editing. Its unchanged strings stay strings.
+ * @param before The job before editing. Its unchanged strings stay strings.
  */
 export function withTypedValues(
   plan: JsonObject,

@@ -6,7 +6,7 @@ import type { Query } from '../../../lab/api.js';
 import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
 import { useOperationsStore } from './store.js';
 
-/** §param query The query of the `series` route. With an `end`, it is sent only once. */
+/** @param query The query of the `series` route. With an `end`, it is sent only once. */
 export function useRecording(query: Query): Recording {
   const store = useOperationsStore();
   const [recording, setRecording] = useState(NO_RECORDING);

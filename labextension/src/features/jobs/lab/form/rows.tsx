@@ -24,7 +24,7 @@ export function Text(props: FieldProps): JSX.Element {
   );
 }
 
-/** §param props.none The value to send for an empty field; if absent, the field is required. */
+/** @param props.none The value to send for an empty field; if absent, the field is required. */
 export function Amount(props: FieldProps & { readonly none?: null }): JSX.Element {
   const { set } = usePlan();
   return (
