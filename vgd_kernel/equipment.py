@@ -27,7 +27,7 @@ from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.heavy.pool import Pool
 from vgd_kernel.services.heavy.workplace import OwnPlaces
 from vgd_kernel.services.javascript import MiniRacerFactory
-from vgd_kernel.services.late import Late
+from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.settings import (
@@ -65,11 +65,11 @@ def make_services(settings: Settings) -> Mapping[type, Any]:
     services: dict[type, Any] = {
         HeavyWork: Heavy(Pool(settings.flows.heavy_workers), tasks),
         Workplaces: OwnPlaces(),
-        Sandboxes: Late(partial(_sandboxes, settings)),
+        Sandboxes: LazyProxy(partial(_sandboxes, settings)),
         SandboxSite: sandbox_site(settings),
         JavaScriptFactory: MiniRacerFactory(),
-        Sidecars: Late(partial(_companions, settings)),
-        Variables: Late(_snapshots),
+        Sidecars: LazyProxy(partial(_companions, settings)),
+        Variables: LazyProxy(_snapshots),
         FlowLimits: settings.flows.limits(),
         **network_services(settings.network, PortHolders(ports_folder(settings))),
     }
@@ -98,10 +98,10 @@ def _snapshots() -> Variables:
 
 def _companions(settings: Settings) -> Sidecars:
     """Return what starts Node.js for function nodes that name modules."""
-    from vgd_kernel.services.nodejs.functions.companions import FunctionCompanions
+    from vgd_kernel.services.nodejs.functions.companions import FunctionSidecarFactory
 
     flows, nodejs = settings.flows, settings.nodejs
-    return FunctionCompanions(
+    return FunctionSidecarFactory(
         nodejs.node,
         flows.code_network,
         flows.code_memory_mib,

@@ -49,7 +49,7 @@ class Packer:
         import msgpack
 
         self._lend = lend
-        self._most_bytes = most_bytes
+        self._max_bytes = most_bytes
         self._arrow = arrow
         self._apart: list[Any] = []
         self._pack: Callable[[Any], bytes] = msgpack.Packer(
@@ -73,13 +73,13 @@ class Packer:
         except Exception:  # noqa: BLE001 - whatever a value raises; the next line names it
             self._apart.clear()
             data = self._try(lambda: self._pack(msg), msg)
-        if not self._apart and len(data) <= self._most_bytes:
+        if not self._apart and len(data) <= self._max_bytes:
             return (data,)
         parcel, self._apart = (data, *self._apart), []
-        if size([parcel]) > self._most_bytes:
+        if size([parcel]) > self._max_bytes:
             seen = f"The message is {size([parcel]):,} bytes"
             raise MessageError(
-                f"{seen}, but a wire to another worker carries at most {self._most_bytes:,}. "
+                f"{seen}, but a wire to another worker carries at most {self._max_bytes:,}. "
                 "Split it into chunks, or send a reference to where it is stored.",
                 problem=seen,
             )

@@ -8,15 +8,15 @@ from vgd_kernel.model.js.sidecar import Sidecars
 from vgd_kernel.model.runtime.notebook_variables import Variables
 from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.services.javascript import MiniRacerFactory
-from vgd_kernel.services.late import Late
+from vgd_kernel.services.lazy_proxy import LazyProxy
 
 
 def engines() -> dict[type, Any]:
     """Return the services; nothing starts before a node needs it."""
     return {
         JavaScriptFactory: MiniRacerFactory(),
-        Sidecars: Late(_companions),
-        Variables: Late(_snapshots),
+        Sidecars: LazyProxy(_companions),
+        Variables: LazyProxy(_snapshots),
     }
 
 
@@ -27,7 +27,7 @@ def _snapshots() -> Variables:
 
 
 def _companions() -> Sidecars:
-    from vgd_kernel.services.nodejs.functions.companions import FunctionCompanions
+    from vgd_kernel.services.nodejs.functions.companions import FunctionSidecarFactory
     from vgd_kernel.settings import whole_environment
 
-    return FunctionCompanions(whole_environment().get("VGD_NODE", ""))
+    return FunctionSidecarFactory(whole_environment().get("VGD_NODE", ""))

@@ -18,7 +18,7 @@ from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.js.sidecar import Sidecars
 from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.nodes.function.function import Function
-from vgd_kernel.services.nodejs.functions.companions import FunctionCompanions
+from vgd_kernel.services.nodejs.functions.companions import FunctionSidecarFactory
 from vgd_kernel.testing.engines import engines
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
@@ -67,7 +67,7 @@ async def running(
     *entries: dict[str, Any], folder: Path = ROOT, files: bool = True, **settings: Any
 ) -> AsyncIterator[Flow]:
     limits = FlowLimits(module_folder=str(folder), code_files=files)
-    services = engines() | {FlowLimits: limits, Sidecars: FunctionCompanions(**settings)}
+    services = engines() | {FlowLimits: limits, Sidecars: FunctionSidecarFactory(**settings)}
     options = RunOptions(services=services, environment={"API_KEY": "secret"})
     flow = Flow(await start(document(*entries), installed(), options))
     flow.run.tap("out", lambda msg: flow.payloads.append(msg["payload"]))
@@ -163,7 +163,7 @@ async def test_functions_with_modules_use_what_the_isolate_holds() -> None:
 async def test_a_loop_with_a_timeout_costs_its_message_and_no_more(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("vgd_kernel.services.nodejs.functions.companion.GRACE_S", 30)
+    monkeypatch.setattr("vgd_kernel.services.nodejs.functions.sidecar.GRACE_S", 30)
     code = "while (msg.payload === 0); return {payload: process.pid};"
     async with running(function("f", code, "process", timeout=1)) as flow:
         before, after = await flow.send("f", 1, 0, 2)
@@ -256,6 +256,6 @@ async def test_without_node_js_the_node_says_how_to_get_it_and_the_others_run() 
         assert await flow.send("g", 1) == [1]
         assert "Node.js 22.9 or newer is required" in str(flow.run.problems[0])
         assert flow.run.problems[0].action == "Correct or unset VGD_NODE."
-    services = engines() | {Sidecars: FunctionCompanions(node="no-such-node")}
+    services = engines() | {Sidecars: FunctionSidecarFactory(node="no-such-node")}
     [(place, error)] = Function.parse(entry).examine(services.__getitem__)
     assert (place, "Node.js 22.9" in str(error)) == ("libs", True)

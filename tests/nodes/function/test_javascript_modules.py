@@ -15,7 +15,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.js.sidecar import FALLBACK_MODULES, Sidecars
 from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.services.nodejs.executable import find_nodejs
-from vgd_kernel.services.nodejs.functions.companions import FunctionCompanions
+from vgd_kernel.services.nodejs.functions.companions import FunctionSidecarFactory
 from vgd_kernel.testing.engines import engines
 from vgd_kernel.testing.nodered import load_cases
 from vgd_kernel.testing.nodered.__main__ import run_cases
@@ -37,7 +37,7 @@ async def play(
         {"id": "out", "type": "debug", "wires": []},
         *([{"id": "box", "type": "sandbox", "scope": "flow"}] if confined else []),
     ]
-    services = {Sidecars: FunctionCompanions(node), FlowLimits: FlowLimits(code_files=files)}
+    services = {Sidecars: FunctionSidecarFactory(node), FlowLimits: FlowLimits(code_files=files)}
     run = await start(FlowDocument(entries), installed(), RunOptions(services=engines() | services))
     try:
         if run.problems:
@@ -114,7 +114,7 @@ async def test_under_a_sandbox_slow_cryptography_is_ended_with_its_process():
         {"id": "out", "type": "debug", "wires": []},
         {"id": "box", "type": "sandbox", "scope": "flow", "cpu_s": 0.5},
     ]
-    services = engines() | {Sidecars: FunctionCompanions(MISSING)}
+    services = engines() | {Sidecars: FunctionSidecarFactory(MISSING)}
     run = await start(FlowDocument(entries), installed(), RunOptions(services=services))
     errors: list[str] = []
     run.tap("out", lambda msg: errors.append(msg["error"]["message"]))
@@ -137,7 +137,7 @@ async def test_an_older_nodejs_is_used_only_for_code_without_restrictions(tmp_pa
     assert "is version 18.19.0" in await play(func, "http", node=str(program), files=False)
     assert "is version 18.19.0" in await play(func, "http", node=str(program), confined=True)
     with pytest.raises(PlatformError, match=r"is version 18\.19\.0"):
-        FunctionCompanions(str(program), may_use_network=False).check(restricted=False)
+        FunctionSidecarFactory(str(program), may_use_network=False).check(restricted=False)
 
 
 @pytest.mark.integration

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 
-from vgd_kernel.services.javascript.guard import Guard
+from vgd_kernel.services.javascript.watchdog import Watchdog
 
 
 class Call:
@@ -22,7 +22,7 @@ class Call:
 
 
 def test_a_call_is_not_ended_for_the_deadline_of_the_one_before_it():
-    guard, isolate = Guard(), Call()
+    guard, isolate = Watchdog(), Call()
 
     def begin_calls():
         """At one look the isolate gets a call that is late, in the middle of the next a new one."""

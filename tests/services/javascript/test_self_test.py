@@ -4,7 +4,7 @@ from contextlib import closing
 
 import pytest
 
-from vgd_kernel.services.javascript import MiniRacerFactory, mini_racer, self_test
+from vgd_kernel.services.javascript import MiniRacerFactory, mini_racer
 from vgd_kernel.services.javascript.direct import DirectV8
 from vgd_kernel.services.javascript.native import native
 from vgd_kernel.services.javascript.posted import PostedV8
@@ -14,7 +14,7 @@ from vgd_kernel.services.javascript.posted import PostedV8
 def _not_yet_verified(monkeypatch):
     if native() is None:
         pytest.skip("V8 cannot be called directly on this system")
-    monkeypatch.setattr(mini_racer, "verified", self_test.verified.__wrapped__)
+    monkeypatch.setattr(mini_racer, "verified", mini_racer.verified.__wrapped__)
 
 
 def interface():

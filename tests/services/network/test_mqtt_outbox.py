@@ -10,7 +10,7 @@ from vgd_kernel.model.errors import PeerError
 from vgd_kernel.model.net.mqtt import MqttMessage, MqttSubscription
 from vgd_kernel.services.network import mqtt_packets as packets
 from vgd_kernel.services.network.mqtt_limits import BrokerLimits
-from vgd_kernel.services.network.mqtt_outbox import MOST_ENDS, WAITING_LIMIT
+from vgd_kernel.services.network.mqtt_outbox import MAX_DISCONNECTS, WAITING_LIMIT
 from vgd_kernel.services.network.mqtt_packets import Packet, PacketReader, read_publish
 from vgd_kernel.services.network.mqtt_session import Session
 
@@ -128,7 +128,7 @@ def test_a_message_that_ends_connections_is_found_among_others_and_refused() -> 
     assert arrived == [payload for payload in everything if payload != b"31"]
     assert "each" not in str(publisher.ends[b"31"])
     assert "the broker disconnects" in str(publisher.ends[b"31"])
-    assert ends == MOST_ENDS + 1
+    assert ends == MAX_DISCONNECTS + 1
 
 
 def test_a_broker_that_says_why_it_ends_the_connection_is_believed_at_once() -> None:

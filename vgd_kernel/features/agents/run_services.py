@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.features.agents.offers import Offers
 from vgd_kernel.features.agents.router import Router
-from vgd_kernel.services.late import Late
+from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.settings import (
     Settings,
     secrets_folder,
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 def services(settings: Settings) -> dict[type, object]:
     """Return the implementation of each protocol."""
-    return {Router: Late(partial(_router, settings)), Offers: Late(_offers)}
+    return {Router: LazyProxy(partial(_router, settings)), Offers: LazyProxy(_offers)}
 
 
 def _router(settings: Settings) -> CallRouter:

@@ -5,13 +5,13 @@ from __future__ import annotations
 from vgd_kernel.features.ai.chat_models import ChatModels
 from vgd_kernel.features.ai.graph_model import Graphs
 from vgd_kernel.features.ai.graphs import LangGraphs
-from vgd_kernel.services.late import Late
+from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.settings import Settings
 
 
 def services(settings: Settings) -> dict[type, object]:
     """Return the implementation of each protocol."""
-    return {Graphs: LangGraphs(), ChatModels: Late(_chat_models)}
+    return {Graphs: LangGraphs(), ChatModels: LazyProxy(_chat_models)}
 
 
 def _chat_models() -> ChatModels:

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.backup.model import Backups
-from vgd_kernel.services.late import Late
+from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.settings import (
     Settings,
     whole_environment,
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 def services(settings: Settings) -> dict[type, object]:
     """Return the implementation of each protocol."""
-    return {Backups: Late(_backups)}
+    return {Backups: LazyProxy(_backups)}
 
 
 def _backups() -> Backups:

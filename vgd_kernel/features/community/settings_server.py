@@ -18,8 +18,8 @@ from vgd_kernel.features.community.installation import SCRIPTS, Installation
 from vgd_kernel.features.community.web import Relay
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.net.http import AsgiApp
-from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.layers import Layer, as_prefix, only_below
+from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.routes import below
 from vgd_kernel.services.network.tunnel import refuse
 from vgd_kernel.services.nodejs.process import Launch, NodeProcess

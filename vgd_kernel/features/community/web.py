@@ -21,8 +21,8 @@ import httptools
 from vgd_kernel.features.community.web_sockets import Handover, relay_socket
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.net.http import AsgiApp
-from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.layers import NEXT, adding_headers
+from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.tunnel import MAX_IDLE, Streams, refuse
 from vgd_kernel.system.sockets import connect_privately
 

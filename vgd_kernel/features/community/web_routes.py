@@ -12,8 +12,8 @@ from vgd_kernel.features.community.web import Relay
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.net.http import AsgiApp, HttpRoute, HttpServer
-from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.asgi import Routes
+from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.routes import below
 
 logger = logging.getLogger(__name__)

@@ -10,9 +10,9 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from vgd_kernel.services.network.answers import Receive, Send
-from vgd_kernel.services.network.http_server import LARGEST_MESSAGE_BYTES
+from vgd_kernel.services.network.http_server import MAX_MESSAGE_BYTES
 from vgd_kernel.services.network.layers import TRANSPORT
+from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.nodejs.process import Launch
 from vgd_kernel.system import posix
 from vgd_kernel.system.host import CAN_PASS_SOCKETS
@@ -114,7 +114,7 @@ async def relay_socket(
                     if not name.startswith(b"sec-websocket-")
                 ],
                 protocols=scope.get("subprotocols") or (),
-                max_msg_size=LARGEST_MESSAGE_BYTES,
+                max_msg_size=MAX_MESSAGE_BYTES,
             )
         except (aiohttp.ClientError, TimeoutError):
             await send({"type": "websocket.close"})

@@ -5,7 +5,7 @@ from __future__ import annotations
 from vgd_kernel.features.ai.attachments import AttachmentReader
 from vgd_kernel.features.documents.model import DocumentReader, Vectors
 from vgd_kernel.features.documents.vectors.service import SharedVectors
-from vgd_kernel.services.late import Late
+from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.settings import (
     Settings,
 )
@@ -14,8 +14,8 @@ from vgd_kernel.settings import (
 def services(settings: Settings) -> dict[type, object]:
     """Return the implementation of each protocol."""
     return {
-        AttachmentReader: Late(_attachment_reader),
-        DocumentReader: Late(_document_reader),
+        AttachmentReader: LazyProxy(_attachment_reader),
+        DocumentReader: LazyProxy(_document_reader),
         Vectors: SharedVectors(),
     }
 

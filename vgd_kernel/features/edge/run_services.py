@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.features.edge.model import EdgeFiles
 from vgd_kernel.features.edge.table_model import EdgeTables
-from vgd_kernel.services.late import Late
+from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.settings import (
     Settings,
     state_folder,
@@ -22,8 +22,8 @@ if TYPE_CHECKING:
 def services(settings: Settings) -> dict[type, object]:
     """Return the implementation of each protocol."""
     return {
-        EdgeTables: Late(partial(_edge_tables, settings)),
-        EdgeFiles: Late(partial(_edge_files, settings)),
+        EdgeTables: LazyProxy(partial(_edge_tables, settings)),
+        EdgeFiles: LazyProxy(partial(_edge_files, settings)),
     }
 
 

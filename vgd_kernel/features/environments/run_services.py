@@ -6,7 +6,7 @@ from typing import Any
 
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.model.python.environment import UNDECLARED, Installation, PythonEnvironments
-from vgd_kernel.services.late import Late
+from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.settings import Settings
 
 
@@ -19,4 +19,4 @@ def services(settings: Settings) -> dict[type, Any]:
 
         return LocalEnvironments(cache)
 
-    return {Cache: cache, PythonEnvironments: Late(local), Installation: UNDECLARED}
+    return {Cache: cache, PythonEnvironments: LazyProxy(local), Installation: UNDECLARED}

@@ -13,7 +13,7 @@ from vgd_kernel.model.services import (
     JobStarter,
     NotebookRunner,
 )
-from vgd_kernel.services.late import Late
+from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.services.run_record import HistoryFactory, RunHistory
 from vgd_kernel.settings import (
     Settings,
@@ -34,9 +34,9 @@ FLOW_COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.features.jobs.cli.flow_p
 def services(settings: Settings) -> dict[type, object]:
     """Return the implementation of each protocol."""
     return {
-        NotebookRunner: Late(partial(_notebooks, settings.flows.heavy_workers)),
-        JobStarter: Late(_server_jobs),
-        Mailer: Late(partial(_mailer, settings)),
+        NotebookRunner: LazyProxy(partial(_notebooks, settings.flows.heavy_workers)),
+        JobStarter: LazyProxy(_server_jobs),
+        Mailer: LazyProxy(partial(_mailer, settings)),
         HistoryFactory: _history,
     }
 

@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.libp2p.model import Libp2p
-from vgd_kernel.services.late import Late
+from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.settings import (
     Settings,
     secrets_folder,
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 def services(settings: Settings) -> dict[type, object]:
     """Return the implementation of each protocol."""
-    return {Libp2p: Late(partial(js_libp2p, settings))}
+    return {Libp2p: LazyProxy(partial(js_libp2p, settings))}
 
 
 def js_libp2p(settings: Settings) -> JsLibp2p:

@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.serving.model import Predictions
-from vgd_kernel.services.late import Late
+from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.settings import (
     Settings,
     models_folder,
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 def services(settings: Settings) -> dict[type, object]:
     """Return the implementation of each protocol."""
-    return {Predictions: Late(partial(_predictions, settings))}
+    return {Predictions: LazyProxy(partial(_predictions, settings))}
 
 
 def _predictions(settings: Settings) -> Predictions:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.sql.model import Databases
-from vgd_kernel.services.late import Late
+from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.settings import (
     Settings,
 )
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 def services(settings: Settings) -> dict[type, object]:
     """Return the implementation of each protocol."""
-    return {Databases: Late(_databases)}
+    return {Databases: LazyProxy(_databases)}
 
 
 def _databases() -> Databases:

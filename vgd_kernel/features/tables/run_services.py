@@ -5,7 +5,7 @@ from __future__ import annotations
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._planning import Planner
 from vgd_kernel.features.tables.settings import TableSettings
-from vgd_kernel.services.late import Late
+from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.settings import (
     Settings,
     whole_environment,
@@ -16,7 +16,7 @@ from vgd_kernel.system.address_space import limit_reservations
 def services(settings: Settings) -> dict[type, object]:
     """Return the implementation of each protocol."""
     limit_reservations(whole_environment())  # before the run starts threads and loads pandas
-    return {Publishing: Late(_publishing), Planner: Late(lambda: _planner(settings))}
+    return {Publishing: LazyProxy(_publishing), Planner: LazyProxy(lambda: _planner(settings))}
 
 
 def _planner(settings: Settings) -> Planner:

@@ -19,9 +19,9 @@ from time import perf_counter
 from typing import Any
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.javascript.guard import Guard
 from vgd_kernel.services.javascript.native import HeapStatistics, MemoryWatch, Native, TextView
 from vgd_kernel.services.javascript.v8 import BOOT, EndedError
+from vgd_kernel.services.javascript.watchdog import Watchdog
 
 _STACK_BYTES = 984 * 1024
 """The JavaScript stack size; V8's default, as in Node-RED."""
@@ -64,7 +64,7 @@ class DirectV8:
         answer: Answers what scripts ask in the middle of a call; must not raise.
     """
 
-    def __init__(self, native: Native, guard: Guard, memory_limit_bytes: int) -> None:
+    def __init__(self, native: Native, guard: Watchdog, memory_limit_bytes: int) -> None:
         self.answer: Callable[[bytes], bytes] = lambda asked: b""
         self._native = native
         self._guard = guard
@@ -104,8 +104,8 @@ class DirectV8:
         script = native.script_compile(self._context, self._text(source), None)
         port = native.script_run(script, self._context)
         names = (b"run", b"settle", b"evaluate", b"question", b"answer", b"realm")
-        found = (native.object_get(port, self._context, self._text(name)) for name in names)
-        self._run, self._settle, self._evaluate, self._question, self._answer, self._realm = found
+        entries = (native.object_get(port, self._context, self._text(name)) for name in names)
+        self._run, self._settle, self._evaluate, self._question, self._answer, self._realm = entries
         join, cell = (
             native.object_get(port, self._context, self._text(name)) for name in (b"join", b"cell")
         )
@@ -131,27 +131,27 @@ class DirectV8:
 
     def _text(self, text: bytes) -> int:
         make = self._native.text_of_ascii if text.isascii() else self._native.text_of_utf8
-        made: int | None = make(self._isolate, text, 0, len(text))
-        if made is None:
+        handle: int | None = make(self._isolate, text, 0, len(text))
+        if handle is None:
             raise PlatformError(
                 f"A string of {len(text):,} bytes exceeds the JavaScript limit of 512 MiB. Split "
                 "the message."
             )
-        return made
+        return handle
 
     def _bytes(self, text: int) -> bytes:
         view = self._view
         at = ctypes.addressof(view)
         self._native.view_make(at, self._isolate, text)
         if view.is_one_byte:
-            found = ctypes.string_at(view.data, view.length)
-            if not found.isascii():
-                found = found.decode("latin-1").encode()
+            data = ctypes.string_at(view.data, view.length)
+            if not data.isascii():
+                data = data.decode("latin-1").encode()
         else:
             wide = ctypes.string_at(view.data, 2 * view.length)
-            found = wide.decode("utf-16-le", "replace").encode()
+            data = wide.decode("utf-16-le", "replace").encode()
         self._native.view_free(at)
-        return found
+        return data
 
     def evaluate(self, source: bytes, timeout_s: float) -> bytes:
         return self._guarded(self._evaluate, source, timeout_s, settle=False)
@@ -170,19 +170,19 @@ class DirectV8:
             deadline_s = guard.begin(self, timeout_s)
             try:
                 self._arguments[0] = self._text(text)
-                found = self._call(
+                result = self._call(
                     function, isolate, self._context, self._global, 1, self._arguments
                 )
                 native.run_microtasks(isolate)
-                if settle and found and not self._cancelled:
-                    found = self._call(self._settle, isolate, self._context, self._global, 0, None)
+                if settle and result and not self._cancelled:
+                    result = self._call(self._settle, isolate, self._context, self._global, 0, None)
                 self._calls += 1
                 if self._calls % _TASKS_EVERY == 0:
                     self._run_tasks()
                     self.weigh()
-                if not found or self._cancelled or self._watch.hard_reached:
+                if not result or self._cancelled or self._watch.hard_reached:
                     raise EndedError(late=self._cancelled or perf_counter() > deadline_s)
-                return self._bytes(found)
+                return self._bytes(result)
             finally:
                 guard.end(self)
                 with self._cancelling:
@@ -211,10 +211,10 @@ class DirectV8:
     def _knock(self, _call: int) -> None:
         """Handle ``__host.ask(text)``."""
         native, isolate = self._native, self._isolate
-        asked = self._call(self._question, isolate, self._context, self._global, 0, None)
-        if not asked:
+        question = self._call(self._question, isolate, self._context, self._global, 0, None)
+        if not question:
             return
-        arguments = (ctypes.c_void_p * 1)(self._text(self.answer(self._bytes(asked))))
+        arguments = (ctypes.c_void_p * 1)(self._text(self.answer(self._bytes(question))))
         native.call(self._answer, isolate, self._context, self._global, 1, arguments)
 
     def _make_realm(self, _call: int) -> None:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import atexit
 import json
+import logging
 import re
 import threading
 import weakref
@@ -23,12 +24,11 @@ from vgd_kernel.model.errors import (
 from vgd_kernel.model.services import JavaScript
 from vgd_kernel.services.javascript.address_space import address_space_problem
 from vgd_kernel.services.javascript.direct import DirectV8
-from vgd_kernel.services.javascript.guard import Guard
 from vgd_kernel.services.javascript.libraries import load_library, part
-from vgd_kernel.services.javascript.native import native
+from vgd_kernel.services.javascript.native import Native, native
 from vgd_kernel.services.javascript.posted import PostedV8
-from vgd_kernel.services.javascript.self_test import verified
 from vgd_kernel.services.javascript.v8 import V8, EndedError, missing
+from vgd_kernel.services.javascript.watchdog import Watchdog
 
 MEMORY_LIMIT_BYTES = 256 * 2**20
 """Heap of one isolate; a script that needs more is ended. Node-RED shares 2 GB among all flows."""
@@ -37,7 +37,7 @@ _LOCATE_S = 10.0
 """How long finding the line of a syntax error may take; a busy machine must not lose it."""
 
 _WHERE = re.compile(r"^<?[^:>]*>?:(\d+): ")
-_guard = Guard()
+_guard = Watchdog()
 _loading = threading.Lock()
 
 
@@ -278,3 +278,32 @@ class MiniRacerFactory:
 def _libraries() -> JavaScript:
     """Return the isolate of the libraries, which lasts as long as the process."""
     return MiniRacerFactory().isolate("libraries")
+
+
+LIMIT_S = 60.0
+
+logger = logging.getLogger(__name__)
+
+
+@cache
+def verified(functions: Native, guard: Watchdog) -> bool:
+    """Test that V8 can be called directly; if not, log the reason and return False."""
+    try:
+        _check(functions, guard)
+    except Exception as error:  # noqa: BLE001 - any failure selects the fallback
+        logger.warning("JavaScript uses V8's slower interface, because a test failed: %s", error)
+        return False
+    return True
+
+
+def _check(functions: Native, guard: Watchdog) -> None:
+    """Pass one-byte and two-byte strings into JavaScript, back to Python, and out again."""
+    isolate = DirectV8(functions, guard, 64 * 2**20)
+    try:
+        isolate.answer = lambda question: question + b"?"
+        isolate.evaluate(b"__host.enter = text => __host.ask(text) + '!'; 0", LIMIT_S)
+        for text in map(str.encode, ("a", "é", "日😀")):
+            if (result := isolate.enter(text, LIMIT_S, settle=False)) != text + b"?!":
+                raise ValueError(f"the result for {text!r} was {result!r}")
+    finally:
+        isolate.close()

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import html
 import logging
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
 from functools import partial
 from typing import Any, Protocol
 from urllib.parse import quote
@@ -20,14 +21,20 @@ from vgd_kernel.model.net.http import (
     MessageSocket,
     StreamedBody,
 )
-from vgd_kernel.services.network.answers import Answer, Receive, Send, send_answer, until_gone
-from vgd_kernel.services.network.asgi_socket import AsgiSocket
+from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.network.basic_auth import Password
 from vgd_kernel.services.network.bodies import LIMIT_BYTES, UPLOAD_LIMIT_BYTES, is_parsed, read_body
 from vgd_kernel.services.network.claims import Claim
 from vgd_kernel.services.network.cors import CorsSettings, with_headers
 from vgd_kernel.services.network.layers import NEXT, Layer, as_prefix, chain, is_below
 from vgd_kernel.services.network.requests import BODY_METHODS, describe, read_headers
+from vgd_kernel.services.network.responses import (
+    Answer,
+    Receive,
+    Send,
+    send_answer,
+    wait_for_disconnect,
+)
 from vgd_kernel.services.network.routes import (
     Match,
     UndecodableError,
@@ -306,14 +313,14 @@ class Routes:
             await send_answer(send, (400, _HTML, text.encode()))
 
     async def _unserved(self, scope: Any, receive: Receive, send: Send) -> None:
-        method, whole = scope["method"], _raw_path(scope)
-        path = below(self._root, whole)
+        method, full_path = scope["method"], _raw_path(scope)
+        path = below(self._root, full_path)
         allowed = [route.method.upper() for route, match in self._routes if match(path) is not None]
         if method == "OPTIONS" and allowed and self.serves_flows:
             text = allowed_methods(allowed)
             await send_answer(send, (200, (("Allow", text), _HTML[-1]), text.encode()))
         else:
-            text = _PAGE.format(f"Cannot {html.escape(method)} {html.escape(whole)}")
+            text = _PAGE.format(f"Cannot {html.escape(method)} {html.escape(full_path)}")
             await send_answer(send, (404, _HTML, text.encode()))
 
     async def _serve(
@@ -331,9 +338,9 @@ class Routes:
         files: list[dict[str, Any]] | None = None
         if route.method in BODY_METHODS or route.raw:
             is_small = is_parsed(headers) and not route.raw
-            most = self._body_limit_bytes if is_small else self._upload_limit_bytes
+            max_bytes = self._body_limit_bytes if is_small else self._upload_limit_bytes
             try:
-                data = await read_all(receive, most, headers.get("content-length"))
+                data = await read_all(receive, max_bytes, headers.get("content-length"))
                 if data is None:
                     return
                 upload = route.upload and route.method == "post"
@@ -374,7 +381,7 @@ class Routes:
         watching: list[asyncio.Task[None]] = []
 
         def watch() -> None:
-            watching.append(loop.create_task(until_gone(receive)))
+            watching.append(loop.create_task(wait_for_disconnect(receive)))
             watching[0].add_done_callback(lambda task: waiting.cancel())
 
         response = HttpResponse(request, deliver)
@@ -403,22 +410,22 @@ class Routes:
         self, scope: Any, receive: Receive
     ) -> Callable[[MessageSocket], Awaitable[None]] | None:
         """Wait briefly for a WebSocket path to appear, since its flow may be deploying."""
-        leaving = asyncio.ensure_future(receive())
+        disconnect = asyncio.ensure_future(receive())
         try:
             async with asyncio.timeout(self._socket_wait_s):
-                while not leaving.done():
+                while not disconnect.done():
                     self._more_sockets.clear()
-                    coming = asyncio.ensure_future(self._more_sockets.wait())
+                    added = asyncio.ensure_future(self._more_sockets.wait())
                     try:
-                        await asyncio.wait((leaving, coming), return_when="FIRST_COMPLETED")
+                        await asyncio.wait((disconnect, added), return_when="FIRST_COMPLETED")
                     finally:
-                        coming.cancel()
-                    if not leaving.done() and (found := self._socket_of(scope)) is not None:
-                        return found
+                        added.cancel()
+                    if not disconnect.done() and (handler := self._socket_of(scope)) is not None:
+                        return handler
         except TimeoutError:
             return None
         finally:
-            leaving.cancel()
+            disconnect.cancel()
         return None
 
     def is_mounted_socket(self, scope: Any) -> bool:
@@ -504,3 +511,70 @@ class Apps:
             return None
         longest = max(prefixes, key=len)
         return longest, self._apps[longest]
+
+
+QUEUE_SIZE = 10_000
+"""Maximum queued messages; a client that falls further behind is disconnected."""
+
+CLOSE_LIMIT_S = 1.0
+"""Timeout for sending the queued messages when closing."""
+
+
+class AsgiSocket:
+    """An accepted WebSocket over ASGI; implements `model.net.http.MessageSocket`."""
+
+    def __init__(
+        self,
+        receive: Callable[[], Awaitable[dict[str, Any]]],
+        send: Callable[[dict[str, Any]], Awaitable[None]],
+    ) -> None:
+        self._receive = receive
+        self._send = send
+        self._open = True
+        self._out: asyncio.Queue[str | bytes] = asyncio.Queue(QUEUE_SIZE)
+        self._writer = asyncio.get_running_loop().create_task(self._write())
+
+    def send(self, data: str | bytes) -> None:
+        """Queue a message; does nothing when the socket is closed."""
+        if not self._open:
+            return
+        try:
+            self._out.put_nowait(data)
+        except asyncio.QueueFull:
+            logger.warning("Closing a WebSocket client that is %d messages behind", QUEUE_SIZE)
+            self._open = False
+            self._writer.cancel()
+
+    async def _write(self) -> None:
+        while True:
+            await self._write_one(await self._out.get())
+
+    async def _write_one(self, data: str | bytes) -> None:
+        if isinstance(data, str):
+            await self._send({"type": "websocket.send", "text": well_formed(data)})
+        else:
+            await self._send({"type": "websocket.send", "bytes": data})
+
+    async def close(self) -> None:
+        """Close the socket; safe to call more than once."""
+        was_open, self._open = self._open, False
+        self._writer.cancel()
+        with contextlib.suppress(asyncio.CancelledError, OSError, RuntimeError):
+            await self._writer
+        if was_open:
+            # the client may have closed first, or stopped reading
+            with contextlib.suppress(OSError, RuntimeError, TimeoutError):
+                async with asyncio.timeout(CLOSE_LIMIT_S):
+                    while not self._out.empty():
+                        await self._write_one(self._out.get_nowait())
+                    await self._send({"type": "websocket.close", "code": 1000})
+
+    async def __aiter__(self) -> AsyncIterator[str | bytes]:
+        """Iterate over what arrives, until the socket closes."""
+        while self._open:
+            event = await self._receive()
+            if event["type"] == "websocket.disconnect":
+                self._open = False
+                return
+            text = event.get("text")
+            yield event["bytes"] if text is None else text

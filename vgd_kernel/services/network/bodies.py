@@ -49,16 +49,16 @@ def _inflated(body: bytes, encoding: str, limit_bytes: int) -> bytes:
         raise FlowError(f'unsupported content encoding "{encoding}". Use gzip, deflate or none.')
     import zlib
 
-    unpacking = zlib.decompressobj(_GZIP_OR_ZLIB)
+    decompressor = zlib.decompressobj(_GZIP_OR_ZLIB)
     try:
-        found = unpacking.decompress(body, limit_bytes + 1)
+        data = decompressor.decompress(body, limit_bytes + 1)
     except zlib.error as error:
         raise FlowError(f"The request body is not valid {encoding}: {error}") from None
-    if len(found) > limit_bytes:
+    if len(data) > limit_bytes:
         raise TooLargeError(None, limit_bytes)
-    if not unpacking.eof:
+    if not decompressor.eof:
         raise FlowError(f"The request body's {encoding} data is truncated.")
-    return found
+    return data
 
 
 def read_body(
@@ -200,8 +200,8 @@ def put_field(fields: dict[str, Any], name: str, value: str) -> None:
     >>> fields
     {'a': {'b': '1'}, 'c': ['2', '3']}
     """
-    found = _NAME.fullmatch(name)
-    keys = [found[1], *_KEY.findall(found[2])] if found else [name]
+    match = _NAME.fullmatch(name)
+    keys = [match[1], *_KEY.findall(match[2])] if match else [name]
     here: Any = fields
     for key, following in pairwise(keys):
         inner = _get(here, key)
@@ -217,7 +217,7 @@ def put_field(fields: dict[str, Any], name: str, value: str) -> None:
     while isinstance(known, dict):
         here, last, known = known, "", known.get("")
     if known is None:
-        _set(here, last, [value] if found and found[3] and last == keys[-1] else value)
+        _set(here, last, [value] if match and match[3] and last == keys[-1] else value)
     elif isinstance(known, list):
         known.append(value)
     else:

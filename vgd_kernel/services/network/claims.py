@@ -16,7 +16,7 @@ Kind = Literal["http", "websocket", "app"]
 _PARAMETER = re.compile(r":\w+(\((?:\\.|[^()\\])+\))?\??")
 _VARIABLE = re.compile(r"[:*(]")
 _WORDS = re.compile(r"\(([\w|-]+)\)")
-_MOST_OPTIONAL = 4
+_MAX_OPTIONAL = 4
 """Optional parameters of one pattern that are also tried without a value."""
 
 
@@ -70,8 +70,8 @@ class Claim(NamedTuple):
             return other.kind == "http" and _matches(other.path, self.path or "/")
         if (self.kind, self.method) != (other.kind, other.method):
             return False
-        ours, theirs = _literal_start(self.path), _literal_start(other.path)
-        if not (ours.startswith(theirs) or theirs.startswith(ours)):
+        prefix, other_prefix = _literal_start(self.path), _literal_start(other.path)
+        if not (prefix.startswith(other_prefix) or other_prefix.startswith(prefix)):
             return False
         return self.path == other.path or any(
             _matches(self.path, path) and _matches(other.path, path)
@@ -120,9 +120,9 @@ def _matches(pattern: str, path: str) -> bool:
 
 def _shared_examples(first: str, second: str) -> Iterator[str]:
     """Yield paths that may match two patterns; each fills in the parameters of the other."""
-    for ours in _variants(first):
-        for theirs in _variants(second):
-            for one, other in ((ours, theirs), (theirs, ours)):
+    for left in _variants(first):
+        for right in _variants(second):
+            for one, other in ((left, right), (right, left)):
                 pairs = list(zip_longest(one, other, fillvalue="*"))
                 merged = [b if _VARIABLE.search(a) and b != "*" else a for a, b in pairs]
                 for segments in (one, merged):
@@ -134,7 +134,7 @@ def _variants(pattern: str) -> list[list[str]]:
     """Return the segments of a pattern, with and without its optional parameters."""
     variants: list[list[str]] = [[]]
     for segment in re.split(r"/(?![^(]*\))", pattern.rstrip("/")):
-        is_optional = segment.endswith("?") and len(variants) < 2**_MOST_OPTIONAL
+        is_optional = segment.endswith("?") and len(variants) < 2**_MAX_OPTIONAL
         variants = [[*each, segment] for each in variants] + (variants if is_optional else [])
     return variants
 

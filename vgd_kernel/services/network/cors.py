@@ -13,9 +13,9 @@ from typing import Annotated, Any
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
 from vgd_kernel.model.net.http import AsgiApp
-from vgd_kernel.services.network.answers import Answer, Receive, Send, send_answer
 from vgd_kernel.services.network.layers import adding_headers
 from vgd_kernel.services.network.requests import read_headers
+from vgd_kernel.services.network.responses import Answer, Receive, Send, send_answer
 
 Header = tuple[str, str]
 
@@ -23,7 +23,7 @@ _ANY = ("*",)
 _METHODS = ("GET", "HEAD", "PUT", "PATCH", "POST", "DELETE")
 
 
-def _several(value: object) -> object:
+def _split_commas(value: object) -> object:
     """Split a comma-separated string into a tuple; return other values unchanged."""
     if isinstance(value, str):
         return tuple(part.strip() for part in value.split(",") if part.strip())
@@ -37,7 +37,7 @@ def _as_table(value: object) -> object:
     return {"origin": value} if isinstance(value, (str, list, tuple)) else value
 
 
-Texts = Annotated[tuple[str, ...], BeforeValidator(_several)]
+Texts = Annotated[tuple[str, ...], BeforeValidator(_split_commas)]
 
 
 class CorsSettings(BaseModel):
@@ -66,12 +66,12 @@ class CorsSettings(BaseModel):
 
     def headers(self, asked: Mapping[str, Any]) -> list[Header]:
         """Return the CORS response headers, given request headers with lowercase names."""
-        found = self._origin(str(asked.get("origin", "")))
+        headers = self._origin(str(asked.get("origin", "")))
         if self.credentials:
-            found.append(("Access-Control-Allow-Credentials", "true"))
+            headers.append(("Access-Control-Allow-Credentials", "true"))
         if self.exposed_headers:
-            found.append(("Access-Control-Expose-Headers", ",".join(self.exposed_headers)))
-        return found
+            headers.append(("Access-Control-Expose-Headers", ",".join(self.exposed_headers)))
+        return headers
 
     def _origin(self, origin: str) -> list[Header]:
         if self.origin in (_ANY, ()):
@@ -86,17 +86,17 @@ class CorsSettings(BaseModel):
 
     def preflight(self, asked: Mapping[str, Any]) -> Answer:
         """Return the response to a preflight request."""
-        found = self.headers(asked)
-        found.append(("Access-Control-Allow-Methods", ",".join(self.methods)))
-        wanted = ",".join(self.allowed_headers)
-        if not wanted:
-            found.append(("Vary", "Access-Control-Request-Headers"))
-            wanted = str(asked.get("access-control-request-headers", ""))
-        if wanted:
-            found.append(("Access-Control-Allow-Headers", wanted))
+        headers = self.headers(asked)
+        headers.append(("Access-Control-Allow-Methods", ",".join(self.methods)))
+        allowed = ",".join(self.allowed_headers)
+        if not allowed:
+            headers.append(("Vary", "Access-Control-Request-Headers"))
+            allowed = str(asked.get("access-control-request-headers", ""))
+        if allowed:
+            headers.append(("Access-Control-Allow-Headers", allowed))
         if self.max_age_s is not None:
-            found.append(("Access-Control-Max-Age", str(self.max_age_s)))
-        return self.success_status, [*_one_vary(found), ("Content-Length", "0")], b""
+            headers.append(("Access-Control-Max-Age", str(self.max_age_s)))
+        return self.success_status, [*_one_vary(headers), ("Content-Length", "0")], b""
 
     async def layer(self, scope: Any, receive: Receive, send: Send, proceed: AsgiApp) -> None:
         """Answer a preflight, and add the headers to any other response."""

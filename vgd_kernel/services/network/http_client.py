@@ -42,7 +42,7 @@ QUEUE_SIZE = 10_000
 _PATH_SAFE, _QUERY_SAFE = "!$%&'()*+,/:;=@[]|", "!$%&()*+,/:;=?@[]|^`{}\\"
 """Characters that are not percent-encoded; see the URL Standard's percent-encode sets."""
 _OWN_HEADERS = ("Accept", "Accept-Encoding", "Content-Type", "User-Agent")
-_PLACES = {
+_HEADER_ORDER = {
     "user-agent": -2, "cookie": -1, "authorization": 1, "content-type": 2, "content-length": 3,
     "host": 4, "connection": 5,
 }  # fmt: skip
@@ -54,12 +54,12 @@ _TRIED = re.compile(r"Connect call failed \('([^']+)', (\d+)")
 async def _loaded() -> None:
     if (loading := import_in_background("aiohttp")).is_alive():
         await asyncio.to_thread(loading.join)
-    if not _usual_tls.cache_info().currsize:
-        await asyncio.to_thread(_usual_tls)
+    if not _default_tls.cache_info().currsize:
+        await asyncio.to_thread(_default_tls)
 
 
 @cache
-def _usual_tls() -> ssl.SSLContext:
+def _default_tls() -> ssl.SSLContext:
     """Return the default TLS context, cached because creating one takes 30 ms."""
     return relax_x509_checks(ssl.create_default_context())
 
@@ -76,7 +76,9 @@ def _request_class() -> type[aiohttp.ClientRequest]:
         GET_METHODS = aiohttp.ClientRequest.GET_METHODS | {"DELETE"}
 
         async def send(self, conn: aiohttp.connector.Connection) -> aiohttp.ClientResponse:
-            headers = sorted(self.headers.items(), key=lambda item: _PLACES.get(item[0].lower(), 0))
+            headers = sorted(
+                self.headers.items(), key=lambda item: _HEADER_ORDER.get(item[0].lower(), 0)
+            )
             self.headers.clear()
             self.headers.extend(headers)
             return await super().send(conn)
@@ -126,7 +128,7 @@ class AiohttpSession:
         if self._connector is None:
             # use the system resolver even if aiodns is installed, so error codes match Node.js
             resolver = aiohttp.ThreadedResolver()
-            self._connector = aiohttp.TCPConnector(limit=0, resolver=resolver, ssl=_usual_tls())
+            self._connector = aiohttp.TCPConnector(limit=0, resolver=resolver, ssl=_default_tls())
         jar = aiohttp.CookieJar(unsafe=True, quote_cookie=False)
         if cookies:
             jar.update_cookies(cookies, url)
@@ -141,16 +143,16 @@ class AiohttpSession:
             max_field_size=HEADER_BYTES,
         )
 
-    def _headers(self, given: Mapping[str, str]) -> dict[str, str]:
-        names = {name.lower() for name in given}
+    def _headers(self, headers: Mapping[str, str]) -> dict[str, str]:
+        names = {name.lower() for name in headers}
         own = {k: v for k, v in self._own_headers.items() if k.lower() not in names}
-        return own | dict(given)
+        return own | dict(headers)
 
     async def request(self, call: HttpCall) -> HttpAnswer:
         await _loaded()
         import aiohttp
 
-        with _named(call.timeout_s):
+        with _request_errors(call.timeout_s):
             url = _url(call.url)
             async with (
                 self._client(dict(call.cookies), url) as client,
@@ -180,7 +182,7 @@ class AiohttpSession:
         await _loaded()
         import aiohttp
 
-        with _named(None):
+        with _request_errors(None):
             url = _url(call.url)
             client = self._client({}, url)
             try:
@@ -276,23 +278,23 @@ def _url(text: str) -> yarl.URL:
     return yarl.URL(href(text), encoded=True)
 
 
-async def _read(response: aiohttp.ClientResponse, most_bytes: int) -> bytes:
-    if not most_bytes:
+async def _read(response: aiohttp.ClientResponse, max_bytes: int) -> bytes:
+    if not max_bytes:
         return await response.read()
-    too_large = RequestError(f"the body exceeds {most_bytes} bytes", code="ETOOLARGE")
-    return await read_limited(response.content.iter_any(), most_bytes, too_large)
+    too_large = RequestError(f"the body exceeds {max_bytes} bytes", code="ETOOLARGE")
+    return await read_limited(response.content.iter_any(), max_bytes, too_large)
 
 
 def _redirect(step: aiohttp.ClientResponse) -> dict[str, Any]:
     headers = read_headers(step.raw_headers)
-    found: dict[str, Any] = {"location": headers.get("location")}
+    redirect: dict[str, Any] = {"location": headers.get("location")}
     if "set-cookie" in headers:
-        found["cookies"] = headers["set-cookie"]
-    return found
+        redirect["cookies"] = headers["set-cookie"]
+    return redirect
 
 
 @contextlib.contextmanager
-def _named(timeout_s: float | None) -> Iterator[None]:
+def _request_errors(timeout_s: float | None) -> Iterator[None]:
     """Turn what aiohttp raises into a RequestError with the system's code."""
     import aiohttp
 

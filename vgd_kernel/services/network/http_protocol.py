@@ -28,10 +28,10 @@ from uvicorn.protocols.http.httptools_impl import (
 )
 
 from vgd_kernel.model.net.http import Body, HttpResponse, StreamedBody
-from vgd_kernel.services.network.answers import Answer, date_header, send_answer
 from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.layers import TRANSPORT
 from vgd_kernel.services.network.requests import without_jupyter_cookies
+from vgd_kernel.services.network.responses import Answer, date_header, send_answer
 
 logger = logging.getLogger(__name__)
 
@@ -125,7 +125,7 @@ class FlowHttpProtocol(HttpToolsProtocol):
         super().__init__(**options)
         self._routes = routes
         self._exchange: _Exchange | None = None
-        self._goes_on = False
+        self._is_pipelined = False
         self._in_head = True
         self._in_body = False
         self._is_new = False
@@ -191,11 +191,11 @@ class FlowHttpProtocol(HttpToolsProtocol):
     def _start_asgi_task(self, cycle: Any, app: Any) -> None:
         # A pipelined request gets a task; otherwise thousands from one packet would be handled
         # recursively.
-        found = None if self._goes_on else self._routes.find_plain(cycle.scope)
-        if found is None:
+        match = None if self._is_pipelined else self._routes.find_plain(cycle.scope)
+        if match is None:
             super()._start_asgi_task(cycle, app)
             return
-        route, request = found
+        route, request = match
         if (b"connection", b"close") in cycle.scope["headers"]:
             cycle.keep_alive = False  # older versions of uvicorn notice it only when they answer
         exchange = self._exchange = _Exchange(self, cycle)
@@ -217,11 +217,11 @@ class FlowHttpProtocol(HttpToolsProtocol):
 
     def next(self, cycle: Any) -> None:
         """Continue with any pipelined requests."""
-        self._goes_on = True
+        self._is_pipelined = True
         try:
             cycle.on_response()
         finally:
-            self._goes_on = False
+            self._is_pipelined = False
 
     def end(self, exchange: _Exchange) -> None:
         """Stop waiting for a request's response."""

@@ -32,7 +32,7 @@ logger = logging.getLogger(__name__)
 BACKLOG = 511
 """Connections that wait to be accepted; Node.js has the same."""
 
-LARGEST_MESSAGE_BYTES = 100 * 1024 * 1024
+MAX_MESSAGE_BYTES = 100 * 1024 * 1024
 """Largest WebSocket message; the package ws, which Node-RED uses, has the same."""
 
 KEEP_ALIVE_S = 5
@@ -247,7 +247,7 @@ class Listener:
             date_header=False,
             proxy_headers=False,
             timeout_keep_alive=KEEP_ALIVE_S,
-            ws_max_size=LARGEST_MESSAGE_BYTES,
+            ws_max_size=MAX_MESSAGE_BYTES,
             ws_ping_interval=None,
             ws_per_message_deflate=False,
         )
@@ -257,17 +257,17 @@ class Listener:
         )
         self._server: asyncio.Server | None = None
         self._starting = loop.create_task(self._start(protocol))
-        self._look_later()
+        self._check_later()
 
-    def _look_later(self) -> None:
-        self._looking = self.loop.call_later(CHECK_S, self._look)
+    def _check_later(self) -> None:
+        self._check_timer = self.loop.call_later(CHECK_S, self._check_timeouts)
 
-    def _look(self) -> None:
+    def _check_timeouts(self) -> None:
         now_s = self.loop.time()
         for connection in tuple(self._state.connections):
             if hasattr(connection, "look_at_time"):  # a WebSocket is no request any more
                 connection.look_at_time(now_s)
-        self._look_later()
+        self._check_later()
 
     async def _start(self, protocol: Any) -> None:
         self._server = await self.loop.create_server(
@@ -285,7 +285,7 @@ class Listener:
 
     def close(self) -> None:
         """Release the port immediately; open requests get a 503."""
-        self._looking.cancel()
+        self._check_timer.cancel()
         self._starting.cancel()
         if isinstance(self.loop, asyncio.SelectorEventLoop):
             # `Server.close` would drop a connection that is accepted but has no transport yet,

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import Any
 
 from vgd_kernel.model.net.http import AsgiApp
-from vgd_kernel.services.network.answers import Receive, Send
+from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.routes import below
 
 Layer = Callable[[Any, Receive, Send, AsgiApp], Awaitable[None]]

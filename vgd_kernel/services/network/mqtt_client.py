@@ -99,17 +99,17 @@ class ReconnectingClient:
             if packet is not None:
                 link.write(packet)
             elif self._takes_more:
-                self._look()
+                self._update_pressure()
 
     def on_room(self, call: Callable[[bool], None]) -> None:
         """Set the back-pressure callback: False to pause publishing, True to resume."""
         self._room_changed = call
 
-    def _look(self) -> None:
+    def _update_pressure(self) -> None:
         """Update back-pressure; publishers are never paused while disconnected."""
         link, waiting = self._link, self._session.outbox.waiting
-        most = WAITING_LIMIT if self._takes_more else WAITING_LIMIT // 2
-        takes_more = link is None or (not link.is_slow and waiting <= most)
+        limit = WAITING_LIMIT if self._takes_more else WAITING_LIMIT // 2
+        takes_more = link is None or (not link.is_slow and waiting <= limit)
         if takes_more is not self._takes_more:
             self._takes_more = takes_more
             if link is not None:
@@ -180,7 +180,7 @@ class ReconnectingClient:
 
     async def _open(self) -> tuple[Link, bool]:
         options = self._options
-        link = Link(options.version, self._take, self._look)
+        link = Link(options.version, self._take, self._update_pressure)
         link.hold_back()
         await _connect(link, options)
         try:
@@ -198,19 +198,19 @@ class ReconnectingClient:
         try:
             link.keep_alive(keepalive_s)
             # all of it now: what connected() sends comes after it
-            under_way = tuple(self._session.begin(limits, resumed=resumed))
+            in_flight = tuple(self._session.begin(limits, resumed=resumed))
             self._listener.connected(link.properties)
             link.read(on=self._reads)
-            for packet in under_way:
+            for packet in in_flight:
                 link.write(packet)
-            self._look()
+            self._update_pressure()
             reason = await link.lost
             if link.cut and not self._closing:
                 self._session.outbox.cut(link.code)
         finally:
             self._link = None
             link.abort()
-            self._look()
+            self._update_pressure()
         self._listener.disconnected(reason)
 
     def _take(self, link: Link, packet: packets.Packet) -> None:
@@ -218,7 +218,7 @@ class ReconnectingClient:
             return  # it cannot be delivered, so it must not be acknowledged
         step = self._session.take(packet)
         if not self._takes_more:
-            self._look()
+            self._update_pressure()
 
         def reply() -> None:
             for packet in step.reply:
@@ -230,13 +230,13 @@ class ReconnectingClient:
         elif step.message is None:
             reply()
         elif self._handle is None or not step.reply:
-            self._hand_on(step.message)
+            self._deliver(step.message)
             reply()
         else:
             acknowledge = self._acknowledgements.plan(reply)
-            self._handle(partial(self._hand_on, step.message), acknowledge)
+            self._handle(partial(self._deliver, step.message), acknowledge)
 
-    def _hand_on(self, message: MqttMessage) -> None:
+    def _deliver(self, message: MqttMessage) -> None:
         try:
             self._listener.received(message)
         except Exception:

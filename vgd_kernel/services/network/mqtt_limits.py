@@ -12,10 +12,10 @@ from typing import Any
 
 from vgd_kernel.model.net.mqtt import MqttMessage, MqttSubscription
 
-LARGEST_ID = 65535
+MAX_ID = 65535
 """The number of packet IDs, and so of messages in flight (2.2.1)."""
 
-LARGEST_PACKET = 268_435_460
+MAX_PACKET = 268_435_460
 """The maximum remaining length of 268,435,455, plus five header bytes (2.1.4)."""
 
 _SHARED = "$share/"
@@ -35,8 +35,8 @@ class BrokerLimits:
         shared: Whether ``$share/`` subscriptions are supported.
     """
 
-    under_way: int = LARGEST_ID
-    packet_bytes: int = LARGEST_PACKET
+    under_way: int = MAX_ID
+    packet_bytes: int = MAX_PACKET
     qos: int = 2
     keeps_retained: bool = True
     topic_aliases: int = 0
@@ -47,8 +47,8 @@ class BrokerLimits:
     def of(cls, properties: Mapping[str, Any]) -> BrokerLimits:
         """Read the CONNACK properties; an absent one means no limit."""
         return cls(
-            under_way=properties.get("receiveMaximum", LARGEST_ID) or LARGEST_ID,
-            packet_bytes=properties.get("maximumPacketSize", LARGEST_PACKET) or LARGEST_PACKET,
+            under_way=properties.get("receiveMaximum", MAX_ID) or MAX_ID,
+            packet_bytes=properties.get("maximumPacketSize", MAX_PACKET) or MAX_PACKET,
             qos=properties.get("maximumQoS", 2),
             keeps_retained=properties.get("retainAvailable", True),
             topic_aliases=properties.get("topicAliasMaximum", 0),

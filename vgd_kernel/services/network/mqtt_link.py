@@ -25,7 +25,7 @@ _FOR_SESSION = frozenset(
         packets.SUBACK,
     }
 )  # fmt: skip
-MOST_UNSENT_BYTES = 4 * 1024 * 1024
+MAX_UNSENT_BYTES = 4 * 1024 * 1024
 """Write buffer size above which publishers are asked to pause."""
 
 
@@ -66,7 +66,7 @@ class Link(asyncio.Protocol):
         self._transport: asyncio.Transport | None = None
         self._out: list[bytes] = []
         self._open_pings = 0
-        self._pulse: asyncio.TimerHandle | None = None
+        self._ping_timer: asyncio.TimerHandle | None = None
         self._reason = ""
         self.accepted: asyncio.Future[bool] = self._loop.create_future()
         self.accepted.add_done_callback(_seen)
@@ -81,7 +81,7 @@ class Link(asyncio.Protocol):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         assert isinstance(transport, asyncio.Transport)
         self._transport = transport
-        transport.set_write_buffer_limits(MOST_UNSENT_BYTES)
+        transport.set_write_buffer_limits(MAX_UNSENT_BYTES)
 
     def pause_writing(self) -> None:
         self.is_slow = True
@@ -137,8 +137,8 @@ class Link(asyncio.Protocol):
             (self._transport.pause_reading if is_paused else self._transport.resume_reading)()
 
     def connection_lost(self, error: Exception | None) -> None:
-        if self._pulse is not None:
-            self._pulse.cancel()
+        if self._ping_timer is not None:
+            self._ping_timer.cancel()
         self._transport = None
         # one that closes before it has read all resets the connection
         self.cut = self.code != 0 or (
@@ -194,7 +194,7 @@ class Link(asyncio.Protocol):
         A broker waits one and a half intervals, so the loop may be blocked for a whole one.
         """
         if interval_s > 0:
-            self._pulse = self._loop.call_later(interval_s / 2, self._ping, interval_s)
+            self._ping_timer = self._loop.call_later(interval_s / 2, self._ping, interval_s)
 
     def _ping(self, interval_s: float) -> None:
         if self._open_pings >= 2 and self._reads:  # a reply may be unread while paused
@@ -213,7 +213,7 @@ class Link(asyncio.Protocol):
 
     def abort(self) -> None:
         """Close immediately."""
-        if self._pulse is not None:
-            self._pulse.cancel()
+        if self._ping_timer is not None:
+            self._ping_timer.cancel()
         if self._transport is not None:
             self._transport.abort()

@@ -21,17 +21,17 @@ from typing import Literal
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.model.net.mqtt import Done, MqttMessage
 from vgd_kernel.services.network import mqtt_packets as packets
-from vgd_kernel.services.network.mqtt_limits import LARGEST_ID, BrokerLimits
+from vgd_kernel.services.network.mqtt_limits import MAX_ID, BrokerLimits
 from vgd_kernel.services.network.mqtt_reasons import OVER_MESSAGES, REFUSED, UNKNOWN_PACKET_ID
 from vgd_kernel.services.network.mqtt_reasons import reason as reason_of
 
 WAITING_LIMIT = 1000
 """Queue length at which publishing fails while disconnected, or pauses while connected."""
 
-MOST_WAITING = 100_000
+MAX_WAITING = 100_000
 """The hard queue limit while connected; a flow that can pause stays below it."""
 
-MOST_ENDS = 3
+MAX_DISCONNECTS = 3
 """Disconnects that one message may cause before it fails; a single one may be a restart."""
 
 
@@ -57,7 +57,7 @@ class Outbox:
         self._sent: dict[int, _Sent] = {}
         self._again: deque[int] = deque()  # of the sent ones: not yet on this connection
         self._waiting: deque[_Sent] = deque()
-        self._together = LARGEST_ID
+        self._together = MAX_ID
         self.limits = BrokerLimits()
 
     def __contains__(self, number: int) -> bool:
@@ -71,8 +71,8 @@ class Outbox:
 
     @property
     def _has_room(self) -> bool:
-        under_way = len(self._sent) - len(self._again)
-        return under_way < self.limits.under_way and under_way < self._together
+        in_flight = len(self._sent) - len(self._again)
+        return in_flight < self.limits.under_way and in_flight < self._together
 
     def publish(self, message: MqttMessage, done: Done, *, connected: bool) -> bytes | None:
         """Return the packet to send now, None when there is none."""
@@ -93,7 +93,7 @@ class Outbox:
         sent = _Sent(message, done)
         if connected and not self._waiting and not self._again and self._has_room:
             return self._send(sent)
-        if len(self._waiting) >= (MOST_WAITING if connected else WAITING_LIMIT):
+        if len(self._waiting) >= (MAX_WAITING if connected else WAITING_LIMIT):
             done(
                 PeerError(
                     f"{len(self._waiting)} messages are already queued for the broker. Check why "
@@ -153,7 +153,7 @@ class Outbox:
         sent = self._sent.pop(number, None)
         if sent is None:
             return
-        self._together = min(2 * self._together, LARGEST_ID)
+        self._together = min(2 * self._together, MAX_ID)
         # a broker that has forgotten the session had the message before (4.3.3)
         is_known = sent.awaits == "completed" and code == UNKNOWN_PACKET_ID
         if code >= REFUSED and not is_known:
@@ -167,20 +167,20 @@ class Outbox:
         if code and code not in OVER_MESSAGES:
             return
         again = set(self._again)
-        under_way = [
+        in_flight = [
             number
             for number, sent in self._sent.items()
             if sent.awaits == "received" and number not in again
         ]
-        if not under_way:
+        if not in_flight:
             return
         self._together = 1
-        sent = self._sent[under_way[0]]
-        if len(under_way) > 1:
+        sent = self._sent[in_flight[0]]
+        if len(in_flight) > 1:
             return
         sent.ends += 1
-        if code or sent.ends >= MOST_ENDS:
-            del self._sent[under_way[0]]
+        if code or sent.ends >= MAX_DISCONNECTS:
+            del self._sent[in_flight[0]]
             message = sent.message
             why = reason_of(code) if code else "no reason given"
             sent.done(

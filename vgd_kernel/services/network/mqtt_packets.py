@@ -175,8 +175,8 @@ def subscribe_packet(subscription: MqttSubscription, number: int, *, version: in
         options |= 4 if subscription.no_local else 0
         options |= 8 if subscription.retain_as_published else 0
         options |= subscription.retain_handling << 4
-        given = subscription.identifier
-        properties = pack_properties({"subscriptionIdentifier": given} if given else {})
+        identifier = subscription.identifier
+        properties = pack_properties({"subscriptionIdentifier": identifier} if identifier else {})
     return frame(
         0x82, _TWO.pack(number), properties, pack_text(subscription.topic), bytes((options,))
     )

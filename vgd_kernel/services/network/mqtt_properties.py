@@ -77,10 +77,10 @@ def read_text(data: bytes, at: int) -> tuple[str, int]:
         PeerError: There is none.
     """
     try:
-        found, end = _read_bytes(data, at)
+        raw, end = _read_bytes(data, at)
     except struct.error:
         raise PeerError("Malformed MQTT packet: invalid string length") from None
-    return found.decode("utf-8", "replace"), end
+    return raw.decode("utf-8", "replace"), end
 
 
 def pack_properties(properties: Mapping[str, Any]) -> bytes:
@@ -120,7 +120,7 @@ def read_properties(data: bytes, at: int) -> tuple[dict[str, Any], int]:
     Raises:
         PeerError: They are broken.
     """
-    found: dict[str, Any] = {}
+    properties: dict[str, Any] = {}
     try:
         length, at = _read_number(data, at)
         end = at + length
@@ -129,20 +129,20 @@ def read_properties(data: bytes, at: int) -> tuple[dict[str, Any], int]:
             value, at = _read(kind, data, at + 1)
             if kind == "pairs":
                 key, text = value
-                pairs = found.setdefault(name, {})
+                pairs = properties.setdefault(name, {})
                 if key in pairs:
                     known = pairs[key]
                     pairs[key] = [*known, text] if isinstance(known, list) else [known, text]
                 else:
                     pairs[key] = text
-            elif name == "subscriptionIdentifier" and name in found:
-                known = found[name]
-                found[name] = [*known, value] if isinstance(known, list) else [known, value]
+            elif name == "subscriptionIdentifier" and name in properties:
+                known = properties[name]
+                properties[name] = [*known, value] if isinstance(known, list) else [known, value]
             else:
-                found[name] = value
+                properties[name] = value
     except (KeyError, IndexError, struct.error):
         raise PeerError("Malformed MQTT packet: invalid MQTT 5 properties") from None
-    return found, end
+    return properties, end
 
 
 def _read(kind: _Kind, data: bytes, at: int) -> tuple[Any, int]:

@@ -50,9 +50,13 @@ def reason(code: int, properties: Mapping[str, Any] | None = None) -> str:
     """
     words = _WORDS.get(code, "reason code")
     text = f"{words} (0x{code:02X})"
-    told = properties or {}
-    if told.get("serverReference"):
-        text += f" to {told['serverReference']}" if code == 0x9D else f": {told['serverReference']}"
-    if told.get("reasonString"):
-        text += f": {told['reasonString']}"
+    details = properties or {}
+    if details.get("serverReference"):
+        text += (
+            f" to {details['serverReference']}"
+            if code == 0x9D
+            else f": {details['serverReference']}"
+        )
+    if details.get("reasonString"):
+        text += f": {details['reasonString']}"
     return text

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.model.net.mqtt import Done, MqttMessage, MqttSubscription
 from vgd_kernel.services.network import mqtt_packets as packets
-from vgd_kernel.services.network.mqtt_limits import LARGEST_ID, BrokerLimits, allowed
+from vgd_kernel.services.network.mqtt_limits import MAX_ID, BrokerLimits, allowed
 from vgd_kernel.services.network.mqtt_outbox import Outbox
 from vgd_kernel.services.network.mqtt_packets import Packet
 from vgd_kernel.services.network.mqtt_reasons import REFUSED, reason
@@ -41,21 +41,21 @@ class Session:
     def __init__(self, version: int) -> None:
         self._version = version
         self._incomplete: set[int] = set()
-        self._asked: dict[int, tuple[MqttSubscription, Done]] = {}
+        self._subscribing: dict[int, tuple[MqttSubscription, Done]] = {}
         self._number = 0
         self.outbox = Outbox(version, self.next_id)
 
     def next_id(self) -> int:
         """Return a packet id that is not in use."""
         while True:
-            self._number = self._number % LARGEST_ID + 1
-            if self._number not in self.outbox and self._number not in self._asked:
+            self._number = self._number % MAX_ID + 1
+            if self._number not in self.outbox and self._number not in self._subscribing:
                 return self._number
 
     def begin(self, limits: BrokerLimits, *, resumed: bool) -> Iterator[bytes]:
         """Yield the first packets of a new connection; ``resumed`` is Session Present."""
         self.outbox.limits = limits
-        self._asked.clear()
+        self._subscribing.clear()
         if not resumed:
             self._incomplete.clear()
         yield from self.outbox.begin()
@@ -67,7 +67,7 @@ class Session:
             done(_refusal(subscription, problem))
             return None
         number = self.next_id()
-        self._asked[number] = (subscription, done)
+        self._subscribing[number] = (subscription, done)
         return packets.subscribe_packet(allowed(subscription), number, version=self._version)
 
     def take(self, packet: Packet) -> Step:
@@ -95,7 +95,7 @@ class Session:
 
     def _subscribed(self, packet: Packet) -> Step:
         number, code, properties = packets.read_subscribed(packet, self._version)
-        subscription, done = self._asked.pop(number, (None, None))
+        subscription, done = self._subscribing.pop(number, (None, None))
         if subscription is not None and done is not None:
             is_refused = code >= REFUSED
             done(_refusal(subscription, reason(code, properties)) if is_refused else None)

@@ -27,15 +27,15 @@ def parse_query(text: str, *, form: bool = False) -> dict[str, Any]:
     {'a': '1', 'b': {'c': 'x y'}, 'd': ['1', '2'], 'e': ['3']}
     """
     if not _SPECIAL.search(text) and text.count("&") < _PARAMETERS:
-        found: dict[str, Any] = {}
+        flat: dict[str, Any] = {}
         for pair in text.split("&"):
             key, _, value = pair.partition("=")
-            if key in found:
+            if key in flat:
                 break
             if key:
-                found[key] = value
+                flat[key] = value
         else:
-            return found
+            return flat
     limit = max(_FORM_LIST_LIMIT, text.count("&") + 1) if form else _LIST_LIMIT
     depth = _FORM_DEPTH if form else _DEPTH
     nested = (
@@ -48,21 +48,21 @@ def parse_query(text: str, *, form: bool = False) -> dict[str, Any]:
 
 def _values(text: str) -> dict[str, list[Any]]:
     """Return the values of each key as it is written, brackets included."""
-    found: dict[str, list[Any]] = {}
+    values: dict[str, list[Any]] = {}
     text = _ESCAPED_BRACKET.sub(lambda match: _BRACKETS[match[0]], text)
     for pair in text.split("&", _PARAMETERS)[:_PARAMETERS]:
         bracket = pair.find("]=")
         at = pair.find("=") if bracket < 0 else bracket + 1
         key = _decoded(pair if at < 0 else pair[:at])
         if key:
-            found.setdefault(key, []).append("" if at < 0 else _decoded(pair[at + 1 :]))
-    return found
+            values.setdefault(key, []).append("" if at < 0 else _decoded(pair[at + 1 :]))
+    return values
 
 
 def _decoded(text: str) -> str:
     text = text.replace("+", " ")
-    found = decode_component(text)
-    return text if found is None else found
+    decoded = decode_component(text)
+    return text if decoded is None else decoded
 
 
 def _segments(key: str, depth: int) -> list[str]:

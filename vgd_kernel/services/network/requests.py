@@ -43,16 +43,16 @@ def without_jupyter_cookies(headers: Iterable[tuple[bytes, bytes]]) -> list[tupl
 
 def read_headers(raw: Iterable[tuple[bytes, bytes]]) -> dict[str, Any]:
     """Return headers as Node.js joins them: some once, cookies by ``; ``, the rest by ``, ``."""
-    found: dict[str, Any] = {}
+    headers: dict[str, Any] = {}
     for name_bytes, value_bytes in raw:
         name, value = name_bytes.decode("latin-1").lower(), value_bytes.decode("latin-1")
         if name == "set-cookie":
-            found.setdefault(name, []).append(value)
-        elif name not in found:
-            found[name] = value
+            headers.setdefault(name, []).append(value)
+        elif name not in headers:
+            headers[name] = value
         elif name not in _ONCE:
-            found[name] += ("; " if name == "cookie" else ", ") + value
-    return found
+            headers[name] += ("; " if name == "cookie" else ", ") + value
+    return headers
 
 
 def read_cookies(header: str) -> dict[str, Any]:
@@ -61,14 +61,14 @@ def read_cookies(header: str) -> dict[str, Any]:
     >>> read_cookies('a=1; b="x%20y"; a=2')
     {'a': '1', 'b': 'x y'}
     """
-    found: dict[str, Any] = {}
+    cookies: dict[str, Any] = {}
     for pair in header.split(";"):
         name, equal, value = pair.partition("=")
         name, value = name.strip(), value.strip()
-        if equal and name not in found:
+        if equal and name not in cookies:
             text = unquote(value[1:-1] if value[:1] == '"' == value[-1:] and value[1:] else value)
-            found[name] = _cookie_value(text)
-    return found
+            cookies[name] = _cookie_value(text)
+    return cookies
 
 
 def _cookie_value(text: str) -> Any:

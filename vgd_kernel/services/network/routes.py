@@ -43,22 +43,22 @@ def compile_route(url: str) -> Match:
     names.extend(str(number) for number in range(compiled.groups - len(names)))
 
     def match(path: str) -> dict[str, str] | None:
-        found = compiled.fullmatch(path)
-        if found is None:
+        matched = compiled.fullmatch(path)
+        if matched is None:
             return None
         if not names:
             return {}
-        values = zip(names, found.groups(), strict=False)
+        values = zip(names, matched.groups(), strict=False)
         return {name: _decoded(value) for name, value in values if value is not None}
 
     return match
 
 
 def _decoded(value: str) -> str:
-    found = decode_component(value)
-    if found is None:
+    decoded = decode_component(value)
+    if decoded is None:
         raise UndecodableError(f"Failed to decode param '{value}'")
-    return found
+    return decoded
 
 
 def _part(token: re.Match[str], names: list[str]) -> str:

@@ -12,11 +12,17 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 from vgd_kernel.model.net.http import AsgiApp
-from vgd_kernel.services.network.answers import Receive, Send, date_header, send_answer, until_gone
 from vgd_kernel.services.network.basic_auth import BasicAuth, Password
 from vgd_kernel.services.network.config import StaticFolder
 from vgd_kernel.services.network.layers import Layer, adding_headers, as_prefix, only_below
 from vgd_kernel.services.network.requests import read_headers
+from vgd_kernel.services.network.responses import (
+    Receive,
+    Send,
+    date_header,
+    send_answer,
+    wait_for_disconnect,
+)
 from vgd_kernel.services.network.routes import below
 from vgd_kernel.system.paths import is_plain_name
 
@@ -84,7 +90,7 @@ class StaticFiles:
         return None
 
     async def _send(self, file: BinaryIO, scope: Any, receive: Receive, send: Send) -> None:
-        stat, asked = os.fstat(file.fileno()), read_headers(scope["headers"])
+        stat, request = os.fstat(file.fileno()), read_headers(scope["headers"])
         size, modified = stat.st_size, formatdate(stat.st_mtime, usegmt=True)
         tag = f'W/"{size:x}-{round(stat.st_mtime * 1000):x}"'
         headers = {
@@ -94,13 +100,13 @@ class StaticFiles:
             "ETag": tag,
             "Date": date_header().decode(),
         }
-        if _is_fresh(asked, tag, stat.st_mtime):
+        if _is_fresh(request, tag, stat.st_mtime):
             await send_answer(send, (304, list(headers.items()), b""))
             return
         status, start, end = 200, 0, size
-        wanted = _RANGE.fullmatch(asked.get("range", ""))
-        if wanted and asked.get("if-range", tag) in (tag, modified):
-            first, last = wanted.groups()
+        byte_range = _RANGE.fullmatch(request.get("range", ""))
+        if byte_range and request.get("if-range", tag) in (tag, modified):
+            first, last = byte_range.groups()
             start = int(first) if first else max(size - int(last), 0)
             end = min(int(last) + 1, size) if first and last else size
             if start >= end:
@@ -116,25 +122,27 @@ class StaticFiles:
 
 
 async def _send_bytes(file: BinaryIO, count: int, receive: Receive, send: Send) -> None:
-    leaving = asyncio.ensure_future(until_gone(receive))
+    disconnect = asyncio.ensure_future(wait_for_disconnect(receive))
     try:
-        while not leaving.done():
+        while not disconnect.done():
             data = await asyncio.to_thread(file.read, min(count, _CHUNK_BYTES))
             count = count - len(data) if data else 0
             await send({"type": "http.response.body", "body": data, "more_body": count > 0})
             if not count:
                 return
     finally:
-        leaving.cancel()
+        disconnect.cancel()
 
 
-def _is_fresh(asked: dict[str, Any], tag: str, modified_s: float) -> bool:
-    if "no-cache" in asked.get("cache-control", ""):
+def _is_fresh(request: dict[str, Any], tag: str, modified_s: float) -> bool:
+    if "no-cache" in request.get("cache-control", ""):
         return False
-    if "if-none-match" in asked:
-        return tag[2:] in asked["if-none-match"] or asked["if-none-match"] == "*"
+    if "if-none-match" in request:
+        return tag[2:] in request["if-none-match"] or request["if-none-match"] == "*"
     try:
-        return int(modified_s) <= parsedate_to_datetime(str(asked["if-modified-since"])).timestamp()
+        return (
+            int(modified_s) <= parsedate_to_datetime(str(request["if-modified-since"])).timestamp()
+        )
     except (KeyError, ValueError, OverflowError):
         return False
 

@@ -18,7 +18,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from typing import Any
 
 from vgd_kernel.model.net.http import AsgiApp
-from vgd_kernel.services.network.answers import Receive, Send, send_answer
+from vgd_kernel.services.network.responses import Receive, Send, send_answer
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.rpc import framed, read_framed
 from vgd_kernel.system.tasks import TaskSet

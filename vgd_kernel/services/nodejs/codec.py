@@ -199,17 +199,17 @@ class Codec:
 
     def _formed(self, value: list[Any], seen: list[Any]) -> Any:
         form, *head, parts = value
-        made = self._shell(form, head, parts)
-        seen.append(made)
+        target = self._shell(form, head, parts)
+        seen.append(target)
         if isinstance(parts, dict):
             properties = self._filled({}, parts, seen)
-            made.clear()
-            made.update(properties)
+            target.clear()
+            target.update(properties)
         elif form in (Form.SET, Form.MAP, Form.REGEXP):
             items = [self._revived(item, seen) for item in parts]
             pairs = zip(items[::2], items[1::2], strict=False)
-            made.held = list(map(list, pairs)) if form is Form.MAP else items
-        return made
+            target.held = list(map(list, pairs)) if form is Form.MAP else items
+        return target
 
     def _shell(self, form: Form, head: list[Any], parts: Any) -> Any:
         """Create a form's empty object, so that its contents can refer to it."""

@@ -31,11 +31,11 @@ from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.services.cluster.card import HTTP_TUNNEL
-from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.claims import Claim
 from vgd_kernel.services.network.front import FrontLink
 from vgd_kernel.services.network.http_server import equip, root_of
+from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.tunnel import Tunnel, UnreachableError, refuse
 from vgd_kernel.system.http import origin_of
 from vgd_kernel.system.tasks import TaskSet, every

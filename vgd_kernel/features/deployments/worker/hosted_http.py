@@ -17,7 +17,6 @@ from typing import Any
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.net.http import AsgiApp, HttpRoute, MessageSocket
 from vgd_kernel.services.cluster.addresses import overlap
-from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.http_server import (
     FlowHttpServer,
     Listener,
@@ -26,6 +25,7 @@ from vgd_kernel.services.network.http_server import (
     tls_of,
 )
 from vgd_kernel.services.network.port_holders import Holder, Role
+from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.tunnel import refuse
 from vgd_kernel.system.http import LOOPBACK
 

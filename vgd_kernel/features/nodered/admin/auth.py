@@ -10,7 +10,7 @@ from typing import Any
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
 from vgd_kernel.features.nodered.runtime.errors import NotFoundError, RefusedError
-from vgd_kernel.services.network.answers import Answer
+from vgd_kernel.services.network.responses import Answer
 
 CLIENTS = frozenset({"node-red-editor", "node-red-admin"})
 """Who may ask for tokens; their secret is ``not_available``, as in Node-RED."""

@@ -11,7 +11,7 @@ from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.context_query import ContextQuery
 from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
 from vgd_kernel.features.nodered.runtime.errors import NotFoundError
-from vgd_kernel.services.network.answers import Answer
+from vgd_kernel.services.network.responses import Answer
 
 
 async def read(api: AdminApi, request: AdminRequest) -> Answer:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, json_answer
-from vgd_kernel.services.network.answers import Answer
+from vgd_kernel.services.network.responses import Answer
 
 
 async def read(api: AdminApi, request: AdminRequest) -> Answer:

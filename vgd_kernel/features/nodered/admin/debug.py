@@ -5,7 +5,7 @@ from __future__ import annotations
 from vgd_kernel.engine import Run
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, status_answer
-from vgd_kernel.services.network.answers import Answer
+from vgd_kernel.services.network.responses import Answer
 
 TOGGLE = "__debug_active__"
 """Key of a message that switches a debug node; see `vgd_kernel.nodes.common.debug`."""

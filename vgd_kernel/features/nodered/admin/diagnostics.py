@@ -10,7 +10,7 @@ from typing import Any
 
 from vgd_kernel.features.nodered.admin.api import NODE_RED_VERSION, AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, json_answer
-from vgd_kernel.services.network.answers import Answer
+from vgd_kernel.services.network.responses import Answer
 from vgd_kernel.system.host import PLATFORM
 
 

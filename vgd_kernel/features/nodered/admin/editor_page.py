@@ -17,7 +17,7 @@ from vgd_kernel.features.nodered.admin.request import AdminRequest, html_answer,
 from vgd_kernel.features.nodered.admin.table import AdminRoute
 from vgd_kernel.features.nodered.runtime.errors import NotFoundError
 from vgd_kernel.model.net.http import MessageSocket
-from vgd_kernel.services.network.answers import Answer
+from vgd_kernel.services.network.responses import Answer
 from vgd_kernel.settings import Settings
 
 if TYPE_CHECKING:

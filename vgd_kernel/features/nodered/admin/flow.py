@@ -10,7 +10,7 @@ from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.features.nodered.runtime.single import add_flow, change_flow, read_flow, remove_flow
-from vgd_kernel.services.network.answers import Answer
+from vgd_kernel.services.network.responses import Answer
 
 logger = logging.getLogger(__name__)
 

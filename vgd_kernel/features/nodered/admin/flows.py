@@ -12,7 +12,7 @@ from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.features.nodered.runtime.runtime import DeployKind
-from vgd_kernel.services.network.answers import Answer
+from vgd_kernel.services.network.responses import Answer
 
 _KINDS: dict[str, DeployKind] = {"full": "full", "flows": "flows", "nodes": "nodes"}
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, json_answer, tagged
-from vgd_kernel.services.network.answers import Answer
+from vgd_kernel.services.network.responses import Answer
 
 ARROW = (
     '<svg xmlns="http://www.w3.org/2000/svg" width="40" height="60" viewBox="0 0 40 60">'

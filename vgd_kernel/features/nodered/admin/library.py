@@ -16,7 +16,7 @@ from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.services.json_text import make_pretty, write_json
-from vgd_kernel.services.network.answers import Answer
+from vgd_kernel.services.network.responses import Answer
 
 LIBRARY = "local"
 

@@ -7,7 +7,7 @@ import socket
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest
 from vgd_kernel.features.nodered.runtime import Runtime
-from vgd_kernel.services.network.answers import Answer
+from vgd_kernel.services.network.responses import Answer
 from vgd_kernel.services.telemetry.exposition import CONTENT_TYPE, expose
 from vgd_kernel.services.telemetry.readings import process_samples, run_samples, served_samples
 from vgd_kernel.services.telemetry.snapshot import Sample

@@ -16,11 +16,11 @@ from vgd_kernel.features.nodered.admin.table import METRICS, ROUTES, WELCOME, Ad
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.net.http import MessageSocket
-from vgd_kernel.services.network.answers import Answer, Receive
 from vgd_kernel.services.network.asgi import Serve
 from vgd_kernel.services.network.cors import CorsSettings, with_headers
 from vgd_kernel.services.network.query import parse_query
 from vgd_kernel.services.network.requests import read_headers
+from vgd_kernel.services.network.responses import Answer, Receive
 from vgd_kernel.services.network.routes import Match, allowed_methods, below, compile_route
 from vgd_kernel.system.http import TooLargeError, read_all
 

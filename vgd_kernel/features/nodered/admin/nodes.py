@@ -17,7 +17,7 @@ from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.node_sets import CORE, NodeSet, set_page
 from vgd_kernel.features.nodered.admin.request import AdminRequest, html_answer, json_answer
 from vgd_kernel.features.nodered.runtime.errors import NotFoundError, RefusedError
-from vgd_kernel.services.network.answers import Answer
+from vgd_kernel.services.network.responses import Answer
 
 logger = logging.getLogger(__name__)
 

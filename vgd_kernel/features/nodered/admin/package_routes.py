@@ -12,11 +12,11 @@ from vgd_kernel.features.nodered.admin.mount import token_of
 from vgd_kernel.features.nodered.admin.request import AdminRequest
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.model.net.http import AsgiApp
-from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.config import StaticFolder
 from vgd_kernel.services.network.layers import Layer
 from vgd_kernel.services.network.query import parse_query
 from vgd_kernel.services.network.requests import read_headers
+from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.routes import below
 from vgd_kernel.services.network.static_files import StaticFiles
 

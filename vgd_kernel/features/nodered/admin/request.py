@@ -13,8 +13,8 @@ from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.json_text import read_json, write_json
-from vgd_kernel.services.network.answers import Answer
 from vgd_kernel.services.network.query import parse_query
+from vgd_kernel.services.network.responses import Answer
 
 LIMIT_BYTES = 200 * 1024 * 1024
 """Largest body. Node-RED's ``apiMaxLength`` is 5 MB at first and has to be raised for big flows."""

@@ -25,7 +25,7 @@ from vgd_kernel.features.nodered.admin import (
 )
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest
-from vgd_kernel.services.network.answers import Answer
+from vgd_kernel.services.network.responses import Answer
 
 Handler = Callable[[AdminApi, AdminRequest], Awaitable[Answer]]
 

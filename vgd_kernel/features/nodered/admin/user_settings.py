@@ -7,7 +7,7 @@ from typing import Any
 
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
-from vgd_kernel.services.network.answers import Answer
+from vgd_kernel.services.network.responses import Answer
 
 _NOBODY = "_"
 

@@ -6,7 +6,7 @@ import html
 
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, html_answer
-from vgd_kernel.services.network.answers import Answer
+from vgd_kernel.services.network.responses import Answer
 
 _PAGE = (
     '<!DOCTYPE html>\n<html lang="en">\n<head><meta '

@@ -17,10 +17,10 @@ from typing import Any
 from vgd_kernel.features.nodered.processes.link import Link
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.net.http import AsgiApp, HttpRoute, MessageSocket
-from vgd_kernel.services.network.answers import Receive, Send, send_answer
 from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
+from vgd_kernel.services.network.responses import Receive, Send, send_answer
 from vgd_kernel.services.network.tunnel import (
     Event,
     Tunnel,

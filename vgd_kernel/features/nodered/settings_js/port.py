@@ -28,12 +28,12 @@ from vgd_kernel.features.nodered.settings_js.translation import (
 )
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.net.http import AsgiApp
-from vgd_kernel.services.network.answers import Receive, Send, send_answer
 from vgd_kernel.services.network.basic_auth import Password
 from vgd_kernel.services.network.config import StaticFolder
 from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.services.network.layers import Layer, only_below
 from vgd_kernel.services.network.requests import describe, read_headers
+from vgd_kernel.services.network.responses import Receive, Send, send_answer
 from vgd_kernel.services.network.static_files import static_layers
 from vgd_kernel.settings import Settings, process_environment
 from vgd_kernel.system.tasks import cancel_and_wait

@@ -33,7 +33,7 @@ _TAG_BYTES = 16
 UNSUPPORTED = "unsupported"
 """Code of a `CipherError` whose message names a feature that only Node.js has."""
 
-Told = dict[str, Any]
+Reply = dict[str, Any]
 
 
 class CipherError(Exception):
@@ -58,10 +58,10 @@ def _modes() -> dict[str, Any]:
 
     moved = "cryptography.hazmat.decrepit.ciphers.modes"  # only in recent versions
     old = import_module(moved) if find_spec(moved) else modes
-    found = {"cbc": modes.CBC, "ctr": modes.CTR, "gcm": modes.GCM, "ecb": modes.ECB}
+    by_name = {"cbc": modes.CBC, "ctr": modes.CTR, "gcm": modes.GCM, "ecb": modes.ECB}
     for name in ("CFB", "CFB8", "OFB"):
-        found[name.lower()] = getattr(old, name, None) or getattr(modes, name)
-    return found
+        by_name[name.lower()] = getattr(old, name, None) or getattr(modes, name)
+    return by_name
 
 
 def _algorithm(name: str, key: bytes, iv: bytes | None) -> tuple[Any, str, int]:
@@ -95,7 +95,7 @@ def cipher(
     iv: bytes | None,
     data: bytes,
     how: Mapping[str, Any],
-) -> Told:
+) -> Reply:
     """Process all data so far and return ``data``, plus ``tag`` at the end of an encryption."""
     if name == "chacha20-poly1305":
         return _chacha(encrypts, key, iv or b"", data, how)
@@ -106,23 +106,25 @@ def cipher(
     from cryptography.hazmat.primitives.ciphers import Cipher
 
     ends, tag = how["last"], how.get("tag")
-    made = _modes()[mode]
+    mode_class = _modes()[mode]
     is_verifying = mode == "gcm" and not encrypts and ends
-    given = () if mode == "ecb" else (iv, tag, 4) if is_verifying else (iv,)  # 4: the shortest tag
-    worker = Cipher(algorithm, made(*given))
+    arguments = (
+        () if mode == "ecb" else (iv, tag, 4) if is_verifying else (iv,)
+    )  # 4: the shortest tag
+    worker = Cipher(algorithm, mode_class(*arguments))
     context: Any = worker.encryptor() if encrypts else worker.decryptor()
     if mode == "gcm" and how["extra"]:
         context.authenticate_additional_data(how["extra"])
     if mode not in ("cbc", "ecb"):
-        found = context.update(data)
+        output = context.update(data)
         if ends and (mode != "gcm" or encrypts or tag is not None):
             try:
-                found += context.finalize()
+                output += context.finalize()
             except InvalidTag:
                 raise CipherError("", _NO_TAG) from None
         elif ends:
             raise CipherError("", _NO_TAG)
-        return {"data": found, "tag": context.tag if mode == "gcm" and encrypts and ends else None}
+        return {"data": output, "tag": context.tag if mode == "gcm" and encrypts and ends else None}
     return {"data": _blocks(context, data, block, encrypts=encrypts, how=how)}
 
 
@@ -142,13 +144,13 @@ def _blocks(
         data += bytes([missing]) * missing
     if len(data) % block or (padded and not data):
         raise _wrong_data("wrong final block length", "6B")
-    found = bytes(context.update(data) + context.finalize())
+    output = bytes(context.update(data) + context.finalize())
     if not encrypts and padded:
-        length = found[-1]
-        if not 0 < length <= block or found[-length:] != bytes([length]) * length:
+        length = output[-1]
+        if not 0 < length <= block or output[-length:] != bytes([length]) * length:
             raise _wrong_data("bad decrypt", "64")
-        return found[:-length]
-    return found
+        return output[:-length]
+    return output
 
 
 def _chacha(
@@ -157,7 +159,7 @@ def _chacha(
     iv: bytes,
     data: bytes,
     how: Mapping[str, Any],
-) -> Told:
+) -> Reply:
     from cryptography.exceptions import InvalidTag
     from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 
@@ -169,20 +171,20 @@ def _chacha(
         return {}
     worker, extra = ChaCha20Poly1305(key), how["extra"] or None
     if encrypts or not how["last"]:  # both ways are the same stream
-        found = worker.encrypt(iv, data, extra)
-        return {"data": found[:-_TAG_BYTES], "tag": found[-_TAG_BYTES:]}
+        output = worker.encrypt(iv, data, extra)
+        return {"data": output[:-_TAG_BYTES], "tag": output[-_TAG_BYTES:]}
     try:
         return {"data": worker.decrypt(iv, data + (how["tag"] or b""), extra)}
     except InvalidTag:
         raise CipherError("", _NO_TAG) from None
 
 
-def told(work: Callable[..., Told]) -> Callable[..., Told]:
+def returning_errors(work: Callable[..., Reply]) -> Callable[..., Reply]:
     """Wrap a function so that it returns its errors instead of raising them."""
 
-    def answer(*given: Any) -> Told:
+    def answer(*arguments: Any) -> Reply:
         try:
-            return work(*given)
+            return work(*arguments)
         except CipherError as error:
             return {"code": error.code, "message": str(error)}
         except (ValueError, TypeError) as error:

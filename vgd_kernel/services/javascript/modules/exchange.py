@@ -5,11 +5,11 @@ from __future__ import annotations
 import secrets
 from typing import Any
 
-from vgd_kernel.services.javascript.modules.ciphers import CipherError, Told
+from vgd_kernel.services.javascript.modules.ciphers import CipherError, Reply
 from vgd_kernel.services.javascript.modules.keys import curve_of, loaded
 
 
-def point(curve: str, private: bytes | None) -> Told:
+def point(curve: str, private: bytes | None) -> Reply:
     """Return a private key as a number's bytes and its public point; without one, new ones."""
     from cryptography.hazmat.primitives.asymmetric import ec
 
@@ -42,12 +42,12 @@ def _read(curve: str, data: bytes) -> Any:
         raise CipherError("ERR_CRYPTO_OPERATION_FAILED", said) from None
 
 
-def converted_point(curve: str, data: bytes, compressed: bool) -> Told:
+def converted_point(curve: str, data: bytes, compressed: bool) -> Reply:
     """Return a public point in its other form."""
     return {"data": _written(_read(curve, data), compressed=compressed)}
 
 
-def agreed_point(curve: str, private: bytes, other: bytes) -> Told:
+def agreed_point(curve: str, private: bytes, other: bytes) -> Reply:
     """Return the secret that a private key and somebody's public point have in common."""
     from cryptography.hazmat.primitives.asymmetric import ec
 
@@ -55,7 +55,7 @@ def agreed_point(curve: str, private: bytes, other: bytes) -> Told:
     return {"data": own.exchange(ec.ECDH(), _read(curve, other))}
 
 
-def agreed_keys(private: str, public: str) -> Told:
+def agreed_keys(private: str, public: str) -> Reply:
     """Return the secret that two keys have in common."""
     from cryptography.hazmat.primitives.asymmetric import ec
 
@@ -64,7 +64,7 @@ def agreed_keys(private: str, public: str) -> Told:
     return {"data": own.exchange(*given)}
 
 
-def prime(bits: int) -> Told:
+def prime(bits: int) -> Reply:
     """Return a prime for Diffie-Hellman with the generator 2.
 
     Raises:
@@ -78,7 +78,7 @@ def prime(bits: int) -> Told:
     return {"data": found.to_bytes((bits + 7) // 8)}
 
 
-def power(base: bytes, exponent: bytes | None, modulus: bytes) -> Told:
+def power(base: bytes, exponent: bytes | None, modulus: bytes) -> Reply:
     """Return a power by a modulus and its exponent; without one, by a new one."""
     used = exponent or secrets.token_bytes(len(modulus))
     divisor = int.from_bytes(modulus)

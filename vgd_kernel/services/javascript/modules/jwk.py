@@ -9,7 +9,7 @@ import base64
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.services.javascript.modules.ciphers import CipherError, Told
+from vgd_kernel.services.javascript.modules.ciphers import CipherError, Reply
 from vgd_kernel.services.javascript.modules.keys import curve_of, loaded, written
 
 _CURVES = {"secp256r1": "P-256", "secp384r1": "P-384", "secp521r1": "P-521"}
@@ -31,7 +31,7 @@ def _text(value: int | bytes, length: int = 0) -> str:
     return base64.urlsafe_b64encode(value).rstrip(b"=").decode()
 
 
-def key_of_jwk(jwk: Mapping[str, str]) -> Told:
+def key_of_jwk(jwk: Mapping[str, str]) -> Reply:
     """Return the text (PEM) of a key."""
     from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa, x25519
 
@@ -67,7 +67,7 @@ def key_of_jwk(jwk: Mapping[str, str]) -> Told:
     return {"key": written(key, "pkcs8" if "d" in jwk else "spki")}
 
 
-def jwk_of_key(text: str) -> Told:
+def jwk_of_key(text: str) -> Reply:
     """Return a key, given as text (PEM), as JWK."""
     key = loaded(text)
     private = key if hasattr(key, "private_bytes") else None

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.model.js.kinds import BigInt
-from vgd_kernel.services.javascript.modules.ciphers import CURVES, UNSUPPORTED, CipherError, Told
+from vgd_kernel.services.javascript.modules.ciphers import CURVES, UNSUPPORTED, CipherError, Reply
 
 _CURVE_CLASSES = CURVES | {f"P-{bits}": f"SECP{bits}R1" for bits in (256, 384, 521)}
 _NO_KEY = CipherError("ERR_OSSL_UNSUPPORTED", "error:1E08010C:DECODER routines::unsupported")
@@ -62,11 +62,11 @@ def written(key: Any, type: str, format: str = "pem") -> Any:
     return found if format == "der" else found.decode()
 
 
-def _facts(key: Any) -> Told:
+def _facts(key: Any) -> Reply:
     """Return what a key object of the module ``crypto`` tells of itself."""
     public = key.public_key() if hasattr(key, "public_key") else key
     kind = _kind(key)
-    details: Told = {}
+    details: Reply = {}
     if kind == "ec":
         name = {"secp192r1": "prime192v1", "secp256r1": "prime256v1"}
         details = {"namedCurve": name.get(public.curve.name, public.curve.name)}
@@ -76,7 +76,7 @@ def _facts(key: Any) -> Told:
     return {"kind": kind, "details": details}
 
 
-def converted(text: str, type: str, format: str, passphrase: str | None = None) -> Told:
+def converted(text: str, type: str, format: str, passphrase: str | None = None) -> Reply:
     """Return a key in another form; the type ``public`` gives the public one of a private one."""
     key = loaded(text, passphrase)
     if type == "public":
@@ -97,7 +97,7 @@ def curve_of(name: str) -> Any:
     return getattr(ec, _CURVE_CLASSES[name])()
 
 
-def made_keys(type: str, how: Mapping[str, Any]) -> Told:
+def made_keys(type: str, how: Mapping[str, Any]) -> Reply:
     """Return a new pair of keys."""
     from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa, x25519
 
@@ -161,7 +161,7 @@ def _from_numbers(signature: bytes) -> bytes:
     return encode_dss_signature(int.from_bytes(signature[:half]), int.from_bytes(signature[half:]))
 
 
-def signed(data: bytes, name: str | None, text: str, how: Mapping[str, Any]) -> Told:
+def signed(data: bytes, name: str | None, text: str, how: Mapping[str, Any]) -> Reply:
     """Return the signature of data."""
     key = loaded(text, how["passphrase"])
     found = key.sign(data, *_arguments(key, name, how))
@@ -170,7 +170,7 @@ def signed(data: bytes, name: str | None, text: str, how: Mapping[str, Any]) -> 
 
 def verified(
     data: bytes, signature: bytes, name: str | None, text: str, how: Mapping[str, Any]
-) -> Told:
+) -> Reply:
     """Tell whether a signature is that of data."""
     from cryptography.exceptions import InvalidSignature
 
@@ -193,7 +193,7 @@ def crypted(
     hash_name: str,
     label: bytes | None,
     passphrase: str | None,
-) -> Told:
+) -> Reply:
     """Encrypt with a public RSA key, or decrypt with a private one."""
     from cryptography.hazmat.primitives.asymmetric import padding
 

@@ -11,7 +11,7 @@ from typing import Any
 from vgd_kernel.model.js.kinds import BigInt
 from vgd_kernel.services.javascript.libraries import HOST_ERRORS
 from vgd_kernel.services.javascript.modules import exchange, hashes, jwk, keys
-from vgd_kernel.services.javascript.modules.ciphers import CIPHERS, CURVES, cipher, told
+from vgd_kernel.services.javascript.modules.ciphers import CIPHERS, CURVES, cipher, returning_errors
 from vgd_kernel.services.javascript.modules.compression import Compressions, compression
 from vgd_kernel.services.javascript.modules.files import files as file_call
 from vgd_kernel.services.javascript.modules.system import SYSTEM_NAMES, system
@@ -91,26 +91,26 @@ def _plain(value: Any) -> Any:
 
 
 _CRYPTO: Functions = {
-    "cipher": told(cipher),
+    "cipher": returning_errors(cipher),
     "ciphers": lambda: CIPHERS,
     "curves": lambda: sorted(CURVES),
     "digest": hashes.digest,
     "hashes": hashes.names,
     "hkdf": hashes.hkdf,
-    "jwk": told(jwk.jwk_of_key),
-    "key": told(keys.converted),
-    "key of jwk": told(jwk.key_of_jwk),
-    "keys": told(keys.made_keys),
+    "jwk": returning_errors(jwk.jwk_of_key),
+    "key": returning_errors(keys.converted),
+    "key of jwk": returning_errors(jwk.key_of_jwk),
+    "keys": returning_errors(keys.made_keys),
     "pbkdf2": hashes.pbkdf2,
-    "point": told(exchange.point),
-    "point form": told(exchange.converted_point),
-    "point secret": told(exchange.agreed_point),
-    "power": told(exchange.power),
-    "prime": told(exchange.prime),
+    "point": returning_errors(exchange.point),
+    "point form": returning_errors(exchange.converted_point),
+    "point secret": returning_errors(exchange.agreed_point),
+    "power": returning_errors(exchange.power),
+    "prime": returning_errors(exchange.prime),
     "random": hashes.random_bytes,
-    "rsa": told(keys.crypted),
+    "rsa": returning_errors(keys.crypted),
     "scrypt": hashes.scrypt,
-    "secret": told(exchange.agreed_keys),
-    "sign": told(keys.signed),
-    "verify": told(keys.verified),
+    "secret": returning_errors(exchange.agreed_keys),
+    "sign": returning_errors(keys.signed),
+    "verify": returning_errors(keys.verified),
 }

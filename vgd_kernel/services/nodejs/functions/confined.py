@@ -21,7 +21,7 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel.model.js.sidecar import SidecarListener
 from vgd_kernel.model.security.confinement import Policy, Violation
-from vgd_kernel.services.nodejs.functions.companion import FunctionCompanion
+from vgd_kernel.services.nodejs.functions.sidecar import FunctionSidecar
 from vgd_kernel.services.nodejs.process import Ending, Handlers, Launch, NodeProcess
 from vgd_kernel.system.tasks import TaskSet
 
@@ -34,11 +34,11 @@ LOAD_CPU_S = 20.0
 _BRIEF_S = 0.005
 """A call this short cannot have used much, so the check every second is enough."""
 
-_MOST_FILES = 10_000
-_MOST_NAMES = 1000
+_MAX_FILES = 10_000
+_MAX_NAMES = 1000
 
 
-class ConfinedProcess(FunctionCompanion):
+class ConfinedProcess(FunctionSidecar):
     """Implements `vgd_kernel.model.js.sidecar.ConfinedSidecar`."""
 
     _cpu_before_s: float | None
@@ -126,7 +126,7 @@ class ConfinedProcess(FunctionCompanion):
         if super()._excess(process):
             return self._out_of_memory()
         if _is_fuller(self._scratch, policy.scratch_mib * 2**20):
-            limit = f"{policy.scratch_mib} MiB or {_MOST_FILES:,} files"
+            limit = f"{policy.scratch_mib} MiB or {_MAX_FILES:,} files"
             return self._because("files", f"wrote more than {limit} to its scratch folder")
         with suppress(psutil.Error):
             if process.pid and self._spent_s(process.pid) > self._cpu_limit_s:
@@ -168,7 +168,7 @@ class ConfinedProcess(FunctionCompanion):
     def _allows(self, host: str, port: int) -> bool:
         """Return whether a host is allowed, or is an address of an allowed host."""
         if self._policy.allows(host, port):
-            if len(self._addresses) >= _MOST_NAMES:
+            if len(self._addresses) >= _MAX_NAMES:
                 del self._addresses[next(iter(self._addresses))]
             self._addresses.setdefault(host, set())
             return True
@@ -203,6 +203,6 @@ def _is_fuller(folder: str, size_bytes: int) -> bool:
                     folders.append(entry.path)
                 else:
                     size_bytes -= entry.stat(follow_symlinks=False).st_size
-                if size_bytes < 0 or count > _MOST_FILES:
+                if size_bytes < 0 or count > _MAX_FILES:
                     return True
     return False

@@ -9,7 +9,7 @@ from typing import Any
 from vgd_kernel.engine.folder import outside
 
 
-class Late:
+class LazyProxy:
     """A proxy that creates its object on the first attribute access."""
 
     def __init__(self, make: Callable[[], object]) -> None:

@@ -10,7 +10,7 @@ import threading
 from time import perf_counter
 from typing import Protocol
 
-_LOOK_S = 0.05
+_CHECK_S = 0.05
 """The check interval; a cancellation that a starting call missed is also repeated."""
 
 _QUIET_S = 10.0
@@ -27,7 +27,7 @@ class Cancellable(Protocol):
         """End the call in progress when it holds too much memory."""
 
 
-class Guard:
+class Watchdog:
     """Tracks the deadlines of the calls in progress."""
 
     def __init__(self) -> None:
@@ -55,7 +55,7 @@ class Guard:
         with self._ending:
             self._active.pop(isolate, None)
 
-    def _look_at(self, isolate: Cancellable) -> None:
+    def _check(self, isolate: Cancellable) -> None:
         with self._ending:  # or the next call could be ended for the deadline of this one
             deadline_s = self._active.get(isolate)
             if deadline_s is None:
@@ -69,7 +69,7 @@ class Guard:
         while True:
             now_s = perf_counter()
             for isolate in tuple(self._active):
-                self._look_at(isolate)
+                self._check(isolate)
             self._asleep = now_s - self._begun_s > _QUIET_S
-            self._wake.wait(None if self._asleep and not self._active else _LOOK_S)
+            self._wake.wait(None if self._asleep and not self._active else _CHECK_S)
             self._wake.clear()

@@ -30,7 +30,7 @@ from vgd_kernel.services.nodejs.process import (
 )
 from vgd_kernel.system.process import Restarts
 
-LOOK_S = 0.05
+CHECK_S = 0.05
 """Interval between memory checks during a call; between calls it is one second."""
 
 SMALL_BYTES = 2**16
@@ -69,13 +69,13 @@ class _Process(NodeProcess):
         self._handlers = {**self._handlers, **dict.fromkeys(self._names, lambda *_: None)}
 
     def _receive(self) -> bool | None:
-        has_come = super()._receive()
-        if has_come:
+        has_data = super()._receive()
+        if has_data:
             self._on_received()
-        return has_come
+        return has_data
 
 
-class FunctionCompanion:
+class FunctionSidecar:
     """Implements `vgd_kernel.model.js.sidecar.Sidecar`."""
 
     def __init__(self, launch: Launch, listener: SidecarListener, memory_bytes: int) -> None:
@@ -174,19 +174,19 @@ class FunctionCompanion:
             CompanionEndedError: The process ended, or was ended for its time or its memory.
         """
         began_s = monotonic()
-        look_s, reason, self._is_waiting = began_s + LOOK_S, "", True
+        check_s, reason, self._is_waiting = began_s + CHECK_S, "", True
         try:
             if call:
                 process.exchange(call, QUICK_S)
                 reason = "" if process is self._process else "was stopped"
             while not reason and not is_over():
-                is_alive = process.pump(LOOK_S)
+                is_alive = process.pump(CHECK_S)
                 if process is not self._process:  # a handler has ended it
                     reason = "was stopped"
                 elif not is_alive:
                     reason = self._ended(process)
-                elif (now_s := monotonic()) > look_s and not is_over():
-                    look_s, reason = now_s + LOOK_S, self._excess(process)
+                elif (now_s := monotonic()) > check_s and not is_over():
+                    check_s, reason = now_s + CHECK_S, self._excess(process)
                     if process.pid == 0 and now_s - began_s > self._launch.silence_s:
                         reason = f"could not be started ({self._launch.nodejs.path})"
                     elif now_s - began_s > limit_s + GRACE_S:

@@ -42,7 +42,7 @@ async def send_answer(send: Send, answer: Answer | None, receive: Receive | None
 async def _send_parts(send: Send, body: StreamedBody, receive: Receive | None) -> None:
     async def watch() -> None:
         if receive is not None:
-            await until_gone(receive)
+            await wait_for_disconnect(receive)
             body.abandon()
 
     changed = asyncio.Event()
@@ -51,9 +51,9 @@ async def _send_parts(send: Send, body: StreamedBody, receive: Receive | None) -
     try:
         while True:
             changed.clear()
-            goes_on = not body.has_ended
-            await send({"type": "http.response.body", "body": body.take(), "more_body": goes_on})
-            if not goes_on:
+            has_more = not body.has_ended
+            await send({"type": "http.response.body", "body": body.take(), "more_body": has_more})
+            if not has_more:
                 return
             await changed.wait()
     finally:
@@ -61,7 +61,7 @@ async def _send_parts(send: Send, body: StreamedBody, receive: Receive | None) -
         body.abandon()
 
 
-async def until_gone(receive: Receive) -> None:
+async def wait_for_disconnect(receive: Receive) -> None:
     """Wait until the client disconnects."""
     while (await receive())["type"] != "http.disconnect":
         pass
