@@ -25,7 +25,7 @@ import {
 } from '@codemirror/view';
 import type { CodeEditor, CodeOptions } from '../canvas/extras.js';
 import { languageOf } from './languages.js';
-import { look } from './theme.js';
+import { editorTheme } from './theme.js';
 
 export function codeEditor(parent: HTMLElement, options: CodeOptions): CodeEditor {
   const language = new Compartment();
@@ -37,13 +37,13 @@ export function codeEditor(parent: HTMLElement, options: CodeOptions): CodeEdito
       extensions: [
         options.isLine ? lineBasics() : basics(),
         language.of(languageOf(options.language)),
-        completing(options),
+        completion(options),
         EditorState.readOnly.of(options.readOnly ?? false),
         EditorView.contentAttributes.of(attributes(options)),
         EditorView.updateListener.of(update => {
           if (update.docChanged && !quiet) options.onChange?.(update.state.doc.toString());
         }),
-        look
+        editorTheme
       ]
     })
   });
@@ -137,15 +137,15 @@ function attributes(options: CodeOptions): Record<string, string> {
 }
 
 /** Ranks the form's completions (message fields and the API) above the language's. */
-function completing({ complete, isLine }: CodeOptions): Extension {
-  const known = (context: CompletionContext): CompletionResult | null => {
+function completion({ complete, isLine }: CodeOptions): Extension {
+  const source = (context: CompletionContext): CompletionResult | null => {
     const before = context.state.sliceDoc(Math.max(0, context.pos - 2000), context.pos);
-    const found = complete?.(before);
-    if (!found || found.items.length === 0) return null;
-    if (isLine && found.from === before.length && !context.explicit) return null;
+    const completions = complete?.(before);
+    if (!completions || completions.items.length === 0) return null;
+    if (isLine && completions.from === before.length && !context.explicit) return null;
     return {
-      from: context.pos - (before.length - found.from),
-      options: found.items.map(({ label, text, detail, info, kind }, at) => ({
+      from: context.pos - (before.length - completions.from),
+      options: completions.items.map(({ label, text, detail, info, kind }, at) => ({
         label,
         apply: isLine && kind === 'function' ? snippet(`${label}(#{})`) : (text ?? label),
         type: kind,
@@ -157,11 +157,11 @@ function completing({ complete, isLine }: CodeOptions): Extension {
     };
   };
   return [
-    EditorState.languageData.of(() => [{ autocomplete: known }]),
+    EditorState.languageData.of(() => [{ autocomplete: source }]),
     autocompletion({
       icons: true,
       activateOnTyping: true,
-      ...(isLine ? { override: [known] } : {})
+      ...(isLine ? { override: [source] } : {})
     })
   ];
 }

@@ -7,7 +7,7 @@ import { reasonOf } from '../model/reason.js';
 export function fileList(parent: HTMLElement, options: FileListOptions): void {
   const { browse, value, beside, ask, onPick, onClose } = options;
   let shown = { path: value, folder: '', parent: '' };
-  let asked = 0;
+  let requestCount = 0;
 
   const up = button('↑', 'files-up', () => {
     enter(shown.parent);
@@ -41,11 +41,11 @@ export function fileList(parent: HTMLElement, options: FileListOptions): void {
   }
 
   async function load(path: string): Promise<void> {
-    const number = (asked += 1);
+    const number = (requestCount += 1);
     const answer = await ask({ path, beside, search: search.value }).catch((error: unknown) => ({
       failure: reasonOf(error)
     }));
-    if (number !== asked || !isObject(answer)) return;
+    if (number !== requestCount || !isObject(answer)) return;
     const data: Record<string, unknown> = answer;
     note.textContent = textOf(data['failure']);
     if (note.textContent) return;
@@ -96,8 +96,8 @@ function element<Tag extends keyof HTMLElementTagNameMap>(
 }
 
 function button(text: string, testId: string, onClick: () => void): HTMLButtonElement {
-  const made = element('button', { type: 'button', textContent: text });
-  made.dataset['testid'] = testId;
-  made.addEventListener('click', onClick);
-  return made;
+  const control = element('button', { type: 'button', textContent: text });
+  control.dataset['testid'] = testId;
+  control.addEventListener('click', onClick);
+  return control;
 }

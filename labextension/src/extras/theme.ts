@@ -109,4 +109,4 @@ const highlight = HighlightStyle.define([
   { tag: tags.invalid, color: color('error', '#b3261e') }
 ]);
 
-export const look: Extension = [box, syntaxHighlighting(highlight)];
+export const editorTheme: Extension = [box, syntaxHighlighting(highlight)];

@@ -43,7 +43,7 @@ export interface PanelOptions {
 }
 
 /** Throttles cursor updates to collaborators to 20 per second. */
-const TELLING_MS = 50;
+const PRESENCE_MS = 50;
 
 const EMPTY: Palette = new Map();
 
@@ -66,7 +66,7 @@ export class FlowPanel extends ReactWidget {
     this.addClass('vgd-doc');
     const { context } = options;
     this.presence = new SharedPresence(context.model.sharedModel.awareness, callback => {
-      setTimeout(callback, TELLING_MS);
+      setTimeout(callback, PRESENCE_MS);
     });
     this.history = new ServerHistory(
       options.api,

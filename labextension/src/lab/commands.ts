@@ -44,10 +44,10 @@ export function addCommands(
     execute: async args => {
       const { contents } = app.serviceManager;
       const cwd = typeof args['cwd'] === 'string' ? args['cwd'] : '';
-      const made = await contents.newUntitled({ path: cwd, type: 'file', ext: '.flow.json' });
-      await contents.save(made.path, { type: 'file', format: 'text', content: EMPTY_FLOW });
+      const file = await contents.newUntitled({ path: cwd, type: 'file', ext: '.flow.json' });
+      await contents.save(file.path, { type: 'file', format: 'text', content: EMPTY_FLOW });
       return (await app.commands.execute('docmanager:open', {
-        path: made.path,
+        path: file.path,
         factory
       })) as unknown;
     }

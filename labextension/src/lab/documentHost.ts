@@ -42,7 +42,7 @@ const ABOUT_FLOW = /^(tests|pin|variables)\./;
 /** The prefix of requests that the server answers. */
 const OF_SERVER = 'editor.';
 
-const TRYING: Partial<Capabilities> = { run: true, parts: true, test: true };
+const KERNEL_RUN: Partial<Capabilities> = { run: true, parts: true, test: true };
 
 /** What all users can do with a run in their own kernel, regardless of their role. */
 const IN_KERNEL: Partial<Capabilities> = { stop: true, press: true, inspect: true };
@@ -68,7 +68,7 @@ export class DocumentHost implements Host {
     this.placing = {
       ...this.deployment.placing,
       deploy: (...choices) => {
-        this.endTrying();
+        this.stopKernelRun();
         this.options.edits.start();
         this.deployment.placing.deploy(...choices);
       }
@@ -96,7 +96,7 @@ export class DocumentHost implements Host {
   get capabilities(): Capabilities {
     const { capabilities, isConnected } = this.deployment;
     if (!isConnected) return { ...capabilities, schedule: false };
-    return { ...capabilities, ...TRYING, ...(this.isDeployed() ? {} : IN_KERNEL) };
+    return { ...capabilities, ...KERNEL_RUN, ...(this.isDeployed() ? {} : IN_KERNEL) };
   }
 
   /** Finds the deployment and a running kernel; called once the server extension has answered. */
@@ -110,32 +110,32 @@ export class DocumentHost implements Host {
   }
 
   run(options?: { readonly full: boolean }): void {
-    this.carryOut({ command: 'run', ...options });
+    this.sendCommand({ command: 'run', ...options });
   }
 
   runPart(node: string, part: Part, msg: JsonObject): void {
-    this.carryOut({ command: 'run-part', node, part, msg });
+    this.sendCommand({ command: 'run-part', node, part, msg });
   }
 
   stop(): void {
-    if (this.running) this.carryOut({ command: 'stop' });
+    if (this.running) this.sendCommand({ command: 'stop' });
     else this.deployment.stop();
   }
 
   deploy(): void {
-    this.endTrying();
+    this.stopKernelRun();
     this.options.edits.start();
     this.deployment.deploy();
   }
 
   press(node: string): void {
     if (this.isDeployed()) this.deployment.press(node);
-    else this.carryOut({ command: 'press', node });
+    else this.sendCommand({ command: 'press', node });
   }
 
   send(node: string, msg: JsonObject): void {
     if (this.isDeployed()) this.deployment.send(node, msg);
-    else this.carryOut({ command: 'send', node, msg });
+    else this.sendCommand({ command: 'send', node, msg });
   }
 
   ask(question: string, args: JsonObject = {}): Promise<Json> {
@@ -183,8 +183,8 @@ export class DocumentHost implements Host {
     else void this.kernel.shutdown();
   }
 
-  private endTrying(): void {
-    if (this.running) this.carryOut({ command: 'stop' });
+  private stopKernelRun(): void {
+    if (this.running) this.sendCommand({ command: 'stop' });
     this.running = false;
   }
 
@@ -193,7 +193,7 @@ export class DocumentHost implements Host {
     return !this.running && running && where === 'deployment';
   }
 
-  private carryOut(command: JsonObject): void {
+  private sendCommand(command: JsonObject): void {
     const { live, edits } = this.options;
     live.dismiss();
     if (!this.running || command['command'] === 'run') edits.start();

@@ -54,7 +54,7 @@ export class FileWatch {
     this.context.save = this.save;
   }
 
-  private get together(): boolean {
+  private get isCollaborative(): boolean {
     return this.context.model.collaborative;
   }
 
@@ -72,10 +72,10 @@ export class FileWatch {
   }
 
   private wait(): void {
-    this.timer = setTimeout(() => void this.look(), PAUSE_MS);
+    this.timer = setTimeout(() => void this.poll(), PAUSE_MS);
   }
 
-  private async look(): Promise<void> {
+  private async poll(): Promise<void> {
     try {
       await this.merge();
       if (this.lost) await this.back();
@@ -89,9 +89,9 @@ export class FileWatch {
   private merge(): Promise<void> {
     this.merging ??= this.contents
       .get(this.context.path, { content: false })
-      .then(async ({ last_modified: there }) => {
+      .then(async ({ last_modified: modified }) => {
         // during our own save, the file is expected to be newer
-        if (!this.together && !this.saving && this.isNewer(there)) await this.take();
+        if (!this.isCollaborative && !this.saving && this.isNewer(modified)) await this.take();
       })
       .finally(() => {
         this.merging = null;
@@ -99,24 +99,24 @@ export class FileWatch {
     return this.merging;
   }
 
-  private isNewer(there: string): boolean {
+  private isNewer(modified: string): boolean {
     const known = this.context.contentsModel?.last_modified;
-    return known !== undefined && Date.parse(there) - Date.parse(known) > MARGIN_MS;
+    return known !== undefined && Date.parse(modified) - Date.parse(known) > MARGIN_MS;
   }
 
   /** Reloads the file after an external change, and merges it with the local edits. */
   private async take(): Promise<void> {
     const { context, base } = this;
-    const ours = this.entries();
+    const local = this.entries();
     const { dirty } = context.model;
     await context.revert();
-    const theirs = this.entries();
-    this.base = theirs ?? [];
-    if (!dirty || !ours || !theirs) {
+    const onDisk = this.entries();
+    this.base = onDisk ?? [];
+    if (!dirty || !local || !onDisk) {
       this.live.say('info', 'The file changed on disk and was reloaded.');
       return;
     }
-    context.model.sharedModel.flow.merge(base, ours, theirs);
+    context.model.sharedModel.flow.merge(base, local, onDisk);
     this.live.say('info', 'The file changed on disk, and your changes were merged with it.');
   }
 
@@ -129,7 +129,7 @@ export class FileWatch {
     this.lost = false;
     this.live.setBanner('');
     this.live.say('info', 'Reconnected to the server.');
-    if (!this.together && this.context.model.dirty) await this.context.save();
+    if (!this.isCollaborative && this.context.model.dirty) await this.context.save();
   }
 }
 

@@ -17,12 +17,12 @@ export class ServerHistory implements History {
   ) {}
 
   async list(): Promise<ReturnType<typeof newestFirst>> {
-    const kept = await this.api.request('GET', ['flow-revisions'], undefined, this.query());
-    return newestFirst([...parseRevisions(kept, 'kept'), ...(await this.deployed())]);
+    const revisions = await this.api.request('GET', ['flow-revisions'], undefined, this.query());
+    return newestFirst([...parseRevisions(revisions, 'kept'), ...(await this.deployed())]);
   }
 
   async entries({ kind, number }: { kind: string; number: number }): Promise<readonly Entry[]> {
-    const found =
+    const response =
       kind === 'deployed'
         ? await this.api.request('GET', [...this.deploymentPath(), String(number)])
         : await this.api.request(
@@ -31,7 +31,7 @@ export class ServerHistory implements History {
             undefined,
             this.query()
           );
-    return checkEntries(isObject(found) ? found['flow'] : found);
+    return checkEntries(isObject(response) ? response['flow'] : response);
   }
 
   async commit(message: string, flow: readonly Entry[]): Promise<void> {

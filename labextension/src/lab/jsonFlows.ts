@@ -17,7 +17,7 @@ const OPEN = 'docmanager:open';
 export function exchangeJsonViews(app: JupyterFrontEnd, canvas: string): void {
   const { docRegistry } = app;
   const isNamed = watchNamedViews(app);
-  const look = (factory: DocumentRegistry.WidgetFactory, view: IDocumentWidget): void => {
+  const check = (factory: DocumentRegistry.WidgetFactory, view: IDocumentWidget): void => {
     const { path } = view.context;
     if (!path.endsWith('.json') || isNamed(path)) return;
     if (docRegistry.defaultWidgetFactory(path) !== factory) return;
@@ -28,7 +28,7 @@ export function exchangeJsonViews(app: JupyterFrontEnd, canvas: string): void {
     for (const factory of docRegistry.widgetFactories()) {
       if (seen.has(factory.name)) continue;
       seen.add(factory.name);
-      factory.widgetCreated.connect(look);
+      factory.widgetCreated.connect(check);
     }
   };
   watch();
@@ -53,15 +53,15 @@ function watchNamedViews({ commands }: JupyterFrontEnd): (path: string) => boole
 /** Calls back if the view's file is a flow, before the view renders it if it is still loading. */
 function whenFlowIsRead({ context }: IDocumentWidget, callback: () => void): void {
   const { model } = context;
-  const look = (): void => {
+  const check = (): void => {
     if (!holdsFlow(model.toString())) return;
-    model.contentChanged.disconnect(look);
+    model.contentChanged.disconnect(check);
     queueMicrotask(callback); // let the context process the text first
   };
-  if (!context.isReady) model.contentChanged.connect(look);
+  if (!context.isReady) model.contentChanged.connect(check);
   void context.ready.then(() => {
-    model.contentChanged.disconnect(look);
-    look();
+    model.contentChanged.disconnect(check);
+    check();
   });
 }
 

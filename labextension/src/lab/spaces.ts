@@ -7,7 +7,7 @@ import type { Api } from './api.js';
 import { SideStore, type Requests } from './sidebar/store.js';
 
 /** A flow file or a deployment of a space, to be shown on a canvas. */
-export interface Shown {
+export interface SpaceItem {
   readonly space: string;
   readonly kind: 'flow' | 'deployment';
   readonly name: string;
@@ -27,15 +27,15 @@ export interface Shareable {
 }
 
 /** JupyterLab actions for the panels, implemented by the feature that provides `IHub`. */
-export interface Desk {
-  showCanvas(shown: Shown): void;
-  shareForm(thing: Shareable): ReactNode;
+export interface HubActions {
+  showCanvas(shown: SpaceItem): void;
+  shareForm(item: Shareable): ReactNode;
   /** Opens the Spaces panel. */
   showSpaces(): void;
   /** Opens a copy of a group's file. */
   openFile(space: string, path: string): void;
   /** Copies one of the user's files to a group's space, and returns its path there. */
-  bring(space: string, path: string): Promise<string>;
+  copyToGroup(space: string, path: string): Promise<string>;
 }
 
 interface HubFacts extends Belonging {
@@ -49,14 +49,14 @@ export class Hub extends SideStore<HubFacts> {
 
   constructor(
     readonly home: Api,
-    readonly desk: Desk
+    readonly actions: HubActions
   ) {
-    super(home, { ...parseBelonging(null), unfolded: null }, async glance =>
-      parseBelonging(await glance(['spaces']))
+    super(home, { ...parseBelonging(null), unfolded: null }, async get =>
+      parseBelonging(await get(['spaces']))
     );
     this.ready = home.request('GET', ['spaces']).then(
       answer => {
-        this.keep(parseBelonging(answer));
+        this.update(parseBelonging(answer));
       },
       () => undefined // the other panels say that the server does not answer
     );
@@ -64,7 +64,7 @@ export class Hub extends SideStore<HubFacts> {
 
   /** Expands a group's space; an empty name collapses all. */
   unfold(unfolded: string): void {
-    this.keep({ unfolded });
+    this.update({ unfolded });
   }
 
   /** The address of a job's newest report. */
@@ -100,6 +100,6 @@ export function useSharePage(
 ): (readonly [string, string, () => ReactNode])[] {
   const hub = useHub();
   if (!hub || !permissions.has('spaces:share')) return [];
-  const thing = { hub, space: api.space ?? '', kind, name, permissions };
-  return [['share', 'Share', () => hub.desk.shareForm(thing)]];
+  const item = { hub, space: api.space ?? '', kind, name, permissions };
+  return [['share', 'Share', () => hub.actions.shareForm(item)]];
 }

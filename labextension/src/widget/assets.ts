@@ -41,7 +41,7 @@ export async function fetchAsset(
   name: string,
   limit = LIMIT_MS
 ): Promise<Uint8Array> {
-  const over = new AbortController();
+  const controller = new AbortController();
   try {
     return await new Promise<Uint8Array>((resolve, reject) => {
       const timer = setTimeout(() => {
@@ -61,7 +61,7 @@ export async function fetchAsset(
           lose(); // a comm whose kernel is gone throws
         }
       };
-      over.signal.addEventListener('abort', () => {
+      controller.signal.addEventListener('abort', () => {
         clearTimeout(timer);
         clearTimeout(again);
       });
@@ -74,12 +74,12 @@ export async function fetchAsset(
           if (bytes) resolve(bytes);
           else reject(new Error(textOf(message['error']) || `The kernel did not send ${name}.`));
         },
-        over.signal
+        controller.signal
       );
-      listen(model, ['comm:close'], lose, over.signal);
+      listen(model, ['comm:close'], lose, controller.signal);
       ask(AGAIN_MS);
     });
   } finally {
-    over.abort();
+    controller.abort();
   }
 }

@@ -11,8 +11,8 @@ export function kernelHistory(ask: Host['ask']): History {
   return {
     list: async () => newestFirst(parseRevisions(await ask('revisions.list'), 'kept')),
     entries: async ({ number }) => {
-      const found = await ask('revisions.entries', { number });
-      return checkEntries(isObject(found) ? found['flow'] : found);
+      const response = await ask('revisions.entries', { number });
+      return checkEntries(isObject(response) ? response['flow'] : response);
     },
     commit: async message => {
       await ask('revisions.commit', { message });

@@ -24,8 +24,8 @@ export function hostOf(
     }
   };
   const placement = async (): Promise<JsonObject> => {
-    const found = await ask('hosting.placement');
-    return isObject(found) ? found : {};
+    const response = await ask('hosting.placement');
+    return isObject(response) ? response : {};
   };
   // shows an existing deployment right away; fails harmlessly without a server
   placement().catch(() => undefined);
@@ -90,8 +90,8 @@ export function hostOf(
         command('end-rollout', { verb });
       },
       labels: async () => {
-        const found = await ask('hosting.labels');
-        const pairs = Array.isArray(found) ? found.filter(Array.isArray) : [];
+        const response = await ask('hosting.labels');
+        const pairs = Array.isArray(response) ? response.filter(Array.isArray) : [];
         return pairs.map(([key, value]) => [textOf(key), textOf(value)] as const);
       }
     },

@@ -27,7 +27,7 @@ interface Canvas {
 }
 
 /** A cell may keep the kernel busy for as long as it likes. */
-const PATIENCE_MS = 24 * 3_600_000;
+const TIMEOUT_MS = 24 * 3_600_000;
 
 /** Delays the waiting message, so that it does not flash when the kernel answers quickly. */
 const QUIET_MS = 1000;
@@ -50,8 +50,8 @@ function canvasOf(model: WidgetModel): Promise<Canvas> {
 }
 
 async function fetchCanvas(model: WidgetModel): Promise<Canvas> {
-  const style = await fetchAsset(model, 'widget.css', PATIENCE_MS);
-  const code = await fetchAsset(model, 'widget.js', PATIENCE_MS);
+  const style = await fetchAsset(model, 'widget.css', TIMEOUT_MS);
+  const code = await fetchAsset(model, 'widget.js', TIMEOUT_MS);
   const css = new TextDecoder().decode(style);
   addStyle(document.head, css);
   const url = URL.createObjectURL(new Blob([new Uint8Array(code)], { type: 'text/javascript' }));

@@ -19,7 +19,7 @@ export class KernelAwareness implements Awareness {
   private readonly others = new Map<number, { readonly state: unknown; readonly heard: number }>();
   private readonly listeners = new Set<() => void>();
   private own: Record<string, unknown> = { user: user() };
-  private news = true;
+  private isDirty = true;
   private waiting = false;
 
   constructor(
@@ -27,7 +27,7 @@ export class KernelAwareness implements Awareness {
     readonly clientID: number,
     signal: AbortSignal
   ) {
-    const timer = setInterval(this.lookRound, EVERY_MS);
+    const timer = setInterval(this.heartbeat, EVERY_MS);
     const leave = (): void => {
       this.send(null);
     };
@@ -37,7 +37,7 @@ export class KernelAwareness implements Awareness {
       window.removeEventListener('pagehide', leave);
       leave();
     });
-    this.tell();
+    this.publish();
   }
 
   getStates = (): ReadonlyMap<number, unknown> =>
@@ -45,16 +45,16 @@ export class KernelAwareness implements Awareness {
 
   setLocalStateField = (field: string, value: unknown): void => {
     this.own = { ...this.own, [field]: value };
-    this.news = true;
-    if (this.others.size > 0) this.tell();
+    this.isDirty = true;
+    if (this.others.size > 0) this.publish();
   };
 
   on = (_: 'change', listener: () => void): void => void this.listeners.add(listener);
   off = (_: 'change', listener: () => void): void => void this.listeners.delete(listener);
 
-  private tell(): void {
-    if (!this.news || this.waiting) return;
-    this.news = false;
+  private publish(): void {
+    if (!this.isDirty || this.waiting) return;
+    this.isDirty = false;
     this.waiting = this.send(this.own);
   }
 
@@ -70,31 +70,31 @@ export class KernelAwareness implements Awareness {
   /** Handles a presence message. Returns false for any other message. */
   take(message: unknown): boolean {
     if (!isObject(message) || message['kind'] !== 'presence') return false;
-    this.hear(Number(message['client']), message['state']);
+    this.receive(Number(message['client']), message['state']);
     return true;
   }
 
-  private hear(client: number, state: unknown): void {
+  private receive(client: number, state: unknown): void {
     if (client === this.clientID) {
       this.waiting = false;
-      if (this.others.size > 0) this.tell();
+      if (this.others.size > 0) this.publish();
       return;
     }
-    if (!this.others.has(client)) this.news = true; // announce ourselves to a new client
+    if (!this.others.has(client)) this.isDirty = true; // announce ourselves to a new client
     if (state === null) this.others.delete(client);
     else this.others.set(client, { state, heard: Date.now() });
-    this.tell();
+    this.publish();
     this.change();
   }
 
-  private readonly lookRound = (): void => {
+  private readonly heartbeat = (): void => {
     const before = this.others.size;
     for (const [client, { heard }] of this.others) {
       if (Date.now() - heard > GONE_MS) this.others.delete(client);
     }
     if (this.others.size < before) this.change();
-    this.news = true;
-    if (this.others.size > 0) this.tell();
+    this.isDirty = true;
+    if (this.others.size > 0) this.publish();
   };
 
   private change(): void {

@@ -16,7 +16,7 @@ import { KernelAwareness } from './presence.js';
 import { syncFlow } from './sync.js';
 
 /** Throttles cursor updates to collaborators. */
-const TELLING_MS = 50;
+const PRESENCE_MS = 50;
 
 const GONE =
   'The kernel is no longer running. Your changes remain in this page. Run the cell again to continue, or copy ' +
@@ -52,7 +52,7 @@ export class FlowSession {
       }
     });
     const awareness = new KernelAwareness(model, this.doc.ydoc.clientID, signal);
-    this.presence = new SharedPresence(awareness, callback => setTimeout(callback, TELLING_MS));
+    this.presence = new SharedPresence(awareness, callback => setTimeout(callback, PRESENCE_MS));
     listen(
       model,
       ['msg:custom'],
@@ -60,7 +60,7 @@ export class FlowSession {
         if (this.asking.take(message) || awareness.take(message)) return;
         if (isObject(message) && message['kind'] === 'palette') {
           this.palette = parsePalette(message['types']);
-          this.tell();
+          this.notify();
           return;
         }
         const frame = parseFrame(message);
@@ -97,7 +97,7 @@ export class FlowSession {
 
   host(): Host {
     return hostOf(this.model, this.onLost, this.ask, this.presence, () => {
-      this.tell();
+      this.notify();
     });
   }
 
@@ -116,10 +116,10 @@ export class FlowSession {
   private enter(phase: Phase): void {
     if (phase === this.phase) return;
     this.phase = phase;
-    this.tell();
+    this.notify();
   }
 
-  private tell(): void {
+  private notify(): void {
     for (const listener of [...this.listeners]) listener();
   }
 }

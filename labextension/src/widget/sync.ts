@@ -30,7 +30,7 @@ export function syncFlow(
   { lacksPalette, onContact, onLost }: Listener
 ): { readonly ask: () => void } {
   const remote = Symbol('kernel');
-  let met = false;
+  let isSynced = false;
   const send = (kind: string, data: Uint8Array, rest: JsonObject = {}): void => {
     const copy = new Uint8Array(data);
     try {
@@ -47,7 +47,7 @@ export function syncFlow(
       if (!isObject(message) || !bytes) return;
       if (message['kind'] === 'y-sv') send('y-up', Y.encodeStateAsUpdate(doc.ydoc, bytes));
       else if (message['kind'] === 'y-up') Y.applyUpdate(doc.ydoc, bytes, remote);
-      if (message['kind'] === 'y-sv') met = true;
+      if (message['kind'] === 'y-sv') isSynced = true;
       onContact();
     },
     signal
@@ -62,11 +62,11 @@ export function syncFlow(
   const ask = (): void => {
     send('y-sv', Y.encodeStateVector(doc.ydoc), lacksPalette() ? { palette: true } : {});
   };
-  const meet = (wait: number): void => {
-    if (met || signal.aborted) return;
+  const handshake = (wait: number): void => {
+    if (isSynced || signal.aborted) return;
     ask();
-    if (wait <= LAST_WAIT_MS) setTimeout(meet, wait, wait * 2);
+    if (wait <= LAST_WAIT_MS) setTimeout(handshake, wait, wait * 2);
   };
-  meet(FIRST_WAIT_MS);
+  handshake(FIRST_WAIT_MS);
   return { ask };
 }

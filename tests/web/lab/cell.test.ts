@@ -4,7 +4,7 @@ import {
   writeSource,
   type NotebookCell,
   type NotebookPanel
-} from '../../../labextension/src/lab/cell/writing.js';
+} from '../../../labextension/src/lab/cell/cellWriter.js';
 
 interface Notebook {
   readonly panel: NotebookPanel;

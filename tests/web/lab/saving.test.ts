@@ -1,14 +1,14 @@
 import { expect, test, vi } from 'vitest';
-import { Saves } from '../../../labextension/src/lab/output/saving.js';
+import { SaveQueue } from '../../../labextension/src/lab/output/saveQueue.js';
 
 test('saves take turns, whoever asks, and one that waits does for all outputs', async () => {
   const ends: (() => void)[] = [];
   const save = vi.fn(() => new Promise<void>(resolve => ends.push(resolve)));
   const context = { save: (): Promise<void> => save() };
-  Saves.of(context).again();
+  SaveQueue.of(context).again();
   await vi.waitUntil(() => ends.length > 0);
   const ofPerson = context.save();
-  Saves.of(context).again();
+  SaveQueue.of(context).again();
   await new Promise(resolve => setTimeout(resolve));
   expect(save).toHaveBeenCalledOnce();
   ends[0]?.();

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { nodesOf } from '../../../labextension/src/features/ai/model/chat/ends.js';
+import { nodesOf } from '../../../labextension/src/features/ai/model/chat/wiring.js';
 import { configsOf } from '../../../labextension/src/model/configs.js';
 import type { Entry } from '../../../labextension/src/model/entry.js';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
-import { addOffer, offerOf } from '../../../labextension/src/features/agents/model/offering.js';
+import { addOffer, offerOf } from '../../../labextension/src/features/agents/model/publish.js';
 import { missingTypes } from '../../../labextension/src/model/packages.js';
 import { askedType, parsePalette } from '../../../labextension/src/model/palette.js';
 import { withSubflows } from '../../../labextension/src/model/subflows.js';

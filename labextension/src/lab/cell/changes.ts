@@ -12,7 +12,7 @@ import type { Kernel, KernelMessage } from '@jupyterlab/services';
 import type { JSONObject, JSONValue } from '@lumino/coreutils';
 import { isObject, newId, textOf } from '../../model/entry.js';
 import { FLOW_MIME, WIDGET_MIME } from '../output/savedFlow.js';
-import { Saves } from '../output/saving.js';
+import { SaveQueue } from '../output/saveQueue.js';
 
 const COMM_ID = 'vgd.changes';
 const METADATA = 'vgd';
@@ -118,7 +118,7 @@ class NotebookChanges {
     if (context.model.collaborative) return; // its server has the record now, and saves it
     this.unsaved = [...this.unsaved.filter(each => each['key'] !== record['key']), record];
     this.backUp();
-    if (save === true) Saves.of(context).again();
+    if (save === true) SaveQueue.of(context).again();
   }
 
   private store(record: Data): void {

@@ -5,7 +5,7 @@ import type { DocumentRegistry } from '@jupyterlab/docregistry';
 import { NEW_CELL, type NewCellRequest } from '../../canvas/host.js';
 import { CELL_EVENT, type CellRequest } from '../../canvas/kept/cell.js';
 import { storeChanges } from './changes.js';
-import { insertCell, writeSource, type NotebookPanel } from './writing.js';
+import { insertCell, writeSource, type NotebookPanel } from './cellWriter.js';
 
 export const cellPlugin: JupyterFrontEndPlugin<void> = {
   id: '@visualgriddev/labextension:cell',

@@ -20,12 +20,12 @@ import {
   markChanged,
   runCellsTo,
   storeOutput,
-  surroundingsOf,
-  type Surroundings
+  outputHostOf,
+  type OutputHost
 } from './notebook.js';
 import { OutputView } from './OutputView.js';
 import { readSaved, type SavedFlow } from './savedFlow.js';
-import { Saves } from './saving.js';
+import { SaveQueue } from './saveQueue.js';
 import { StillFlow } from '../../canvas/stillFlow.js';
 
 export interface Services {
@@ -49,7 +49,7 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
   private saved: SavedFlow | null = null;
   private still: StillFlow | null = null;
   private palette: Palette = new Map();
-  private surroundings: Surroundings | null = null;
+  private surroundings: OutputHost | null = null;
   private connection: Connection | null = null;
   private isQuiet = true;
   private isRunning = false;
@@ -84,9 +84,9 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
 
   protected override onAfterAttach(): void {
     if (this.connection) return;
-    this.surroundings = surroundingsOf(this.services.app.shell, this.node);
+    this.surroundings = outputHostOf(this.services.app.shell, this.node);
     if (!this.surroundings) return;
-    const saves = this.surroundings.context && Saves.of(this.surroundings.context);
+    const saves = this.surroundings.context && SaveQueue.of(this.surroundings.context);
     this.connection = new Connection(this.surroundings.sessionContext, {
       onState: () => {
         const lost = this.connection?.lost;

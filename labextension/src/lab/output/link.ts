@@ -8,7 +8,7 @@ import { FlowSession } from '../../widget/session.js';
 import { PageModel } from './pageModel.js';
 
 /** An idle kernel that has not answered by then did not receive the request. */
-const PATIENCE_MS = 8000;
+const TIMEOUT_MS = 8000;
 
 /**
  * `waiting`: the kernel is starting or busy. `unknown`: it does not have the flow. `lost`: it died,
@@ -52,7 +52,7 @@ export class Link {
     this.model = new PageModel(kernel);
     const timer = setInterval(() => {
       if (this.state === 'waiting' && kernel.status === 'idle') this.enter('unheard');
-    }, PATIENCE_MS);
+    }, TIMEOUT_MS);
     signal.addEventListener('abort', () => {
       clearInterval(timer);
       this.model.close();

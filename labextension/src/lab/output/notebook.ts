@@ -20,7 +20,7 @@ interface Model {
 }
 
 /** A notebook, or a console, which has no cells to run again. */
-export interface Surroundings extends Widget {
+export interface OutputHost extends Widget {
   readonly sessionContext: ISessionContext;
   readonly context?: Pick<DocumentRegistry.Context, 'path' | 'save'> & {
     readonly model: Model;
@@ -35,19 +35,19 @@ interface Cells {
 }
 
 /** The cells of a notebook; null for a console. */
-export function cellsOf({ content }: Surroundings): Cells | null {
+export function cellsOf({ content }: OutputHost): Cells | null {
   return content && 'activeCellIndex' in content ? (content as Cells) : null;
 }
 
 /** Finds the notebook or console around an output, also for a copy of the output in a tab of its own. */
-export function surroundingsOf(shell: JupyterFrontEnd.IShell, node: Node): Surroundings | null {
-  const panels = [...shell.widgets('main')] as (Partial<Surroundings> & Widget)[];
+export function outputHostOf(shell: JupyterFrontEnd.IShell, node: Node): OutputHost | null {
+  const panels = [...shell.widgets('main')] as (Partial<OutputHost> & Widget)[];
   const around = panels.find(panel => panel.node.contains(node));
-  if (!around || around.sessionContext) return (around as Surroundings | undefined) ?? null;
+  if (!around || around.sessionContext) return (around as OutputHost | undefined) ?? null;
   const copy = [around, around.content].find(each => isObject(each) && 'path' in each);
   const path = (copy as { path?: string } | undefined)?.path;
   const source = panels.find(panel => panel.sessionContext && panel.context?.path === path);
-  return (source as Surroundings | undefined) ?? null;
+  return (source as OutputHost | undefined) ?? null;
 }
 
 /**
@@ -56,7 +56,7 @@ export function surroundingsOf(shell: JupyterFrontEnd.IShell, node: Node): Surro
  * `IMimeModel.setData` replaces the output in the shared notebook, so every edit would destroy the
  * canvas of all collaborators.
  */
-export function storeOutput(notebook: Surroundings, node: Node, data: PartialJSONObject): void {
+export function storeOutput(notebook: OutputHost, node: Node, data: PartialJSONObject): void {
   const cell = cellOf(notebook, node);
   const index = cell?.outputArea?.widgets.findIndex(output => output.node.contains(node)) ?? -1;
   if (!cell || index < 0) return;
@@ -74,7 +74,7 @@ export function storeOutput(notebook: Surroundings, node: Node, data: PartialJSO
 }
 
 /** Marks the notebook dirty now, so that closing it prompts even before the output is updated. */
-export function markChanged({ context }: Surroundings): void {
+export function markChanged({ context }: OutputHost): void {
   if (context && !context.model.collaborative) context.model.dirty = true;
 }
 
@@ -87,7 +87,7 @@ interface Outputs {
 /** Runs all cells up to and including an output's cell. Returns the error text, or empty. */
 export async function runCellsTo(
   app: JupyterFrontEnd,
-  notebook: Surroundings,
+  notebook: OutputHost,
   node: Node
 ): Promise<string> {
   const content = cellsOf(notebook);
@@ -107,14 +107,14 @@ export async function runCellsTo(
 }
 
 /** Whether an output's cell is running now, which means that the kernel has its flow. */
-export function isFresh(surroundings: Surroundings, node: Node): boolean {
+export function isFresh(surroundings: OutputHost, node: Node): boolean {
   if (!cellsOf(surroundings)) return true; // a console has no saved outputs
   const cell: Partial<YCodeCell> | undefined = cellOf(surroundings, node)?.model.sharedModel;
   // JupyterLab 4.2 has no execution state
   return cell?.executionState ? cell.executionState === 'running' : cell?.execution_count === null;
 }
 
-function cellOf(notebook: Surroundings, node: Node): Cell | null {
+function cellOf(notebook: OutputHost, node: Node): Cell | null {
   return cellsOf(notebook)?.widgets.find(cell => cell.node.contains(node)) ?? null;
 }
 

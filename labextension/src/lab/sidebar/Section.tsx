@@ -1,7 +1,7 @@
 /** A sidebar section with a sticky title, and the panel's connection status. */
 
 import type { JSX, ReactNode } from 'react';
-import type { Side } from './store.js';
+import type { PanelState } from './store.js';
 
 export function Section(props: {
   readonly title: string;
@@ -25,8 +25,8 @@ export function Section(props: {
 }
 
 /** Shows that the panel is loading or that the server is not responding. */
-export function Answering(
-  props: Pick<Side, 'known' | 'lost'> & {
+export function ConnectionStatus(
+  props: Pick<PanelState, 'known' | 'lost'> & {
     /** Another error to show. */
     readonly problem?: string;
   }

@@ -57,19 +57,19 @@ export class SidePanel extends ReactWidget {
 export function addSidePanel(
   app: JupyterFrontEnd,
   panel: SidePanel,
-  how: { readonly command: string; readonly label: string; readonly rank: number },
+  options: { readonly command: string; readonly label: string; readonly rank: number },
   palette: ICommandPalette | null,
   restorer: ILayoutRestorer | null
 ): void {
-  app.shell.add(panel, 'left', { rank: how.rank, type: 'VisualGridDev' });
+  app.shell.add(panel, 'left', { rank: options.rank, type: 'VisualGridDev' });
   restorer?.add(panel, panel.id);
-  app.commands.addCommand(how.command, {
-    label: how.label,
+  app.commands.addCommand(options.command, {
+    label: options.label,
     icon: panel.title.icon,
     describedBy: { args: NO_ARGUMENTS },
     execute: () => {
       app.shell.activateById(panel.id);
     }
   });
-  palette?.addItem({ command: how.command, category: CATEGORY });
+  palette?.addItem({ command: options.command, category: CATEGORY });
 }

@@ -3,12 +3,12 @@
 import { createContext, useContext, useSyncExternalStore } from 'react';
 import { parsePermissions } from '../../model/spaces.js';
 import type { Api } from '../api.js';
-import { Repeated } from './repeated.js';
+import { Poller } from './poller.js';
 
 export type Requests = Pick<Api, 'request' | 'address'> & Partial<Pick<Api, 'space'>>;
 
 /** The state that all panels have in addition to their data. */
-export interface Side {
+export interface PanelState {
   /** The server has answered once. */
   readonly known: boolean;
   /** The error of the last poll, or empty. While it is set, the data is stale. */
@@ -20,16 +20,16 @@ export interface Side {
 }
 
 /** A GET request for polling, which does not count as user activity. */
-export type Glance = (path: readonly string[]) => Promise<unknown>;
+export type PollRequest = (path: readonly string[]) => Promise<unknown>;
 
-const UNKNOWN: Side = { known: false, lost: '', seen: false, permissions: new Set() };
+const UNKNOWN: PanelState = { known: false, lost: '', seen: false, permissions: new Set() };
 
 export class SideStore<Facts extends object> {
   private side = UNKNOWN;
-  private state: Side & Facts;
+  private state: PanelState & Facts;
   private readonly listeners = new Set<() => void>();
-  private readonly repeated = new Repeated(
-    () => this.look(),
+  private readonly poller = new Poller(
+    () => this.poll(),
     lost => {
       this.set({ lost });
     }
@@ -42,12 +42,12 @@ export class SideStore<Facts extends object> {
   constructor(
     readonly api: Requests,
     private facts: Facts,
-    private readonly lookUp: (glance: Glance) => Promise<Partial<Facts>>
+    private readonly lookUp: (get: PollRequest) => Promise<Partial<Facts>>
   ) {
     this.state = { ...facts, ...UNKNOWN };
   }
 
-  readonly getSnapshot = (): Side & Facts => this.state;
+  readonly getSnapshot = (): PanelState & Facts => this.state;
 
   readonly subscribe = (listener: () => void): (() => void) => {
     this.listeners.add(listener);
@@ -58,33 +58,33 @@ export class SideStore<Facts extends object> {
   show(seen: boolean): void {
     if (seen === this.side.seen) return;
     this.set({ seen });
-    if (seen) this.repeated.resume();
-    else this.repeated.pause();
+    if (seen) this.poller.resume();
+    else this.poller.pause();
   }
 
   /** Sends a change request, refreshes the data and returns the response. */
   async change(method: string, path: readonly string[], body?: unknown): Promise<unknown> {
     const answer = await this.api.request(method, path, body);
-    await this.repeated.now();
+    await this.poller.now();
     return answer;
   }
 
   /** Polls immediately, for example after the query has changed. */
   protected refresh(): void {
-    void this.repeated.now();
+    void this.poller.now();
   }
 
   /** Merges in data that did not come from a poll. */
-  protected keep(facts: Partial<Facts>): void {
+  protected update(facts: Partial<Facts>): void {
     this.facts = { ...this.facts, ...facts };
     this.set({});
   }
 
-  private readonly glance: Glance = path =>
+  private readonly get: PollRequest = path =>
     this.api.request('GET', path, undefined, { no_track_activity: '1' });
 
-  private async look(): Promise<() => void> {
-    const [me, facts] = await Promise.all([this.glance(['me']), this.lookUp(this.glance)]);
+  private async poll(): Promise<() => void> {
+    const [me, facts] = await Promise.all([this.get(['me']), this.lookUp(this.get)]);
     return () => {
       const permissions = parsePermissions(me);
       this.facts = { ...this.facts, ...facts };
@@ -92,7 +92,7 @@ export class SideStore<Facts extends object> {
     };
   }
 
-  private set(change: Partial<Side>): void {
+  private set(change: Partial<PanelState>): void {
     this.side = { ...this.side, ...change };
     this.state = { ...this.facts, ...this.side };
     for (const listener of this.listeners) listener();
@@ -106,7 +106,7 @@ export function useIsGuest(): boolean {
   return useContext(GuestContext) !== null;
 }
 
-export function useSide<Facts extends object>(store: SideStore<Facts>): Side & Facts {
+export function useSide<Facts extends object>(store: SideStore<Facts>): PanelState & Facts {
   const state = useSyncExternalStore(store.subscribe, store.getSnapshot);
   const permissions = useContext(GuestContext);
   return permissions ? { ...state, permissions } : state;

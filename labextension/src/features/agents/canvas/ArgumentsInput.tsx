@@ -32,7 +32,7 @@ export function ArgumentsInput(props: ArgumentsProps): JSX.Element {
       const [text] = await askChoices(field, newest.current.draft);
       if (textOf(newest.current.draft[of]) !== chosen) return;
       setNote(text ? '' : `The ${of} “${chosen}” was not found.`);
-      if (text) take(JSON.parse(text) as JsonObject, newest.current);
+      if (text) applySchema(JSON.parse(text) as JsonObject, newest.current);
     } catch (error) {
       setNote(reasonOf(error));
     }
@@ -84,10 +84,10 @@ export function ArgumentsInput(props: ArgumentsProps): JSX.Element {
 }
 
 /** Drops values that the new schema lacks, because the user could neither see nor remove them. */
-function take(schema: JsonObject, { field, value, onDraft }: ArgumentsProps): void {
+function applySchema(schema: JsonObject, { field, value, onDraft }: ArgumentsProps): void {
   const known = objectOf(schema['properties']);
-  const staying = Object.entries(objectOf(value)).filter(([name]) => Object.hasOwn(known, name));
-  onDraft({ fields: schema, [field.key]: Object.fromEntries(staying) });
+  const validEntries = Object.entries(objectOf(value)).filter(([name]) => Object.hasOwn(known, name));
+  onDraft({ fields: schema, [field.key]: Object.fromEntries(validEntries) });
 }
 
 function objectOf(value: Json | undefined): JsonObject {

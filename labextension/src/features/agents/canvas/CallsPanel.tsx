@@ -33,11 +33,11 @@ export function CallsPanel(): JSX.Element {
 
 function Lists(): JSX.Element {
   const { host, live } = useEditor();
-  const [most, setMost] = useState(PAGE);
-  const waiting = useAnswer('calls.letters', { most }, EVERY_MS);
+  const [limit, setLimit] = useState(PAGE);
+  const waiting = useAnswer('calls.letters', { most: limit }, EVERY_MS);
   const letters = parseLetters(waiting.value);
   const calls = parseCalls(useAnswer('calls.recent', { most: PAGE }, EVERY_MS).value);
-  const hasMore = letters.length >= most;
+  const hasMore = letters.length >= limit;
   const decide: Decide = (question, ids) => {
     void askOrSay(host, live, question, { ids }).then(waiting.refresh);
   };
@@ -49,16 +49,16 @@ function Lists(): JSX.Element {
       {waiting.reason || letters.length === 0 ? (
         <p className="vgd-panel-hint">{waiting.reason || 'No failed calls.'}</p>
       ) : null}
-      {letters.length > 1 ? <Decisions ids={null} decide={decide} /> : null}
+      {letters.length > 1 ? <DeadLetterActions ids={null} decide={decide} /> : null}
       {letters.map(letter => (
-        <Letter key={letter.id} letter={letter} decide={decide} />
+        <DeadLetterItem key={letter.id} letter={letter} decide={decide} />
       ))}
       {hasMore ? (
         <button
           type="button"
           className="vgd-button vgd-questions-more"
           onClick={() => {
-            setMost(most * 4);
+            setLimit(limit * 4);
           }}
         >
           Show more
@@ -87,7 +87,7 @@ function Lists(): JSX.Element {
   );
 }
 
-function Letter({ letter, decide }: { letter: DeadLetter; decide: Decide }): JSX.Element {
+function DeadLetterItem({ letter, decide }: { letter: DeadLetter; decide: Decide }): JSX.Element {
   const { id, error, payload, call } = letter;
   return (
     <article className="vgd-line-item" data-level="error" data-testid="dead-letter">
@@ -99,13 +99,13 @@ function Letter({ letter, decide }: { letter: DeadLetter; decide: Decide }): JSX
       <p className="vgd-letter-error">{error}</p>
       <ValueTree name="payload" value={payload} />
       {call.attempts.length > 0 ? <Attempts call={call}>Attempts</Attempts> : null}
-      <Decisions ids={[id]} decide={decide} />
+      <DeadLetterActions ids={[id]} decide={decide} />
     </article>
   );
 }
 
 /** Resend and Discard buttons. Discarding cannot be undone, so it needs confirmation. */
-function Decisions({ ids, decide }: { ids: string[] | null; decide: Decide }): JSX.Element {
+function DeadLetterActions({ ids, decide }: { ids: string[] | null; decide: Decide }): JSX.Element {
   const [isSure, setSure] = useState(false);
   const all = ids ? '' : ' all';
   return (

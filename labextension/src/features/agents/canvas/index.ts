@@ -3,7 +3,7 @@
 import type { CanvasFeature } from '../../../canvas/features.js';
 import { ArgumentsInput } from './ArgumentsInput.js';
 import { CallsPanel } from './CallsPanel.js';
-import { OFFER_COMMANDS } from './offers.js';
+import { OFFER_COMMANDS } from './publishCommands.js';
 
 const feature: CanvasFeature = {
   commands: [{ before: 'list-commands', items: OFFER_COMMANDS }],

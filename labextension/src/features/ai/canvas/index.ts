@@ -1,7 +1,7 @@
 /** Registers the Questions and Chat panels. */
 
 import type { CanvasFeature } from '../../../canvas/features.js';
-import { ANSWERING, nodesOf } from '../model/chat/ends.js';
+import { ANSWERING, nodesOf } from '../model/chat/wiring.js';
 import { ChatPanel } from './chat/ChatPanel.js';
 import { QuestionsPanel } from './people/QuestionsPanel.js';
 

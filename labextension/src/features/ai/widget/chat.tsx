@@ -20,7 +20,7 @@ interface Props {
 }
 
 function render({ model, el, signal }: Props): () => void {
-  const asking = new Asking(frame => {
+  const requests = new Asking(frame => {
     try {
       model.send(frame);
       return true;
@@ -28,7 +28,7 @@ function render({ model, el, signal }: Props): () => void {
       return false; // a comm whose kernel is gone throws
     }
   });
-  const ask: AskChat = (name, args = {}) => asking.ask('chat', { name, args });
+  const ask: AskChat = (name, args = {}) => requests.ask('chat', { name, args });
   let ofKernel = ''; // not echoed to the kernel, whose code may have switched conversations since
   const store = createChatStore({
     ask,
@@ -44,11 +44,11 @@ function render({ model, el, signal }: Props): () => void {
     return store.open(ofKernel);
   };
   const receive = (frame: unknown): void => {
-    if (asking.take(frame) || !isObject(frame) || frame['kind'] !== 'open') return;
+    if (requests.take(frame) || !isObject(frame) || frame['kind'] !== 'open') return;
     void open(frame['conversation']);
   };
   listen(model, ['msg:custom'], receive, signal);
-  listen(model, ['comm:close'], asking.lose.bind(asking), signal);
+  listen(model, ['comm:close'], requests.lose.bind(requests), signal);
   void store.attempt(() => ask('present').then(open));
 
   const box = el.appendChild(document.createElement('div'));

@@ -2,14 +2,14 @@
 
 import type { JSX } from 'react';
 import { useEditor } from '../../../canvas/context.js';
-import { useInstalling } from './installing.js';
+import { useInstallation } from './installationStore.js';
 
 export function InstallationState(): JSX.Element | null {
   const { host } = useEditor();
-  const installing = useInstalling();
-  const { status } = installing;
+  const installer = useInstallation();
+  const { status } = installer;
   if (!status || status.state === 'done') return null;
-  if (!installing.isRunning) {
+  if (!installer.isRunning) {
     const errors = status.state === 'cancelled' ? ['The installation was canceled.'] : [];
     return (
       <p className="vgd-finding vgd-install-errors" role="alert" data-testid="install-errors">
@@ -32,7 +32,7 @@ export function InstallationState(): JSX.Element | null {
         className="vgd-button"
         data-testid="install-cancel"
         onClick={() => {
-          installing.cancel(host);
+          installer.cancel(host);
         }}
       >
         Cancel

@@ -14,7 +14,7 @@ import type { Scope } from '../../../canvas/commands/command.js';
 import { useEditor } from '../../../canvas/context.js';
 import { Dialog } from '../../../canvas/dialog/Dialog.js';
 import { InstallationState } from './InstallationState.js';
-import { useInstalling } from './installing.js';
+import { useInstallation } from './installationStore.js';
 import { useAnswer } from './useAnswer.js';
 import type { FormActionProps } from '../../../canvas/slots.js';
 
@@ -74,12 +74,12 @@ export function OriginalFormButton(props: FormActionProps): JSX.Element | null {
 
 function OriginalForm({ node, onSaved, dark }: OriginalFormProps): JSX.Element {
   const { host, ui, store, palette, scope } = useEditor();
-  const installing = useInstalling();
+  const installer = useInstallation();
   const [input] = useState(() => formInput(node, store.getSnapshot().entries, palette));
   const { value: page, failed } = useAnswer(
     'form',
     { packages: [...input.packages] },
-    installing.isRunning
+    installer.isRunning
   );
   const [state, setState] = useState({ isReady: false, problem: '' });
   const port = useRef<MessagePort | null>(null);
@@ -155,8 +155,8 @@ function OriginalForm({ node, onSaved, dark }: OriginalFormProps): JSX.Element {
             type="button"
             className="vgd-button vgd-button-primary"
             data-testid="install-editor"
-            disabled={installing.isRunning}
-            onClick={() => void installing.follow(host, 'add-editor')}
+            disabled={installer.isRunning}
+            onClick={() => void installer.follow(host, 'add-editor')}
           >
             Install
           </button>

@@ -10,7 +10,7 @@ import { Dialog } from '../../../canvas/dialog/Dialog.js';
 import { Icon } from '../../../canvas/icons.js';
 import { announcePalette } from './events.js';
 import { InstallationState } from './InstallationState.js';
-import { useInstalling, type Installing } from './installing.js';
+import { useInstallation, type InstallationStore } from './installationStore.js';
 import { useAnswer, type Answer } from './useAnswer.js';
 import type { Scope } from '../../../canvas/commands/command.js';
 import type { Ui } from '../../../canvas/ui.js';
@@ -18,28 +18,28 @@ import type { Ui } from '../../../canvas/ui.js';
 function PackagesDialog(): JSX.Element {
   const { host, ui, store, palette, scope } = useEditor();
   const { entries } = useSnapshot(store);
-  const installing = useInstalling();
+  const installer = useInstallation();
   const [text, setText] = useState('');
   const [searched, setSearched] = useState('');
   const [inSpace, setInSpace] = useState(false);
   const [removing, setRemoving] = useState('');
   const [removal, setRemoval] = useState({ failed: '' });
   const place = useMemo(() => (inSpace ? { space: true } : {}), [inSpace]);
-  const changes = useMemo(() => [installing.isRunning, removal], [installing.isRunning, removal]);
+  const changes = useMemo(() => [installer.isRunning, removal], [installer.isRunning, removal]);
   const list = useAnswer('list', place, changes);
   const installed = parsePackages(list.value?.['packages']);
   const needed = neededPackages(entries, palette);
-  const lacking = inSpace ? [] : needed.packages;
-  const suggested = suggestions([...installed.map(({ name }) => name), ...lacking]);
-  const details = useAnswer('details', lacking.length > 0 ? { packages: lacking } : null);
+  const missing = inSpace ? [] : needed.packages;
+  const suggested = suggestions([...installed.map(({ name }) => name), ...missing]);
+  const details = useAnswer('details', missing.length > 0 ? { packages: missing } : null);
   const hits = useAnswer('search', searched ? { text: searched, ...place } : null);
   const other = list.value?.['installation'];
   useEffect(announcePalette, []); // a terminal may have installed something
   useEffect(() => {
     if (isObject(other) && other['state'] === 'running') {
-      void installing.follow(host, 'progress', {}, place); // started on another page
+      void installer.follow(host, 'progress', {}, place); // started on another page
     }
-  }, [other, installing, host, place]);
+  }, [other, installer, host, place]);
 
   const close = (): void => {
     ui.set({ dialog: null });
@@ -50,13 +50,13 @@ function PackagesDialog(): JSX.Element {
   };
   const add = ({ name, version }: Package, scripts = false): void => {
     const packages = [version ? `${name}@${version}` : name];
-    if (!scripts && lacking.includes(name)) void installForFlow(scope, installing, packages);
-    else void installing.follow(host, 'add', { packages, scripts }, place);
+    if (!scripts && missing.includes(name)) void installForFlow(scope, installer, packages);
+    else void installer.follow(host, 'add', { packages, scripts }, place);
   };
   const remove = async (name: string): Promise<void> => {
     try {
       await host.ask('packages.remove', { name, ...place });
-      installing.show(null);
+      installer.show(null);
       setRemoval({ failed: '' });
       announcePalette();
     } catch (error) {
@@ -69,7 +69,7 @@ function PackagesDialog(): JSX.Element {
       type="button"
       className="vgd-button"
       aria-label={`${label}: ${name}`}
-      disabled={installing.isRunning}
+      disabled={installer.isRunning}
       onClick={onClick}
     >
       {label}
@@ -173,7 +173,7 @@ function PackagesDialog(): JSX.Element {
       {searched ? (
         <Packages title="Search results" answer={hits} none="No packages found." row={offer} />
       ) : null}
-      {!searched && lacking.length > 0 ? (
+      {!searched && missing.length > 0 ? (
         <Packages title="Required by this flow" answer={details} none="" row={offer} />
       ) : null}
       {!searched && needed.types.length > 0 ? (
@@ -274,29 +274,29 @@ function PackageRow(props: {
 export function MissingPackages(): JSX.Element | null {
   const { store, palette, waiting, host, ui, scope } = useEditor();
   const { entries } = useSnapshot(store);
-  const installing = useInstalling();
+  const installer = useInstallation();
   const [dismissed, setDismissed] = useState('');
   const { packages } = useMemo(() => neededPackages(entries, palette), [entries, palette]);
   if (waiting || host.readOnly !== undefined || ui.dialog) return null;
-  if (installing.isRunning) {
+  if (installer.isRunning) {
     return (
       <div className="vgd-message">
         <InstallationState />
       </div>
     );
   }
-  const arrived = new Set(installing.status?.installed.map(({ name }) => name));
-  const lacking = packages.filter(name => !arrived.has(name)); // types may still be loading
-  if (lacking.length === 0 || lacking.join() === dismissed) return null;
+  const arrived = new Set(installer.status?.installed.map(({ name }) => name));
+  const missing = packages.filter(name => !arrived.has(name)); // types may still be loading
+  if (missing.length === 0 || missing.join() === dismissed) return null;
   return (
     <div className="vgd-message vgd-missing" data-level="warn" data-testid="missing-packages">
       <div>
         <span role="status">
-          This flow requires {lacking.length === 1 ? 'a package' : `${lacking.length} packages`}{' '}
+          This flow requires {missing.length === 1 ? 'a package' : `${missing.length} packages`}{' '}
           from npm. Package code runs with your permissions:
         </span>
         <ul>
-          {lacking.map(name => (
+          {missing.map(name => (
             <li key={name}>{name}</li>
           ))}
         </ul>
@@ -316,7 +316,7 @@ export function MissingPackages(): JSX.Element | null {
         type="button"
         className="vgd-button vgd-button-primary"
         data-testid="missing-install"
-        onClick={() => void installForFlow(scope, installing, lacking)}
+        onClick={() => void installForFlow(scope, installer, missing)}
       >
         Install
       </button>
@@ -325,7 +325,7 @@ export function MissingPackages(): JSX.Element | null {
         className="vgd-tool"
         aria-label="Dismiss"
         onClick={() => {
-          setDismissed(lacking.join());
+          setDismissed(missing.join());
         }}
       >
         <Icon name="close" size={12} />
@@ -337,10 +337,10 @@ export function MissingPackages(): JSX.Element | null {
 /** Installs a flow's missing packages, then restarts a kernel run to include the new nodes. */
 async function installForFlow(
   scope: () => Scope,
-  installing: Installing,
+  installer: InstallationStore,
   packages: readonly string[]
 ): Promise<void> {
-  const status = await installing.follow(scope().host, 'add', { packages: [...packages] });
+  const status = await installer.follow(scope().host, 'add', { packages: [...packages] });
   if (!status || status.installed.length === 0) return;
   const { host, live, ui } = scope();
   const { running, where } = live.state();

@@ -19,22 +19,22 @@ const WAITING: Answer = { value: null, failed: '' };
  */
 export function useAnswer(question: string, args: JsonObject | null, again?: unknown): Answer {
   const { host } = useEditor();
-  const asked = JSON.stringify(args);
-  const [state, setState] = useState({ ...WAITING, asked });
+  const argsJson = JSON.stringify(args);
+  const [state, setState] = useState({ ...WAITING, asked: argsJson });
   useEffect(() => {
-    if (asked === 'null') return undefined;
-    let isOver = false;
+    if (argsJson === 'null') return undefined;
+    let isCanceled = false;
     const take = (value: unknown, failed = ''): void => {
-      if (!isOver) setState({ value: isObject(value) ? value : null, failed, asked });
+      if (!isCanceled) setState({ value: isObject(value) ? value : null, failed, asked: argsJson });
     };
     host
-      .ask(`packages.${question}`, JSON.parse(asked) as JsonObject)
+      .ask(`packages.${question}`, JSON.parse(argsJson) as JsonObject)
       .then(take, (error: unknown) => {
         take(null, reasonOf(error));
       });
     return () => {
-      isOver = true;
+      isCanceled = true;
     };
-  }, [host, question, asked, again]);
-  return state.asked === asked ? state : WAITING;
+  }, [host, question, argsJson, again]);
+  return state.asked === argsJson ? state : WAITING;
 }

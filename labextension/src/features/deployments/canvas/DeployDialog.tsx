@@ -16,7 +16,7 @@ import {
   type RolloutDraft
 } from '../model/rollout.js';
 import { useEditor } from '../../../canvas/context.js';
-import { deployChecked } from './deploying.js';
+import { deployChecked } from './deployChecks.js';
 import { DeviceValues } from './DeviceValues.js';
 import { PlacementFields } from './PlacementFields.js';
 import { RolloutFields } from './RolloutFields.js';
@@ -58,10 +58,10 @@ export function DeployDialog(props: {
   );
   const reach = answer.value as Rest.Reach | null;
   useEffect(() => {
-    let over = false;
+    let isCanceled = false;
     placing.spaces?.().then(
       spaces => {
-        if (over || spaces.groups.length === 0) return;
+        if (isCanceled || spaces.groups.length === 0) return;
         setGroups(spaces.groups);
         setSpace(spaces.space);
       },
@@ -69,30 +69,30 @@ export function DeployDialog(props: {
     );
     Promise.resolve(placing.placement()).then(
       present => {
-        if (!over) setPlacement(present);
+        if (!isCanceled) setPlacement(present);
       },
       (error: unknown) => {
         live.say('error', reasonOf(error));
       }
     );
     return () => {
-      over = true;
+      isCanceled = true;
     };
   }, [placing, live]);
   const [naming, setNaming] = useState<Naming | null>(null);
   const [typedName, setTypedName] = useState<string | null>(null);
   useEffect(() => {
-    let over = false;
+    let isCanceled = false;
     placing.naming?.(space).then(
       current => {
-        if (!over) setNaming(current);
+        if (!isCanceled) setNaming(current);
       },
       (error: unknown) => {
         live.say('error', reasonOf(error));
       }
     );
     return () => {
-      over = true;
+      isCanceled = true;
     };
   }, [placing, space, live]);
   const name =

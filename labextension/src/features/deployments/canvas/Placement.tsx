@@ -59,8 +59,8 @@ function useOthers(): readonly (readonly [string, string])[] {
   const { entry } = useForm();
   const { entries } = useSnapshot(store);
   return useMemo(() => {
-    const named = (kind: string, found: readonly Entry[]): (readonly [string, string])[] =>
-      found
+    const named = (kind: string, candidates: readonly Entry[]): (readonly [string, string])[] =>
+      candidates
         .filter(({ id }) => id !== entry.id)
         .map(each => [each.id, `${kind} ${labelOf(each, palette.get(each.type)?.label)}`]);
     return [

@@ -107,15 +107,15 @@ function useLabels(): readonly (readonly [string, string])[] {
   const { placing } = useEditor().host;
   const [labels, setLabels] = useState<readonly (readonly [string, string])[]>([]);
   useEffect(() => {
-    let over = false;
+    let isCanceled = false;
     placing?.labels().then(
-      found => {
-        if (!over) setLabels(found);
+      workerLabels => {
+        if (!isCanceled) setLabels(workerLabels);
       },
       () => undefined // labels can still be typed
     );
     return () => {
-      over = true;
+      isCanceled = true;
     };
   }, [placing]);
   return labels;

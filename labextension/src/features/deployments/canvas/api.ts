@@ -1,3 +1,3 @@
 /** The public API of the deployments feature for other features' canvas code. */
 
-export { deployChecked } from './deploying.js';
+export { deployChecked } from './deployChecks.js';

@@ -3,7 +3,7 @@
 import type { CanvasFeature } from '../../../canvas/features.js';
 import type { EditorCommand, Scope } from '../../../canvas/commands/command.js';
 import { DeployDialog } from './DeployDialog.js';
-import { deployChecked } from './deploying.js';
+import { deployChecked } from './deployChecks.js';
 import { NodePlace } from './NodePlace.js';
 import { placementPart } from './Placement.js';
 import { RolloutBar } from './RolloutBar.js';

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'react';
 import { Icon } from '../../../canvas/icons.js';
-import { Answering, Section } from '../../../lab/sidebar/Section.js';
+import { ConnectionStatus, Section } from '../../../lab/sidebar/Section.js';
 import { DeploymentItem } from './DeploymentItem.js';
 import { ClusterContext, useCluster, useClusterStore, type ClusterStore } from './store.js';
 import { WorkerItem } from './WorkerItem.js';
@@ -20,7 +20,7 @@ function Cluster(): JSX.Element {
     useCluster();
   return (
     <div className="vgd-side" data-lost={lost !== ''} data-testid="cluster">
-      <Answering known={known} lost={lost} problem={problem} />
+      <ConnectionStatus known={known} lost={lost} problem={problem} />
       {known ? (
         <>
           <Section title="Deployments" count={deployments.length} empty={<NoDeployments />}>

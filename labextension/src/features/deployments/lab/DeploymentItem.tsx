@@ -6,17 +6,17 @@ import { UrlList } from '../canvas/UrlList.js';
 import { isRunning, rateOf, type Deployment } from '../model/cluster.js';
 import { Item } from '../../../lab/sidebar/Item.js';
 import { Pages } from '../../../lab/sidebar/Pages.js';
-import { Removing } from '../../../lab/sidebar/Removing.js';
+import { RemoveButton } from '../../../lab/sidebar/RemoveButton.js';
 import { useHub, useSharePage } from '../../../lab/spaces.js';
 import { MessageHistory } from '../../history/lab/api.js';
 import { Access } from './Access.js';
 import { LogLines } from './LogLines.js';
-import { Parts } from './Parts.js';
-import { Promoting } from './Promoting.js';
+import { Partitions } from './Partitions.js';
+import { PromotionForm } from './PromotionForm.js';
 import { Revisions } from './Revisions.js';
 import { RolloutProgress } from './RolloutProgress.js';
 import { useCluster, useClusterStore, type PageProps } from './store.js';
-import { Refused } from '../../../lab/sidebar/Refused.js';
+import { RequestError } from '../../../lab/sidebar/RequestError.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
 
 export function DeploymentItem({ deployment }: { readonly deployment: Deployment }): JSX.Element {
@@ -26,7 +26,7 @@ export function DeploymentItem({ deployment }: { readonly deployment: Deployment
   const change = useChange(store);
   const sharePage = useSharePage(store, 'deployment', name, permissions);
   const { sandbox } = deployment;
-  const ailment = health?.state === 'unhealthy' ? health.text : '';
+  const healthProblem = health?.state === 'unhealthy' ? health.text : '';
   const about = [
     worker ? `on ${worker}` : '',
     `revision ${revision}`,
@@ -42,7 +42,7 @@ export function DeploymentItem({ deployment }: { readonly deployment: Deployment
         .filter(Boolean)
         .map(text => ` · ${text}`)
         .join('')}
-      reason={reason || (ailment ? `Unhealthy: ${ailment}.` : '')}
+      reason={reason || (healthProblem ? `Unhealthy: ${healthProblem}.` : '')}
       below={
         rollout ? (
           <RolloutProgress deployment={deployment} change={change} rollout={rollout} />
@@ -57,11 +57,11 @@ export function DeploymentItem({ deployment }: { readonly deployment: Deployment
       ))}
       <UrlList of={deployment} />
       <Actions deployment={deployment} change={change} />
-      <Refused refused={change.refused} />
+      <RequestError refused={change.refused} />
       <Pages
         of={name}
         pages={[
-          ['parts', 'Partitions', () => <Parts deployment={deployment} change={change} />],
+          ['parts', 'Partitions', () => <Partitions deployment={deployment} change={change} />],
           ['log', 'Log', () => <LogLines deployment={deployment} change={change} />],
           ['messages', 'Messages', () => <MessageHistory store={store} name={name} />],
           ['revisions', 'Revisions', () => <Revisions deployment={deployment} change={change} />],
@@ -71,7 +71,7 @@ export function DeploymentItem({ deployment }: { readonly deployment: Deployment
                 [
                   'promote',
                   'Stage',
-                  () => <Promoting deployment={deployment} change={change} />
+                  () => <PromotionForm deployment={deployment} change={change} />
                 ] as const
               ]
             : []),
@@ -84,7 +84,7 @@ export function DeploymentItem({ deployment }: { readonly deployment: Deployment
 
 function Actions({ deployment, change }: PageProps): JSX.Element | null {
   const { name } = deployment;
-  const wanted = deployment.desired === 'running';
+  const shouldRun = deployment.desired === 'running';
   const { mayChange, permissions } = useCluster();
   const { space } = useClusterStore().api;
   const hub = useHub();
@@ -95,7 +95,7 @@ function Actions({ deployment, change }: PageProps): JSX.Element | null {
         type="button"
         data-testid="watch"
         onClick={() => {
-          hub.desk.showCanvas({ space, kind: 'deployment', name, permissions });
+          hub.actions.showCanvas({ space, kind: 'deployment', name, permissions });
         }}
       >
         Watch live
@@ -105,12 +105,12 @@ function Actions({ deployment, change }: PageProps): JSX.Element | null {
     <button
       type="button"
       disabled={change.busy}
-      data-testid={wanted ? 'stop' : 'start'}
+      data-testid={shouldRun ? 'stop' : 'start'}
       onClick={() => {
-        change.ask('POST', [...path, wanted ? 'stop' : 'start']);
+        change.ask('POST', [...path, shouldRun ? 'stop' : 'start']);
       }}
     >
-      {wanted ? 'Stop' : 'Start'}
+      {shouldRun ? 'Stop' : 'Start'}
     </button>
   ) : null;
   if (!mayChange) {
@@ -122,7 +122,7 @@ function Actions({ deployment, change }: PageProps): JSX.Element | null {
     ) : null;
   }
   return (
-    <Removing
+    <RemoveButton
       name={name}
       question="Stop this deployment and delete its revisions and log?"
       busy={change.busy}
@@ -132,6 +132,6 @@ function Actions({ deployment, change }: PageProps): JSX.Element | null {
     >
       {watch}
       {run}
-    </Removing>
+    </RemoveButton>
   );
 }

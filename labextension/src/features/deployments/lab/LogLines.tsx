@@ -2,33 +2,33 @@
 
 import { useCallback, useRef, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
-import { useFollowing } from '../../../lab/sidebar/useFollowing.js';
-import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
+import { useAutoScroll } from '../../../lab/sidebar/useAutoScroll.js';
+import { usePolling } from '../../../lab/sidebar/usePolling.js';
 import { useClusterStore, type PageProps } from './store.js';
 
 /** Lines that are shown; the server keeps more. */
-const MOST_LINES = 300;
+const MAX_LINES = 300;
 
 export function LogLines({ deployment: { name } }: PageProps): JSX.Element {
   const store = useClusterStore();
   const [lines, setLines] = useState<readonly Rest.LogLine[]>([]);
   const next = useRef(0);
-  const look = useCallback(async () => {
+  const poll = useCallback(async () => {
     const query = { after: String(next.current), wait_s: '0' };
-    const found = (await store.api.request(
+    const response = (await store.api.request(
       'GET',
       ['deployments', name, 'logs'],
       undefined,
       query
     )) as Rest.Responses['listLogs'];
     return () => {
-      const fresh = found.logs;
-      next.current = found.next;
-      if (fresh.length > 0) setLines(old => [...old, ...fresh].slice(-MOST_LINES));
+      const fresh = response.logs;
+      next.current = response.next;
+      if (fresh.length > 0) setLines(old => [...old, ...fresh].slice(-MAX_LINES));
     };
   }, [store, name]);
-  const failure = useRepeated(store, look);
-  const following = useFollowing<HTMLOListElement>(lines);
+  const failure = usePolling(store, poll);
+  const following = useAutoScroll<HTMLOListElement>(lines);
   return (
     <>
       {failure ? <p className="vgd-side-reason">{failure}</p> : null}

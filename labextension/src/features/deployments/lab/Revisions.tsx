@@ -16,17 +16,17 @@ export function Revisions({ deployment, change }: PageProps): JSX.Element {
   const [history, setHistory] = useState<Rest.History | null>(null);
   const [failure, setFailure] = useState('');
   useEffect(() => {
-    let over = false;
+    let isCanceled = false;
     api.request('GET', ['deployments', name, 'history']).then(
       answer => {
-        if (!over) setHistory(answer as Rest.History);
+        if (!isCanceled) setHistory(answer as Rest.History);
       },
       (error: unknown) => {
-        if (!over) setFailure(reasonOf(error));
+        if (!isCanceled) setFailure(reasonOf(error));
       }
     );
     return () => {
-      over = true;
+      isCanceled = true;
     };
   }, [api, name, newest, state, rolling]);
   if (failure) return <p className="vgd-side-reason">{failure}</p>;

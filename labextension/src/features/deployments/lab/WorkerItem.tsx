@@ -6,12 +6,12 @@ import { durationText, percentText } from '../../../canvas/overlay/figures.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
 import { Item } from '../../../lab/sidebar/Item.js';
 import { useCluster, useClusterStore } from './store.js';
-import { Refused } from '../../../lab/sidebar/Refused.js';
+import { RequestError } from '../../../lab/sidebar/RequestError.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
 import { sortedPairs } from '../model/cluster.js';
 
 export function WorkerItem({ worker }: { readonly worker: Rest.Worker }): JSX.Element {
-  const { name, labels, draining, deployments: copies, load, memory_bytes, latency_s } = worker;
+  const { name, labels, draining, deployments: replicas, load, memory_bytes, latency_s } = worker;
   const { mayChange } = useCluster();
   const { busy, refused, ask } = useChange(useClusterStore());
   return (
@@ -21,15 +21,15 @@ export function WorkerItem({ worker }: { readonly worker: Rest.Worker }): JSX.El
       figure={`${percentText(load)} · ${memoryText(memory_bytes)}`}
       about={<Labels labels={labels} />}
       reason={
-        draining && copies.length > 0
-          ? `${hosted(copies.length)} waiting to be moved.`
+        draining && replicas.length > 0
+          ? `${hosted(replicas.length)} waiting to be moved.`
           : (worker.busy ?? '')
       }
       testId={`worker-${name}`}
     >
       <Facts
         facts={[
-          ['Running', copies.join(', ') || 'none'],
+          ['Running', replicas.join(', ') || 'none'],
           ['Load', `${load.toFixed(2)} cores`],
           ['Memory', memoryText(memory_bytes)],
           ['Latency', durationText(latency_s * 1e6)],
@@ -62,7 +62,7 @@ export function WorkerItem({ worker }: { readonly worker: Rest.Worker }): JSX.El
           </button>
         </div>
       ) : null}
-      <Refused refused={refused} />
+      <RequestError refused={refused} />
     </Item>
   );
 }

@@ -13,7 +13,7 @@ import {
   type Workers
 } from '../model/cluster.js';
 import { isObject, textOf, type Json, type JsonObject } from '../../../model/entry.js';
-import { placesOf } from '../model/places.js';
+import { placesOf } from '../model/nodeWorkers.js';
 import { reasonOf } from '../../../model/reason.js';
 import { groupsWith, parseBelonging, parsePermissions } from '../../../model/spaces.js';
 import { parseFrame, parseProblems, type StateFrame } from '../../../model/frames.js';
@@ -46,8 +46,8 @@ export function fileDeployer(options: DeployerOptions): Deployer {
   return new DeploymentHost({
     ...options,
     name: () => deploymentOf(options.source?.() ?? '', deployments),
-    onList: found => {
-      deployments = found;
+    onList: list => {
+      deployments = list;
     }
   });
 }
@@ -63,7 +63,7 @@ export class DeploymentHost implements Deployer {
   private space: string;
   /** The name that the user chose; empty to derive it from the file. */
   private chosenName = '';
-  private mayLook = false;
+  private mayRead = false;
   /** The user's permissions have been loaded. */
   isConnected = false;
   readonly placing: Placing = {
@@ -88,7 +88,7 @@ export class DeploymentHost implements Deployer {
       return { name, isDeployed: taken.includes(name), taken };
     },
     endRollout: verb => {
-      void this.carryOut(async () => {
+      void this.attempt(async () => {
         await this.showChange(
           this.api.request('POST', ['deployments', this.name, 'rollout', verb])
         );
@@ -101,8 +101,8 @@ export class DeploymentHost implements Deployer {
   };
   private deployed: Deployment | null = null;
   /** Sequence numbers of the latest refresh that was started and that was answered. */
-  private readonly looks = { begun: 0, answered: 0 };
-  private homes: { readonly of: string; readonly nodes: Rest.Responses['listNodes']['nodes'] } = {
+  private readonly refreshes = { begun: 0, answered: 0 };
+  private nodePartitions: { readonly of: string; readonly nodes: Rest.Responses['listNodes']['nodes'] } = {
     of: '',
     nodes: {}
   };
@@ -149,7 +149,7 @@ export class DeploymentHost implements Deployer {
   /** Loads permissions and the deployment; called once the server extension has answered. */
   async connect(): Promise<void> {
     const { api, visit } = this.options;
-    await this.carryOut(async () => {
+    await this.attempt(async () => {
       const permissions = visit?.permissions ?? parsePermissions(await api.request('GET', ['me']));
       await this.recallGroup();
       const mayRun = permissions.has('deployments:run');
@@ -161,7 +161,7 @@ export class DeploymentHost implements Deployer {
         deploy: permissions.has('deployments:change'),
         schedule: permissions.has('jobs:change')
       };
-      this.mayLook = permissions.has('deployments:read');
+      this.mayRead = permissions.has('deployments:read');
       this.isConnected = true;
     });
     this.options.onChange();
@@ -202,7 +202,7 @@ export class DeploymentHost implements Deployer {
   }
 
   private put(fields: JsonObject): void {
-    void this.carryOut(async () => {
+    void this.attempt(async () => {
       const { visit } = this.options;
       const { space, groupKey, name } = this;
       const body = this.draft(space, fields);
@@ -212,7 +212,7 @@ export class DeploymentHost implements Deployer {
   }
 
   stop(): void {
-    void this.carryOut(async () => {
+    void this.attempt(async () => {
       await this.showChange(this.api.request('POST', ['deployments', this.name, 'stop']));
     });
   }
@@ -273,15 +273,15 @@ export class DeploymentHost implements Deployer {
 
   /** Fetches the deployment and shows its state. */
   async refresh(): Promise<void> {
-    if (!this.mayLook) return;
+    if (!this.mayRead) return;
     const { live } = this.options;
-    const look = (this.looks.begun += 1);
+    const sequence = (this.refreshes.begun += 1);
     try {
       const { deployments } = (await this.api.request('GET', [
         'deployments'
       ])) as Rest.Responses['listDeployments'];
-      if (look < this.looks.answered) return; // superseded by a later refresh
-      this.looks.answered = look;
+      if (sequence < this.refreshes.answered) return; // superseded by a later refresh
+      this.refreshes.answered = sequence;
       if (!this.space) this.options.onList?.(deployments);
       const own = deployments.find(deployment => deployment.name === this.name);
       if (own) this.show(own);
@@ -294,14 +294,14 @@ export class DeploymentHost implements Deployer {
 
   /** Shows the response to a change, then refreshes, since a concurrent refresh may be newer. */
   private async showChange(answer: Promise<unknown>, isOwn = false): Promise<void> {
-    const { answered } = this.looks;
+    const { answered } = this.refreshes;
     const deployment = (await answer) as Rest.Deployment;
     this.show(deployment, isOwn);
     if (deployment.warnings?.length) this.options.live.say('warn', deployment.warnings.join(' '));
-    if (this.looks.begun > answered) await this.refresh();
+    if (this.refreshes.begun > answered) await this.refresh();
   }
 
-  private async carryOut(action: () => Promise<void>): Promise<void> {
+  private async attempt(action: () => Promise<void>): Promise<void> {
     const { live } = this.options;
     try {
       live.dismiss();
@@ -315,15 +315,15 @@ export class DeploymentHost implements Deployer {
   }
 
   private show(deployment: Rest.Deployment, isOwn = false): void {
-    const found = parseDeployment(deployment);
+    const parsed = parseDeployment(deployment);
     const problems = parseProblems(deployment.problems);
-    const wanted = found.desired === 'running';
-    this.options.onRevision?.(found.revision, isOwn);
+    const shouldRun = parsed.desired === 'running';
+    this.options.onRevision?.(parsed.revision, isOwn);
     if (!this.options.isHidden()) {
-      const waits = wanted && (found.state === 'waiting' || found.state === 'failed');
-      const state = stateFrame(wanted, describe(found, this.space), problems);
+      const waits = shouldRun && (parsed.state === 'waiting' || parsed.state === 'failed');
+      const state = stateFrame(shouldRun, describe(parsed, this.space), problems);
       const edited = this.options.isEdited();
-      const degraded = found.state === 'degraded';
+      const degraded = parsed.state === 'degraded';
       this.options.live.take({
         ...state,
         waits,
@@ -332,9 +332,9 @@ export class DeploymentHost implements Deployer {
         raw: { ...deployment }
       });
     }
-    this.open(found.name);
-    this.deployed = found;
-    this.showPlaces(found).catch((error: unknown) => {
+    this.open(parsed.name);
+    this.deployed = parsed;
+    this.showPlaces(parsed).catch((error: unknown) => {
       this.options.live.say('error', reasonOf(error));
     });
   }
@@ -345,12 +345,12 @@ export class DeploymentHost implements Deployer {
     const { name, revision, desired } = deployment;
     if (desired !== 'running' || partitionsOf(deployment).size < 2) return;
     const of = `${name} ${revision} ${partitionsOf(deployment).size}`;
-    if (this.homes.of !== of) {
-      const found = await this.api.request('GET', ['deployments', name, 'nodes']);
-      this.homes = { of, ...(found as Rest.Responses['listNodes']) };
+    if (this.nodePartitions.of !== of) {
+      const response = await this.api.request('GET', ['deployments', name, 'nodes']);
+      this.nodePartitions = { of, ...(response as Rest.Responses['listNodes']) };
     }
     if (this.deployed === deployment && !isHidden()) {
-      live.setPlaces(placesOf(deployment, this.homes.nodes));
+      live.setPlaces(placesOf(deployment, this.nodePartitions.nodes));
     }
   }
 

@@ -52,8 +52,8 @@ const clusterPlugin: JupyterFrontEndPlugin<void> = {
       )
     });
     // after the file browser, the running kernels and the table of contents
-    const how = { command: 'vgd:show-cluster', label: 'Show Workers and Deployments', rank: 500 };
-    addSidePanel(app, panel, how, palette, restorer);
+    const options = { command: 'vgd:show-cluster', label: 'Show Workers and Deployments', rank: 500 };
+    addSidePanel(app, panel, options, palette, restorer);
   }
 };
 

@@ -3,14 +3,14 @@
 import { createContext, useContext } from 'react';
 import type * as Rest from '../../../generated/rest.js';
 import { NO_WORKERS, parseDeployment, type Deployment, type Workers } from '../model/cluster.js';
-import { SideStore, useSide, type Requests, type Side } from '../../../lab/sidebar/store.js';
+import { SideStore, useSide, type Requests, type PanelState } from '../../../lab/sidebar/store.js';
 import type { Change } from '../../../lab/sidebar/useChange.js';
 
 interface ClusterFacts extends Workers {
   readonly deployments: readonly Deployment[];
 }
 
-export interface ClusterState extends ClusterFacts, Side {
+export interface ClusterState extends ClusterFacts, PanelState {
   /** The user can change deployments. */
   readonly mayChange: boolean;
 }
@@ -18,10 +18,10 @@ export interface ClusterState extends ClusterFacts, Side {
 export class ClusterStore extends SideStore<ClusterFacts> {
   /** @param withWorkers Listing the workers starts them, which guests are not allowed to do. */
   constructor(api: Requests, { withWorkers = true } = {}) {
-    super(api, { ...NO_WORKERS, deployments: [] }, async glance => {
+    super(api, { ...NO_WORKERS, deployments: [] }, async get => {
       const [workers, { deployments }] = (await Promise.all([
-        withWorkers ? glance(['workers']) : NO_WORKERS,
-        glance(['deployments'])
+        withWorkers ? get(['workers']) : NO_WORKERS,
+        get(['deployments'])
       ])) as [Workers, Rest.Responses['listDeployments']];
       return { ...workers, deployments: deployments.map(parseDeployment) };
     });

@@ -9,11 +9,11 @@ export type DeploymentState = Rest.Condition['state'];
 type WithCondition<Item> = Omit<Item, 'state'> & { readonly state: DeploymentState };
 
 /** One replica of a partition. */
-export type Copy = WithCondition<Rest.Partition>;
+export type Replica = WithCondition<Rest.Partition>;
 
 /** `owner` is empty for an anonymous user. */
 export interface Deployment extends WithCondition<Omit<Rest.Deployment, 'partitions'>> {
-  readonly partitions: readonly Copy[];
+  readonly partitions: readonly Replica[];
 }
 
 export type Workers = Rest.Responses['listWorkers'];
@@ -53,12 +53,12 @@ export function sortedPairs<Value>(values: Readonly<Record<string, Value>>): [st
 }
 
 /** Groups the replicas by partition, in the server's order. */
-export function partitionsOf(deployment: Deployment): ReadonlyMap<string, readonly Copy[]> {
-  const found = new Map<string, Copy[]>();
-  for (const copy of deployment.partitions) {
-    found.set(copy.name, [...(found.get(copy.name) ?? []), copy]);
+export function partitionsOf(deployment: Deployment): ReadonlyMap<string, readonly Replica[]> {
+  const byPartition = new Map<string, Replica[]>();
+  for (const replica of deployment.partitions) {
+    byPartition.set(replica.name, [...(byPartition.get(replica.name) ?? []), replica]);
   }
-  return found;
+  return byPartition;
 }
 
 /** Total messages per second. */

@@ -3,7 +3,7 @@
 import { isObject, typedText, type Json, type JsonObject } from '../../../model/entry.js';
 import type { Findings } from '../../../model/validate.js';
 
-export const MOST_REPLICAS = 1000;
+export const MAX_REPLICAS = 1000;
 
 /** The long forms of the offline behaviors, which stored flows may contain. */
 export const WHEN_ALONE: Readonly<Record<string, string>> = {
@@ -28,17 +28,17 @@ export function placementIn(vgd: Json | undefined): JsonObject {
 
 /** Returns `vgd` with a new placement, or undefined if that leaves it empty. */
 export function withPlacement(vgd: Json | undefined, placement: JsonObject): Json | undefined {
-  const said = Object.entries(isObject(vgd) ? vgd : {}).filter(([key]) => key !== 'placement');
-  if (Object.keys(placement).length > 0) said.push(['placement', placement]);
-  return said.length > 0 ? Object.fromEntries(said) : undefined;
+  const fields = Object.entries(isObject(vgd) ? vgd : {}).filter(([key]) => key !== 'placement');
+  if (Object.keys(placement).length > 0) fields.push(['placement', placement]);
+  return fields.length > 0 ? Object.fromEntries(fields) : undefined;
 }
 
 /** Applies changes to a placement. Empty fields are removed, so that they are inherited. */
 export function replaced(placement: JsonObject, change: JsonObject): JsonObject {
-  const said = Object.entries({ ...placement, ...change }).filter(
+  const fields = Object.entries({ ...placement, ...change }).filter(
     ([, value]) => value !== '' && !(isObject(value) && Object.keys(value).length === 0)
   );
-  return Object.fromEntries(said);
+  return Object.fromEntries(fields);
 }
 
 /** Converts input to a number once it is complete ("0." stays a string while "0.5" is typed). */
@@ -49,18 +49,18 @@ export function amountOf(text: string): number | string {
 /** Returns the validation errors by field, as the server would. */
 export function checkPlacement(placement: JsonObject): Findings {
   const { resources, replicas } = placement;
-  const found = new Map<string, string>();
+  const errors = new Map<string, string>();
   for (const [name, amount] of Object.entries(isObject(resources) ? resources : {})) {
     if (amount === '' || !(Number(amount) >= 0)) {
-      found.set(
+      errors.set(
         'resources',
         `${name} must be a number, 0 or greater, but is “${typedText(amount)}”.`
       );
     }
   }
   const count = Number(replicas ?? 1);
-  if (!Number.isInteger(count) || count < 1 || count > MOST_REPLICAS) {
-    found.set('replicas', `Enter an integer from 1 to ${MOST_REPLICAS}.`);
+  if (!Number.isInteger(count) || count < 1 || count > MAX_REPLICAS) {
+    errors.set('replicas', `Enter an integer from 1 to ${MAX_REPLICAS}.`);
   }
-  return found;
+  return errors;
 }

@@ -43,7 +43,7 @@ export interface RolloutDraft {
 
 export const AT_ONCE: RolloutDraft = { strategy: 'at-once', minutes: '', key: '', accept: [] };
 
-const MOST_MINUTES = 43_200;
+const MAX_MINUTES = 43_200;
 
 /** The strategies for a device group or for an ordinary deployment, the default first. */
 export function strategiesFor(isGroup: boolean): readonly [Strategy, ...Strategy[]] {
@@ -56,10 +56,10 @@ export function splits(strategy: Strategy): boolean {
 
 /** Returns an error if the duration is invalid; no other field can be. */
 export function checkRollout({ strategy, minutes }: RolloutDraft): string | undefined {
-  const fits = minutes === '' || (Number(minutes) > 0 && Number(minutes) <= MOST_MINUTES);
+  const fits = minutes === '' || (Number(minutes) > 0 && Number(minutes) <= MAX_MINUTES);
   return strategy === 'at-once' || fits
     ? undefined
-    : `Enter a duration of up to ${MOST_MINUTES} minutes.`;
+    : `Enter a duration of up to ${MAX_MINUTES} minutes.`;
 }
 
 export function planOf({ strategy, minutes, key, accept }: RolloutDraft): JsonObject {

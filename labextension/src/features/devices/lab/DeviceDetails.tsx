@@ -3,8 +3,8 @@
 import { useState, type JSX } from 'react';
 import type { Device, Responses } from '../../../generated/rest.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
-import { Refused } from '../../../lab/sidebar/Refused.js';
-import { Removing } from '../../../lab/sidebar/Removing.js';
+import { RequestError } from '../../../lab/sidebar/RequestError.js';
+import { RemoveButton } from '../../../lab/sidebar/RemoveButton.js';
 import { useSide } from '../../../lab/sidebar/store.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
 import { bytesText, UNKNOWN } from '../../../model/quantities.js';
@@ -87,7 +87,7 @@ export function DeviceDetails(props: Props & { readonly onClose: () => void }): 
           <Labels key={labelTexts(device).join()} device={device} store={store} />
         ) : null}
         {mayRevoke && !online ? (
-          <Removing
+          <RemoveButton
             name={name}
             question="Remove this device and revoke its certificate?"
             busy={busy}
@@ -96,11 +96,11 @@ export function DeviceDetails(props: Props & { readonly onClose: () => void }): 
             }}
           >
             {buttons}
-          </Removing>
+          </RemoveButton>
         ) : (
           <div className="vgd-side-actions">{buttons}</div>
         )}
-        <Refused refused={refused} />
+        <RequestError refused={refused} />
       </div>
       {log ? (
         <pre role="log" aria-label={`Log of ${name}`}>
@@ -148,7 +148,7 @@ function Labels({ device, store }: Props): JSX.Element {
         </button>
       </div>
       {labels ? null : <p>Enter KEY=VALUE pairs, separated by commas.</p>}
-      <Refused refused={refused} />
+      <RequestError refused={refused} />
     </form>
   );
 }

@@ -3,7 +3,7 @@
 import { Time } from '@jupyterlab/coreutils';
 import { useState, type JSX } from 'react';
 import type { Device } from '../../../generated/rest.js';
-import { Answering } from '../../../lab/sidebar/Section.js';
+import { ConnectionStatus } from '../../../lab/sidebar/Section.js';
 import { useSide } from '../../../lab/sidebar/store.js';
 import { countText, shareText, UNKNOWN } from '../../../model/quantities.js';
 import {
@@ -32,7 +32,7 @@ export function DevicesView({ store }: { readonly store: DeviceStore }): JSX.Ele
   const direction = order.isDescending ? 'descending' : 'ascending';
   return (
     <div className="vgd-side vgd-devices" data-lost={lost !== ''} data-testid="devices">
-      <Answering known={known} lost={lost} problem="" />
+      <ConnectionStatus known={known} lost={lost} problem="" />
       <div className="vgd-devices-bar">
         <input
           type="search"

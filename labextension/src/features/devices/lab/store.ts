@@ -7,6 +7,6 @@ type DeviceList = Rest.Responses['listDevices'];
 
 export class DeviceStore extends SideStore<DeviceList> {
   constructor(api: Requests) {
-    super(api, { devices: [] }, async glance => (await glance(['devices'])) as DeviceList);
+    super(api, { devices: [] }, async get => (await get(['devices'])) as DeviceList);
   }
 }

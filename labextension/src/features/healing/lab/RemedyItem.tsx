@@ -1,10 +1,10 @@
 /** A self-healing remedy and its outcome, with Apply, Undo, Dry run and Disable buttons. */
 
 import { useState, type JSX } from 'react';
-import { Refused } from '../../../lab/sidebar/Refused.js';
+import { RequestError } from '../../../lab/sidebar/RequestError.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
-import { Ask, useOperationsStore } from '../../monitoring/lab/api.js';
-import { useHealing } from './answer.js';
+import { ActionButton, useOperationsStore } from '../../monitoring/lab/api.js';
+import { useHealing } from './useHealing.js';
 import type * as Rest from '../../../generated/rest.js';
 
 const STATES: Readonly<Record<string, string>> = {
@@ -24,12 +24,12 @@ export function RemedyItem(props: {
   const { rules = [] } = useHealing();
   const store = useOperationsStore();
   /** The server does not store dry runs, so the result is only in its response. */
-  const [rehearsal, setRehearsal] = useState('');
+  const [dryRun, setDryRun] = useState('');
   const change = useChange({
     async change(method, path, body) {
-      setRehearsal('');
+      setDryRun('');
       const action = (await store.change(method, path, body)) as Partial<Rest.HealingAction> | null;
-      if (action?.state === 'rehearsed') setRehearsal(action.sentence ?? '');
+      if (action?.state === 'rehearsed') setDryRun(action.sentence ?? '');
     }
   });
   const run = { needs: 'deployments:run', change } as const;
@@ -46,17 +46,17 @@ export function RemedyItem(props: {
       <div className="vgd-side-actions">
         <em>{STATES[state === 'done' ? outcome : state] ?? state}</em>
         {can_apply ? (
-          <Ask
+          <ActionButton
             {...run}
             label="Apply now"
             request={['POST', ['healing', 'actions', id, 'apply'], {}]}
           />
         ) : null}
         {can_undo ? (
-          <Ask {...run} label="Undo" request={['POST', ['healing', 'actions', id, 'undo'], {}]} />
+          <ActionButton {...run} label="Undo" request={['POST', ['healing', 'actions', id, 'undo'], {}]} />
         ) : null}
         {state === 'rehearsed' ? null : (
-          <Ask
+          <ActionButton
             {...run}
             label="Dry run"
             title="Preview this remedy without making changes"
@@ -66,7 +66,7 @@ export function RemedyItem(props: {
         {isForbidden ? (
           <em>disabled</em>
         ) : (
-          <Ask
+          <ActionButton
             label="Disable"
             title={`Never apply this remedy automatically${flow ? ` for ${flow}` : ''}`}
             needs="deployments:change"
@@ -75,8 +75,8 @@ export function RemedyItem(props: {
           />
         )}
       </div>
-      {rehearsal ? <p role="status">{rehearsal}</p> : null}
-      <Refused refused={change.refused} />
+      {dryRun ? <p role="status">{dryRun}</p> : null}
+      <RequestError refused={change.refused} />
     </div>
   );
 }

@@ -3,11 +3,11 @@
 import type { ReactNode } from 'react';
 import type { LabFeature } from '../../../lab/features.js';
 import type { Change } from '../../../lab/sidebar/useChange.js';
-import { Ask, EXTENSIONS, type Happening } from '../../monitoring/lab/api.js';
-import { healingOf, ROUTE, useHealing } from './answer.js';
-import { Outlook } from './Outlook.js';
+import { ActionButton, EXTENSIONS, type OperationsEvent } from '../../monitoring/lab/api.js';
+import { healingOf, ROUTE, useHealing } from './useHealing.js';
+import { CapacityForecast } from './CapacityForecast.js';
 import { RemedyItem } from './RemedyItem.js';
-import { SetAside } from './SetAside.js';
+import { DeadLetterQueue } from './DeadLetterQueue.js';
 
 import type * as Rest from '../../../generated/rest.js';
 
@@ -22,7 +22,7 @@ function keyOf({ id }: Rest.Incident): string {
   return `incident ${id}`;
 }
 
-function parseIncident(incident: Rest.Incident): Happening {
+function parseIncident(incident: Rest.Incident): OperationsEvent {
   const { flow, worker, sentence, needs_person } = incident;
   const isManual = incident.kind === 'manual';
   return {
@@ -38,7 +38,7 @@ function parseIncident(incident: Rest.Incident): Happening {
   };
 }
 
-function Remedies({ happening }: { readonly happening: Happening }): ReactNode {
+function Remedies({ happening }: { readonly happening: OperationsEvent }): ReactNode {
   const incident = useHealing().incidents?.find(each => keyOf(each) === happening.key);
   return incident?.actions.map(remedy => (
     <RemedyItem key={remedy.id} remedy={remedy} flow={incident.flow} />
@@ -54,7 +54,7 @@ function ruleRows(answer: unknown, change: Change): ReactNode[] {
         {MODES[mode] ?? mode}: {remedy === '*' ? 'all remedies' : remedy.replaceAll('_', ' ')} for{' '}
         {flow === '*' ? 'all flows' : flow}
       </p>
-      <Ask {...lift} request={['PUT', ['healing', 'rules'], { flow, remedy, mode: 'default' }]} />
+      <ActionButton {...lift} request={['PUT', ['healing', 'rules'], { flow, remedy, mode: 'default' }]} />
     </li>
   ));
 }
@@ -64,8 +64,8 @@ EXTENSIONS.push({
   happenings: answer => healingOf(answer).incidents?.map(parseIncident) ?? [],
   rules: ruleRows,
   Details: Remedies,
-  Above: SetAside,
-  Below: Outlook
+  Above: DeadLetterQueue,
+  Below: CapacityForecast
 });
 
 export default { plugins: [] } satisfies LabFeature;

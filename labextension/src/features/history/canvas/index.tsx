@@ -67,11 +67,11 @@ function replaced(object: JsonObject, key: string, value: Json | undefined): Jso
 
 function check(values: Draft): Map<string, string> {
   const findings = new Map<string, string>();
-  for (const [key, , most] of LIMITS) {
+  for (const [key, , max] of LIMITS) {
     const value = settingOf(values)[key] ?? 1;
     const isNumber = key === 'runs' ? Number.isInteger(value) : typeof value === 'number';
-    if (!isNumber || Number(value) < 1 || Number(value) > most) {
-      findings.set(`vgd.history.${key}`, `Enter a number from 1 to ${most}.`);
+    if (!isNumber || Number(value) < 1 || Number(value) > max) {
+      findings.set(`vgd.history.${key}`, `Enter a number from 1 to ${max}.`);
     }
   }
   return findings;

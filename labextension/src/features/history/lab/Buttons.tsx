@@ -3,10 +3,10 @@
 import { useCallback, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
 import type { Requests, SideStore } from '../../../lab/sidebar/store.js';
-import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
+import { usePolling } from '../../../lab/sidebar/usePolling.js';
 import { momentOfDay } from '../../../model/moment.js';
 import { listPath, type Place } from '../model/history.js';
-import { openHistory } from './opening.js';
+import { openHistory } from './events.js';
 import { useGet } from './useGet.js';
 
 type Entries = Rest.Responses['listRunHistory'];
@@ -78,14 +78,14 @@ export function MessageHistory(props: {
 }): JSX.Element {
   const { store, name } = props;
   const [answer, setAnswer] = useState<Entries | null>(null);
-  const look = useCallback(async () => {
+  const poll = useCallback(async () => {
     const path = ['deployments', name, 'recordings'];
-    const found = await store.api.request('GET', path, undefined, { no_track_activity: '1' });
+    const response = await store.api.request('GET', path, undefined, { no_track_activity: '1' });
     return () => {
-      setAnswer(found as Entries);
+      setAnswer(response as Entries);
     };
   }, [store, name]);
-  const failure = useRepeated(store, look);
+  const failure = usePolling(store, poll);
   if (failure) return <p className="vgd-side-reason">{failure}</p>;
   if (!answer?.entries.length) {
     return <p className="vgd-side-empty">{answer?.reason ?? 'Loading…'}</p>;

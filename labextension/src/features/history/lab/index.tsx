@@ -9,7 +9,7 @@ import { flowIcon } from '../../../lab/icon.js';
 import { pathOf, type Place } from '../model/history.js';
 import { Documents } from './documents.js';
 import { HistoryView } from './HistoryView.js';
-import { OPEN_HISTORY } from './opening.js';
+import { OPEN_HISTORY } from './events.js';
 
 /** The tab of one job or deployment; it shows one run or message at a time. */
 class HistoryTab extends ReactWidget {

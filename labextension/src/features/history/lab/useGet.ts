@@ -4,7 +4,7 @@ import { useEffect, useState } from 'react';
 import type { Requests } from '../../../lab/sidebar/store.js';
 import { reasonOf } from '../../../model/reason.js';
 
-export interface Got<Answer> {
+export interface GetResult<Answer> {
   readonly answer: Answer | null;
   /** Why the request failed; empty if it did not. */
   readonly failure: string;
@@ -17,24 +17,24 @@ export function useGet<Answer>(
   path: readonly string[] | null,
   query: Readonly<Record<string, string>> = {},
   version: unknown = ''
-): Got<Answer> {
+): GetResult<Answer> {
   const key = JSON.stringify([path, query]);
-  const [got, setGot] = useState<Got<Answer> & { readonly key: string }>();
+  const [result, setResult] = useState<GetResult<Answer> & { readonly key: string }>();
   useEffect(() => {
     const [route, parameters] = JSON.parse(key) as [typeof path, typeof query];
     if (!route) return undefined;
     let isCurrent = true;
     api.request('GET', route, undefined, parameters).then(
       answer => {
-        if (isCurrent) setGot({ key, answer: answer as Answer, failure: '' });
+        if (isCurrent) setResult({ key, answer: answer as Answer, failure: '' });
       },
       (error: unknown) => {
-        if (isCurrent) setGot({ key, answer: null, failure: reasonOf(error) });
+        if (isCurrent) setResult({ key, answer: null, failure: reasonOf(error) });
       }
     );
     return () => {
       isCurrent = false;
     };
   }, [api, key, version]);
-  return got?.key === key ? got : { answer: null, failure: '' };
+  return result?.key === key ? result : { answer: null, failure: '' };
 }

@@ -6,11 +6,11 @@ import { Icon } from '../../../canvas/icons.js';
 import { ClusterContext, DeploymentItem } from '../../deployments/lab/api.js';
 import { JobsView } from '../../jobs/lab/api.js';
 import { Pages } from '../../../lab/sidebar/Pages.js';
-import { Answering } from '../../../lab/sidebar/Section.js';
+import { ConnectionStatus } from '../../../lab/sidebar/Section.js';
 import { useSide } from '../../../lab/sidebar/store.js';
 import { useDeploymentsOf, useJobsOf } from './stores.js';
 import { momentText } from '../../../model/moment.js';
-import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
+import { usePolling } from '../../../lab/sidebar/usePolling.js';
 import type { Hub } from '../../../lab/spaces.js';
 import type { Space } from '../../../model/spaces.js';
 
@@ -60,7 +60,7 @@ function Deployments({ hub, space }: SpaceProps): JSX.Element {
   const { known, lost, deployments } = useSide(store);
   return (
     <ClusterContext.Provider value={store}>
-      <Answering known={known} lost={lost} />
+      <ConnectionStatus known={known} lost={lost} />
       <ul>
         {deployments.map(deployment => (
           <DeploymentItem key={deployment.name} deployment={deployment} />
@@ -86,18 +86,18 @@ function GroupFiles({ hub, space }: SpaceProps): JSX.Element {
   const { name, permissions } = space;
   const [folder, setFolder] = useState('');
   const [listing, setListing] = useState<Listing | null>(null);
-  const look = useCallback(async () => {
+  const poll = useCallback(async () => {
     const query = { folder, no_track_activity: '1' };
     const answer = await hub.home.inSpace(name).request('GET', ['files'], undefined, query);
     return () => {
       setListing({ folder, ...(answer as Rest.Responses['listFiles']) });
     };
   }, [hub, name, folder]);
-  const failure = useRepeated(hub, look, true);
+  const failure = usePolling(hub, poll, true);
   const shown = listing?.folder === folder ? listing : null;
   const open = (path: string, isFolder: boolean): void => {
     if (isFolder) setFolder(path);
-    else hub.desk.openFile(name, path);
+    else hub.actions.openFile(name, path);
   };
   return (
     <div data-testid="group-files">

@@ -43,7 +43,7 @@ export function SharedBy({ hub, space, shares }: SharedProps): JSX.Element {
             title={`Open ${name}`}
             data-testid={`shared-flow-${name}`}
             onClick={() => {
-              hub.desk.showCanvas({ space, kind: 'flow', name, deployment, permissions });
+              hub.actions.showCanvas({ space, kind: 'flow', name, deployment, permissions });
             }}
           >
             <Icon name="graph" size={13} />

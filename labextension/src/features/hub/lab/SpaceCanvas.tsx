@@ -14,7 +14,7 @@ import type { Api } from '../../../lab/api.js';
 import { DeploymentHost, deploymentName } from '../../deployments/lab/api.js';
 import { flowIcon } from '../../../lab/icon.js';
 import { StillFlow } from '../../../canvas/stillFlow.js';
-import type { Shown } from '../../../lab/spaces.js';
+import type { SpaceItem } from '../../../lab/spaces.js';
 
 export class SpaceCanvas extends ReactWidget {
   private readonly live = new Live(calmSchedule());
@@ -31,7 +31,7 @@ export class SpaceCanvas extends ReactWidget {
   /** @param mayDiscard Asks for confirmation before closing with unsaved changes. */
   constructor(
     home: Api,
-    readonly shown: Shown,
+    readonly shown: SpaceItem,
     private readonly themes: IThemeManager | null,
     private readonly mayDiscard: () => Promise<boolean>
   ) {

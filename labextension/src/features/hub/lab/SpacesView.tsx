@@ -1,7 +1,7 @@
 /** The Spaces panel: items shared with the user, and the user's group spaces. */
 
 import type { JSX } from 'react';
-import { Answering, Section } from '../../../lab/sidebar/Section.js';
+import { ConnectionStatus, Section } from '../../../lab/sidebar/Section.js';
 import { useSide } from '../../../lab/sidebar/store.js';
 import { GroupSpace } from './GroupSpace.js';
 import { HubContext, type Hub } from '../../../lab/spaces.js';
@@ -14,7 +14,7 @@ export function SpacesView({ hub }: { readonly hub: Hub }): JSX.Element {
   return (
     <HubContext.Provider value={hub}>
       <div className="vgd-side vgd-spaces" data-lost={lost !== ''} data-testid="spaces">
-        <Answering known={known} lost={lost} />
+        <ConnectionStatus known={known} lost={lost} />
         {known ? (
           <>
             <Section title="Shared with me" count={shared.length} empty={<NothingShared />}>

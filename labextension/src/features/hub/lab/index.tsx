@@ -18,9 +18,9 @@ import { reasonOf } from '../../../model/reason.js';
 import { groupsWith } from '../../../model/spaces.js';
 import { Api } from '../../../lab/api.js';
 import { CATEGORY, NO_ARGUMENTS } from '../../../lab/commands.js';
-import { allChosenInBrowser, chosenInBrowser, openInFront } from '../../../lab/chosenFile.js';
+import { allSelectedInBrowser, selectedInBrowser, activePath } from '../../../lab/selectedFile.js';
 import { addSidePanel, SidePanel } from '../../../lab/sidebar/SidePanel.js';
-import { CONFIRMING, LabDesk, PANEL } from './desk.js';
+import { CONFIRMING, LabHubActions, PANEL } from './hubActions.js';
 import { Hub, IHub } from '../../../lab/spaces.js';
 import { ShareForm } from './ShareForm.js';
 import { SpacesView } from './SpacesView.js';
@@ -51,7 +51,7 @@ const spacesPlugin: JupyterFrontEndPlugin<Hub> = {
     themes: IThemeManager | null
   ) => {
     const api = new Api(app.serviceManager.serverSettings);
-    const hub: Hub = new Hub(api, new LabDesk(app, api, themes, () => hub.getSnapshot()));
+    const hub: Hub = new Hub(api, new LabHubActions(app, api, themes, () => hub.getSnapshot()));
     addShare(app, hub);
     addCopy(app, hub);
     void hub.ready.then(() => {
@@ -63,8 +63,8 @@ const spacesPlugin: JupyterFrontEndPlugin<Hub> = {
         store: hub,
         view: () => <SpacesView hub={hub} />
       });
-      const how = { command: 'vgd:show-spaces', label: 'Show Shared and Group Spaces', rank: 502 };
-      addSidePanel(app, panel, how, palette, restorer);
+      const options = { command: 'vgd:show-spaces', label: 'Show Shared and Group Spaces', rank: 502 };
+      addSidePanel(app, panel, options, palette, restorer);
       palette?.addItem({ command: SHARE, category: CATEGORY });
     });
     return hub;
@@ -84,7 +84,7 @@ class FormDialog extends Dialog<unknown> {
 function addShare(app: JupyterFrontEnd, hub: Hub): void {
   const own = (): ReadonlySet<string> => hub.getSnapshot().spaces[0]?.permissions ?? new Set();
   const flowOf = (args: Readonly<Record<string, unknown>>): string => {
-    const path = args['inBrowser'] === true ? chosenInBrowser(app) : openInFront(app);
+    const path = args['inBrowser'] === true ? selectedInBrowser(app) : activePath(app);
     return path.endsWith('.flow.json') ? app.serviceManager.contents.localPath(path) : '';
   };
   app.commands.addCommand(SHARE, {
@@ -123,7 +123,7 @@ function addCopy(app: JupyterFrontEnd, hub: Hub): void {
     describedBy: { args: NO_ARGUMENTS },
     isVisible: () => groups().length > 0,
     execute: async () => {
-      const paths = allChosenInBrowser(app).map(path =>
+      const paths = allSelectedInBrowser(app).map(path =>
         app.serviceManager.contents.localPath(path)
       );
       const { value: space } = await InputDialog.getItem({
@@ -135,8 +135,8 @@ function addCopy(app: JupyterFrontEnd, hub: Hub): void {
       });
       if (!space) return;
       try {
-        const there = await Promise.all(paths.map(path => hub.desk.bring(space, path)));
-        Notification.success(`Copied to ${space}: ${there.join(', ')}`, CONFIRMING);
+        const groupPaths = await Promise.all(paths.map(path => hub.actions.copyToGroup(space, path)));
+        Notification.success(`Copied to ${space}: ${groupPaths.join(', ')}`, CONFIRMING);
       } catch (error) {
         Notification.error(reasonOf(error), { autoClose: false });
       }

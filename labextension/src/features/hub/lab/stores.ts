@@ -10,7 +10,7 @@ export function useJobsOf(hub: Hub, space: string): JobsStore {
   const store = useMemo(
     () =>
       new JobsStore(hub.home.inSpace(space), path => {
-        hub.desk.openFile(space, path);
+        hub.actions.openFile(space, path);
       }),
     [hub, space]
   );

@@ -2,7 +2,7 @@
 
 import { useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
-import { Refused } from '../../../lab/sidebar/Refused.js';
+import { RequestError } from '../../../lab/sidebar/RequestError.js';
 import type { Change } from '../../../lab/sidebar/useChange.js';
 import type { Job } from '../model/jobs.js';
 import { useJobs, useJobsStore } from './store.js';
@@ -48,7 +48,7 @@ export function Approval({ job, files, change }: Props): JSX.Element {
           </button>
         </div>
       ) : null}
-      <Refused refused={problem ?? ''} />
+      <RequestError refused={problem ?? ''} />
     </div>
   );
 }

@@ -7,10 +7,10 @@ import { textOf } from '../../../model/entry.js';
 import type { Job } from '../model/jobs.js';
 import { reasonOf } from '../../../model/reason.js';
 import { fieldAt } from '../model/plan.js';
-import { Refused } from '../../../lab/sidebar/Refused.js';
+import { RequestError } from '../../../lab/sidebar/RequestError.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
-import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
-import { Bar } from './Bar.js';
+import { usePolling } from '../../../lab/sidebar/usePolling.js';
+import { ProgressBar } from './ProgressBar.js';
 import { useJobs, useJobsStore } from './store.js';
 
 const SKIPPED: Readonly<Record<string, string>> = {
@@ -29,7 +29,7 @@ export function Backfill({ job }: { readonly job: Job }): JSX.Element {
   const { mayRun } = useJobs();
   const { id, last_run } = job;
   const [backfills, setBackfills] = useState<readonly Rest.Backfill[] | null>(null);
-  const look = useCallback(async () => {
+  const poll = useCallback(async () => {
     const statuses = (
       (await store.api.request('GET', ['jobs', id, 'backfills'])) as Rest.Responses['listBackfills']
     ).backfills;
@@ -39,11 +39,11 @@ export function Backfill({ job }: { readonly job: Job }): JSX.Element {
     // oxlint-disable-next-line react-hooks/exhaustive-deps -- a new backfill changes the last run
   }, [store, id, last_run?.id, last_run?.state]);
   const isRunning = backfills?.some(each => each.state === 'running') ?? true;
-  const failure = useRepeated(store, look, isRunning);
+  const failure = usePolling(store, poll, isRunning);
   return (
     <div className="vgd-backfill" data-testid="backfill">
       {mayRun ? <RangeForm job={job} /> : null}
-      <Refused refused={failure} />
+      <RequestError refused={failure} />
       {backfills?.map(each => (
         <Progress key={each.id} job={id} backfill={each} />
       ))}
@@ -109,7 +109,7 @@ function RangeForm({ job }: { readonly job: Job }): JSX.Element {
       {plan?.warnings.map(warning => (
         <p key={warning}>{warning}</p>
       ))}
-      <Refused refused={problem ?? refused} />
+      <RequestError refused={problem ?? refused} />
       <div className="vgd-side-actions">
         <button type="submit" disabled={busy || count === 0} data-testid="backfill-run">
           {plan ? `Start ${count} ${count === 1 ? 'run' : 'runs'}` : 'Start'}
@@ -136,7 +136,7 @@ function usePreview(
   }>();
   useEffect(() => {
     if (isStarting || !range.start.trim()) return undefined;
-    const over = new AbortController();
+    const controller = new AbortController();
     const timer = setTimeout(() => {
       void api
         .request('POST', ['jobs', id, 'backfills'], { ...range, dry_run: true })
@@ -145,11 +145,11 @@ function usePreview(
           (error: unknown) => ({ range, problem: reasonOf(error) })
         )
         .then(result => {
-          if (!over.signal.aborted) setAnswer(result);
+          if (!controller.signal.aborted) setAnswer(result);
         });
     }, PAUSE_MS);
     return () => {
-      over.abort();
+      controller.abort();
       clearTimeout(timer);
     };
   }, [api, id, range, isStarting]);
@@ -166,7 +166,7 @@ function Progress(props: { readonly job: string; readonly backfill: Rest.Backfil
         {dueText(first)} to {dueText(last)}
       </h3>
       {state === 'running' ? (
-        <Bar progress={{ done, of: total, text: '' }} of="the backfill" />
+        <ProgressBar progress={{ done, of: total, text: '' }} of="the backfill" />
       ) : null}
       <p>
         {Object.entries(counts)
@@ -187,7 +187,7 @@ function Progress(props: { readonly job: string; readonly backfill: Rest.Backfil
           </button>
         </div>
       ) : null}
-      <Refused refused={refused} />
+      <RequestError refused={refused} />
     </section>
   );
 }

@@ -8,12 +8,12 @@ import {
   durationOf,
   parseCounts,
   parseRuns,
-  type Coming,
+  type UpcomingRun,
   type Counts,
   type JobRun
 } from '../model/jobs.js';
 import { addDays, boundsOf, daysOf, type Day } from '../model/calendar.js';
-import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
+import { usePolling } from '../../../lab/sidebar/usePolling.js';
 import { useJobs, useJobsStore } from './store.js';
 import { spanText, timeText } from '../../../model/moment.js';
 import { useIsGuest } from '../../../lab/sidebar/store.js';
@@ -21,7 +21,7 @@ import { useIsGuest } from '../../../lab/sidebar/store.js';
 const WEEK = 7;
 
 /** Marks that fit below the number of a day. */
-const MOST_MARKS = 3;
+const MAX_MARKS = 3;
 
 export function Calendar(): JSX.Element {
   const store = useJobsStore();
@@ -38,14 +38,14 @@ export function Calendar(): JSX.Element {
   const at = boundsOf(month)
     .map(date => date.getTime() / 1000)
     .join(',');
-  const look = useCallback(async () => {
+  const poll = useCallback(async () => {
     const counts = parseCounts(await store.api.request('GET', ['runs', 'days'], undefined, { at }));
     return () => {
       setCounted({ at, counts });
     };
     // oxlint-disable-next-line react-hooks/exhaustive-deps -- what the jobs did is to be seen
   }, [store, at, JSON.stringify(known)]);
-  const failure = useRepeated(store, look, false);
+  const failure = usePolling(store, poll, false);
   const days = daysOf(month, counted.at === at ? counted.counts : []);
   const day = days.find(({ date }) => date.toDateString() === chosen);
   const turn = (months: number): void => {
@@ -133,21 +133,21 @@ function marksOf({ counts }: Day): string[] {
   const rank = (state: string): number => (state === 'failed' ? 0 : state === 'coming' ? 2 : 1);
   return [...counts]
     .toSorted(([one], [other]) => rank(one) - rank(other))
-    .flatMap(([state, count]) => Array<string>(Math.min(count, MOST_MARKS)).fill(state))
-    .slice(0, MOST_MARKS);
+    .flatMap(([state, count]) => Array<string>(Math.min(count, MAX_MARKS)).fill(state))
+    .slice(0, MAX_MARKS);
 }
 
 function dayLabel({ date, counts }: Day): string {
   const day = date.toLocaleDateString([], { day: 'numeric', month: 'long' });
-  const said = [...counts].map(
+  const summaries = [...counts].map(
     ([state, count]) => `${count.toLocaleString()} ${state === 'coming' ? 'upcoming' : state}`
   );
-  return `${day}: ${said.join(', ') || 'no runs'}`;
+  return `${day}: ${summaries.join(', ') || 'no runs'}`;
 }
 
 
 /** Limit on both the past and the upcoming runs that are listed for a day. */
-const MOST_ROWS = 100;
+const MAX_ROWS = 100;
 
 function DayRuns({ day }: { readonly day: Day }): JSX.Element {
   const { jobs } = useJobs();
@@ -222,7 +222,7 @@ function More({ count, what }: { readonly count: number; readonly what: string }
 
 interface Rows {
   readonly runs: readonly JobRun[];
-  readonly coming: readonly Coming[];
+  readonly coming: readonly UpcomingRun[];
 }
 
 function useDay({ date, counts }: Day): {
@@ -233,7 +233,7 @@ function useDay({ date, counts }: Day): {
   const store = useJobsStore();
   const [rows, setRows] = useState<Rows | null>(null);
   const begin = date.getTime();
-  const look = useCallback(async () => {
+  const poll = useCallback(async () => {
     const span = { from: begin, to: addDays(new Date(begin), 1).getTime() };
     const query = { from: String(span.from / 1000), to: String(span.to / 1000) };
     const [ran, due] = await Promise.all([
@@ -245,11 +245,11 @@ function useDay({ date, counts }: Day): {
         (one, other) => one.due - other.due
       );
       setRows({
-        runs: parseRuns(ran).slice(0, MOST_ROWS).toReversed(),
-        coming: next.slice(0, MOST_ROWS)
+        runs: parseRuns(ran).slice(0, MAX_ROWS).toReversed(),
+        coming: next.slice(0, MAX_ROWS)
       });
     };
     // oxlint-disable-next-line react-hooks/exhaustive-deps -- a new number means other runs
   }, [store, begin, JSON.stringify([...counts])]);
-  return { rows, failure: useRepeated(store, look, false) };
+  return { rows, failure: usePolling(store, poll, false) };
 }

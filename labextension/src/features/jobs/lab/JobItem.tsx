@@ -6,13 +6,13 @@ import { undeliveredText, type Job } from '../model/jobs.js';
 import { comingText } from '../../../model/moment.js';
 import { Item } from '../../../lab/sidebar/Item.js';
 import { Pages } from '../../../lab/sidebar/Pages.js';
-import { Removing } from '../../../lab/sidebar/Removing.js';
-import { Refused } from '../../../lab/sidebar/Refused.js';
+import { RemoveButton } from '../../../lab/sidebar/RemoveButton.js';
+import { RequestError } from '../../../lab/sidebar/RequestError.js';
 import { useChange, type Change } from '../../../lab/sidebar/useChange.js';
 import { FailureButton } from '../../history/lab/api.js';
 import { Approval } from './Approval.js';
 import { Backfill } from './Backfill.js';
-import { Bar } from './Bar.js';
+import { ProgressBar } from './ProgressBar.js';
 import { Comparison } from './Comparison.js';
 import { ReportLink } from './ReportLink.js';
 import { Results } from './Results.js';
@@ -27,8 +27,8 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
   const { jobs, permissions } = useJobs();
   const sharePage = useSharePage(store, 'job', job.id, permissions);
   // a trigger that follows another job has its id; show its name
-  const said = jobs.reduce((text, other) => text.replace(other.id, other.name), when);
-  const about = [said, paused ? 'paused' : '', job.unapproved ? 'unapproved changes' : '', owner];
+  const schedule = jobs.reduce((text, other) => text.replace(other.id, other.name), when);
+  const about = [schedule, paused ? 'paused' : '', job.unapproved ? 'unapproved changes' : '', owner];
   const backfillPage = ['backfill', 'Backfill', () => <Backfill job={job} />] as const;
   return (
     <Item
@@ -45,7 +45,7 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
           .filter(Boolean)
           .join('\n')
       }
-      below={last_run?.progress ? <Bar progress={last_run.progress} of={name} /> : null}
+      below={last_run?.progress ? <ProgressBar progress={last_run.progress} of={name} /> : null}
       after={
         last_run?.state === 'failed' ? (
           <FailureButton api={store.api} job={job} run={last_run} />
@@ -59,7 +59,7 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
       {last_run ? <ReportLink job={job.id} /> : null}
       {job.unapproved ? <Approval job={job} files={job.unapproved} change={change} /> : null}
       <Actions job={job} change={change} />
-      <Refused refused={change.refused} />
+      <RequestError refused={change.refused} />
       <Pages
         of={name}
         pages={[
@@ -104,7 +104,7 @@ function Actions({ job, change }: { readonly job: Job; readonly change: Change }
   ) : null;
   if (!mayChange) return <div className="vgd-side-actions">{run}</div>;
   return (
-    <Removing
+    <RemoveButton
       name={name}
       question="Stop the current run and delete the job and its run history? Executed notebooks are not deleted."
       busy={change.busy}
@@ -122,6 +122,6 @@ function Actions({ job, change }: { readonly job: Job; readonly change: Change }
       >
         Edit…
       </button>
-    </Removing>
+    </RemoveButton>
   );
 }

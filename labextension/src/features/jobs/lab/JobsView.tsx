@@ -3,7 +3,7 @@
 import { useEffect, useRef, useState, type JSX } from 'react';
 import { Icon } from '../../../canvas/icons.js';
 import { textOf } from '../../../model/entry.js';
-import { Answering, Section } from '../../../lab/sidebar/Section.js';
+import { ConnectionStatus, Section } from '../../../lab/sidebar/Section.js';
 import { Calendar } from './Calendar.js';
 import { JobForm } from './form/JobForm.js';
 import { JobsContext, useJobs, useJobsStore, type JobsStore } from './store.js';
@@ -22,16 +22,16 @@ function Jobs(): JSX.Element {
   const store = useJobsStore();
   const { known, lost, jobs, draft, mayChange } = useJobs();
   const box = useRef<HTMLDivElement>(null);
-  const writing = draft !== null;
-  const wrote = useRef(false);
+  const isEditing = draft !== null;
+  const wasEditing = useRef(false);
   useEffect(() => {
     // move the keyboard focus to the list when the form closes
-    if (wrote.current && !writing) box.current?.querySelector('button')?.focus();
-    wrote.current = writing;
-  }, [writing]);
+    if (wasEditing.current && !isEditing) box.current?.querySelector('button')?.focus();
+    wasEditing.current = isEditing;
+  }, [isEditing]);
   return (
     <div ref={box} className="vgd-side vgd-jobs" data-lost={lost !== ''} data-testid="jobs">
-      <Answering
+      <ConnectionStatus
         known={known}
         lost={lost}
         problem={
@@ -99,10 +99,10 @@ function JobList({ jobs }: { readonly jobs: readonly Job[] }): JSX.Element {
   const [rows, setRows] = useState(ROWS);
   const [text, setText] = useState('');
   const words = text.toLowerCase();
-  const fitting = jobs
+  const matches = jobs
     .filter(({ name, target }) => `${name} ${target}`.toLowerCase().includes(words))
     .toSorted((one, other) => Number(hasFailed(other)) - Number(hasFailed(one)));
-  const rest = fitting.length - rows;
+  const rest = matches.length - rows;
   return (
     <>
       {jobs.length > ROWS ? (
@@ -119,7 +119,7 @@ function JobList({ jobs }: { readonly jobs: readonly Job[] }): JSX.Element {
           }}
         />
       ) : null}
-      {fitting.slice(0, rows).map(job => (
+      {matches.slice(0, rows).map(job => (
         <JobItem key={job.id} job={job} />
       ))}
       {rest > 0 ? (

@@ -3,7 +3,7 @@
 import type { JSX } from 'react';
 import { Chart } from '../../../canvas/Chart.js';
 import type { Job } from '../model/jobs.js';
-import { picturesOf } from '../model/results.js';
+import { chartsOf } from '../model/results.js';
 import { useRuns } from './useRuns.js';
 
 const HEIGHT = 96;
@@ -12,8 +12,8 @@ const WIDTH = 260;
 export function Results({ job }: { readonly job: Job }): JSX.Element {
   const { runs, failure } = useRuns(job);
   if (failure) return <p className="vgd-side-reason">{failure}</p>;
-  const pictures = picturesOf(runs ?? []);
-  if (runs && pictures.length === 0) {
+  const charts = chartsOf(runs ?? []);
+  if (runs && charts.length === 0) {
     return (
       <p className="vgd-side-empty">
         No successful runs yet. Values that a notebook records with{' '}
@@ -23,10 +23,10 @@ export function Results({ job }: { readonly job: Job }): JSX.Element {
   }
   return (
     <div data-testid="results">
-      {pictures.map(picture => (
-        <section key={picture.title} className="vgd-result" aria-label={picture.title}>
-          <h3>{picture.title}</h3>
-          <Chart picture={picture} width={WIDTH} height={HEIGHT} small />
+      {charts.map(chart => (
+        <section key={chart.title} className="vgd-result" aria-label={chart.title}>
+          <h3>{chart.title}</h3>
+          <Chart picture={chart} width={WIDTH} height={HEIGHT} small />
         </section>
       ))}
     </div>

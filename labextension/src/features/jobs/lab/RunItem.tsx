@@ -8,16 +8,16 @@ import { typedText, type JsonObject } from '../../../model/entry.js';
 import { durationOf, isOver, undeliveredText, type Job, type JobRun } from '../model/jobs.js';
 import { momentText, spanText } from '../../../model/moment.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
-import { Refused } from '../../../lab/sidebar/Refused.js';
+import { RequestError } from '../../../lab/sidebar/RequestError.js';
 import { useIsGuest } from '../../../lab/sidebar/store.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
 import { RunHistoryButtons } from '../../history/lab/api.js';
-import { Bar } from './Bar.js';
+import { ProgressBar } from './ProgressBar.js';
 import { ReportLink } from './ReportLink.js';
 import { useJobs, useJobsStore } from './store.js';
 import { useRuns } from './useRuns.js';
-import { useFollowing } from '../../../lab/sidebar/useFollowing.js';
-import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
+import { useAutoScroll } from '../../../lab/sidebar/useAutoScroll.js';
+import { usePolling } from '../../../lab/sidebar/usePolling.js';
 
 interface RunProps {
   readonly run: JobRun;
@@ -50,7 +50,7 @@ export function RunItem({ run, job }: RunProps): JSX.Element {
         </span>
         <span className="vgd-side-figure">{took > 0 ? spanText(took) : ''}</span>
       </button>
-      {progress && !isOver(run) ? <Bar progress={progress} of="the run" /> : null}
+      {progress && !isOver(run) ? <ProgressBar progress={progress} of="the run" /> : null}
       {error && open ? (
         <p className="vgd-side-reason" data-testid="run-error">
           {error}
@@ -145,7 +145,7 @@ function Actions({ run, job }: RunProps): JSX.Element | null {
           ? button('run-resume', 'Resume from failure', runs, { parameters, resume: run.id })
           : null}
       </div>
-      <Refused refused={refused} />
+      <RequestError refused={refused} />
     </>
   );
 }
@@ -172,25 +172,25 @@ const PAGE = 15;
 
 export function Runs({ job }: { readonly job: Job }): JSX.Element {
   const { runs, failure } = useRuns(job);
-  const [most, setMost] = useState(PAGE);
+  const [limit, setLimit] = useState(PAGE);
   if (failure) return <p className="vgd-side-reason">{failure}</p>;
   if (runs?.length === 0) return <p className="vgd-side-empty">No runs yet.</p>;
   return (
     <>
       <ol className="vgd-runs" aria-label={`Runs of ${job.name}, newest first`} data-testid="runs">
-        {runs?.slice(0, most).map(run => (
+        {runs?.slice(0, limit).map(run => (
           <RunItem key={run.id} run={run} job={job} />
         ))}
       </ol>
-      {runs && runs.length > most ? (
+      {runs && runs.length > limit ? (
         <button
           type="button"
           className="vgd-side-more"
           onClick={() => {
-            setMost(most + PAGE);
+            setLimit(limit + PAGE);
           }}
         >
-          Older runs ({runs.length - most})
+          Older runs ({runs.length - limit})
         </button>
       ) : null}
     </>
@@ -199,29 +199,29 @@ export function Runs({ job }: { readonly job: Job }): JSX.Element {
 
 
 /** Only this many trailing characters of a log are shown; the run's folder has the full log. */
-const MOST = 100_000;
+const MAX_LOG_CHARACTERS = 100_000;
 
 function RunLog({ run }: { readonly run: JobRun }): JSX.Element {
   const { id, job } = run;
   const store = useJobsStore();
   const [text, setText] = useState<string | null>(null);
   const next = useRef(0);
-  const look = useCallback(async () => {
+  const poll = useCallback(async () => {
     const query = { after: String(next.current) };
     const path = ['jobs', job, 'runs', id, 'log'];
-    const found = (await store.api.request(
+    const response = (await store.api.request(
       'GET',
       path,
       undefined,
       query
     )) as Rest.Responses['getRunLog'];
     return () => {
-      next.current = found.next;
-      setText(old => ((old ?? '') + found.text).slice(-MOST));
+      next.current = response.next;
+      setText(old => ((old ?? '') + response.text).slice(-MAX_LOG_CHARACTERS));
     };
   }, [store, job, id]);
-  const failure = useRepeated(store, look, !isOver(run));
-  const following = useFollowing<HTMLPreElement>(text);
+  const failure = usePolling(store, poll, !isOver(run));
+  const following = useAutoScroll<HTMLPreElement>(text);
   if (failure) return <p className="vgd-side-reason">{failure}</p>;
   if (text === '') return <p className="vgd-side-empty">No output.</p>;
   return (

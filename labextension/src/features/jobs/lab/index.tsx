@@ -13,7 +13,7 @@ import { Api } from '../../../lab/api.js';
 import { CATEGORY } from '../../../lab/commands.js';
 import { addSidePanel, SidePanel } from '../../../lab/sidebar/SidePanel.js';
 import { HubContext, IHub, type Hub } from '../../../lab/spaces.js';
-import { chosenInBrowser, openInFront } from '../../../lab/chosenFile.js';
+import { selectedInBrowser, activePath } from '../../../lab/selectedFile.js';
 import { JobsView } from './JobsView.js';
 import { JobsStore } from './store.js';
 import type { LabFeature } from '../../../lab/features.js';
@@ -56,8 +56,8 @@ const jobsPlugin: JupyterFrontEndPlugin<void> = {
         </HubContext.Provider>
       )
     });
-    const how = { command: 'vgd:show-jobs', label: 'Show Jobs', rank: 501 };
-    addSidePanel(app, panel, how, palette, restorer);
+    const options = { command: 'vgd:show-jobs', label: 'Show Jobs', rank: 501 };
+    addSidePanel(app, panel, options, palette, restorer);
 
     let maySchedule = true;
     store.api.request('GET', ['me']).then(
@@ -104,7 +104,7 @@ const jobsPlugin: JupyterFrontEndPlugin<void> = {
 
 function pathOf(app: JupyterFrontEnd, args: Readonly<Record<string, unknown>>): string {
   if (typeof args['path'] === 'string') return args['path'];
-  return args['inBrowser'] === true ? chosenInBrowser(app) : openInFront(app);
+  return args['inBrowser'] === true ? selectedInBrowser(app) : activePath(app);
 }
 
 export default { plugins: [jobsPlugin] } satisfies LabFeature;

@@ -3,7 +3,7 @@
 import { createContext, useContext } from 'react';
 import type { JsonObject } from '../../../model/entry.js';
 import { parseJobs, type Job } from '../model/jobs.js';
-import { SideStore, useSide, type Requests, type Side } from '../../../lab/sidebar/store.js';
+import { SideStore, useSide, type Requests, type PanelState } from '../../../lab/sidebar/store.js';
 
 /** A job that is being edited. */
 export interface Draft {
@@ -19,7 +19,7 @@ interface JobsFacts {
   readonly draft: Draft | null;
 }
 
-export interface JobsState extends JobsFacts, Side {
+export interface JobsState extends JobsFacts, PanelState {
   /** The user can start and cancel runs. */
   readonly mayRun: boolean;
   /** The user can add, change and remove jobs. */
@@ -32,14 +32,14 @@ export class JobsStore extends SideStore<JobsFacts> {
     api: Requests,
     readonly open: (path: string) => void
   ) {
-    super(api, { jobs: [], draft: null }, async glance => ({
-      jobs: parseJobs(await glance(['jobs']))
+    super(api, { jobs: [], draft: null }, async get => ({
+      jobs: parseJobs(await get(['jobs']))
     }));
   }
 
   /** Opens the form of a job, or of a new one; null closes it. */
   edit(draft: Draft | null): void {
-    this.keep({ draft });
+    this.update({ draft });
   }
 
   /** Opens the form of a new job for a notebook or a flow. */

@@ -2,7 +2,7 @@
 
 import { useCallback, useState } from 'react';
 import { isOver, parseRuns, type Job, type JobRun } from '../model/jobs.js';
-import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
+import { usePolling } from '../../../lab/sidebar/usePolling.js';
 import { useJobsStore } from './store.js';
 
 export interface Runs {
@@ -15,13 +15,13 @@ export interface Runs {
 export function useRuns({ id, last_run }: Job): Runs {
   const store = useJobsStore();
   const [runs, setRuns] = useState<readonly JobRun[] | null>(null);
-  const look = useCallback(async () => {
-    const found = parseRuns(await store.api.request('GET', ['jobs', id, 'runs']));
+  const poll = useCallback(async () => {
+    const latest = parseRuns(await store.api.request('GET', ['jobs', id, 'runs']));
     return () => {
-      setRuns(found);
+      setRuns(latest);
     };
     // oxlint-disable-next-line react-hooks/exhaustive-deps -- a new run, or its end, is to be seen
   }, [store, id, last_run?.id, last_run?.state]);
-  const goesOn = runs === null || !runs.every(isOver);
-  return { runs, failure: useRepeated(store, look, goesOn) };
+  const isActive = runs === null || !runs.every(isOver);
+  return { runs, failure: usePolling(store, poll, isActive) };
 }

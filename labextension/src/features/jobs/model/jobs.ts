@@ -14,10 +14,10 @@ export interface Job extends Rest.Job {
 }
 
 /** An upcoming run. */
-export type Coming = Rest.Responses['listComingRuns']['coming'][number];
+export type UpcomingRun = Rest.Responses['listComingRuns']['coming'][number];
 
 /** Fields of a job that the server sets. */
-const GIVEN = new Set([
+const SERVER_FIELDS = new Set([
   'id',
   'owner',
   'created',
@@ -33,7 +33,7 @@ export function parseJobs(data: unknown): Job[] {
     ...job,
     owner: ownerOf(job.owner),
     last_run: job.last_run && withoutTokenIds(job.last_run),
-    plan: Object.fromEntries(Object.entries(job).filter(([key]) => !GIVEN.has(key)))
+    plan: Object.fromEntries(Object.entries(job).filter(([key]) => !SERVER_FIELDS.has(key)))
   }));
 }
 

@@ -46,8 +46,8 @@ export function cronOf({ frequency, time, weekdays, day }: Recurrence): string {
   return `${minute} ${hour} ${rest[frequency]}`;
 }
 
-function isWithin(text: string, least: number, most: number): boolean {
-  return /^\d\d?$/.test(text) && Number(text) >= least && Number(text) <= most;
+function isWithin(text: string, min: number, max: number): boolean {
+  return /^\d\d?$/.test(text) && Number(text) >= min && Number(text) <= max;
 }
 
 function weekdaysOf(field: string): number[] | null {

@@ -5,7 +5,7 @@ import { parseFigure, type Picture } from '../../../model/figure.js';
 import { durationOf, type JobRun } from './jobs.js';
 
 /** One chart per numeric result, one for the duration, then the latest run's Plotly figures. */
-export function picturesOf(runs: readonly JobRun[]): Picture[] {
+export function chartsOf(runs: readonly JobRun[]): Picture[] {
   const done = runs.filter(({ state }) => state === 'succeeded').toReversed();
   const names = new Set(done.flatMap(run => Object.keys(run.results)));
   const numbers = [...names].flatMap(name =>
@@ -40,7 +40,7 @@ function overTime(
 function figures(run: JobRun | undefined): Picture[] {
   return Object.entries(run?.results ?? {}).flatMap(([name, value]) => {
     if (!isObject(value) || !Array.isArray(value['data']) || !isObject(value['layout'])) return [];
-    const picture = parseFigure(value);
-    return [{ ...picture, title: picture.title || name }];
+    const chart = parseFigure(value);
+    return [{ ...chart, title: chart.title || name }];
   });
 }

@@ -11,7 +11,7 @@ import {
 } from '../../deployments/lab/api.js';
 import { useSide } from '../../../lab/sidebar/store.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
-import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
+import { usePolling } from '../../../lab/sidebar/usePolling.js';
 import type { MeshStore } from './store.js';
 
 interface FlowProps {
@@ -41,7 +41,7 @@ export function FlowDetails({ name, store, open }: FlowProps): JSX.Element {
       );
     };
   }, [store, name]);
-  useRepeated(store, findFiles, false);
+  usePolling(store, findFiles, false);
   const { known, lost, deployments } = useSide(cluster);
   const change = useChange(cluster);
   const deployment = deployments.find(each => each.name === name);

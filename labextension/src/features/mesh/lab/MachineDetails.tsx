@@ -2,14 +2,14 @@
 
 import type { JSX } from 'react';
 import { rateText } from '../../../canvas/overlay/figures.js';
-import { shortName, type Machine, type MeshPicture } from '../model/mesh.js';
+import { shortName, type Machine, type MeshSnapshot } from '../model/mesh.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
 import { Section } from '../../../lab/sidebar/Section.js';
-import { clockText, latencyText, lossText, pathText, roleText } from './texts.js';
+import { clockText, latencyText, lossText, pathText, roleText } from './format.js';
 
 interface DetailsProps {
   readonly machine: Machine;
-  readonly picture: MeshPicture;
+  readonly picture: MeshSnapshot;
   readonly choose: (id: string) => void;
   readonly showFlow: (name: string) => void;
 }

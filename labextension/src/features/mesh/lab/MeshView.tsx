@@ -1,15 +1,15 @@
 /** The Mesh panel: a summary, the diagram, a details pane and the 24-hour timeline. */
 
 import { useState, type JSX } from 'react';
-import type { MeshPicture } from '../model/mesh.js';
-import { Answering } from '../../../lab/sidebar/Section.js';
+import type { MeshSnapshot } from '../model/mesh.js';
+import { ConnectionStatus } from '../../../lab/sidebar/Section.js';
 import { useSide } from '../../../lab/sidebar/store.js';
 import { FlowDetails } from './FlowDetails.js';
 import { MachineDetails } from './MachineDetails.js';
 import { NotableLinks } from './NotableLinks.js';
 import { Stage } from './Stage.js';
 import type { MeshStore } from './store.js';
-import { clockText } from './texts.js';
+import { clockText } from './format.js';
 import { Changes, Timeline } from './Timeline.js';
 
 interface MeshProps {
@@ -27,7 +27,7 @@ export function MeshView({ store, openFile }: MeshProps): JSX.Element {
     setChosen({ machine: id, flow: '' });
   };
   const turnTo = (time: number | null): void => {
-    store.turnTo(time);
+    store.showTime(time);
   };
   let details = (
     <>
@@ -61,7 +61,7 @@ export function MeshView({ store, openFile }: MeshProps): JSX.Element {
       </div>
       <Stage picture={picture} chosen={chosen.machine} query={query} choose={choose} />
       <aside className="vgd-side vgd-mesh-details" aria-label="Details" data-testid="mesh-details">
-        <Answering
+        <ConnectionStatus
           known={known}
           lost={lost}
           problem={[failure, ...picture.problems].join(' ').trim()}
@@ -85,7 +85,7 @@ export function MeshView({ store, openFile }: MeshProps): JSX.Element {
   );
 }
 
-function Summary({ picture: { machines, links } }: { readonly picture: MeshPicture }): JSX.Element {
+function Summary({ picture: { machines, links } }: { readonly picture: MeshSnapshot }): JSX.Element {
   const count = (word: string): number =>
     machines.filter(({ role, state }) => role === word || state === word).length;
   const paths = (word: string): number => links.filter(({ state }) => state === word).length;

@@ -1,15 +1,15 @@
 /** Lists the busiest and the degraded links, which helps when there are too many to draw. */
 
 import type { JSX } from 'react';
-import { shortName, type MeshPicture } from '../model/mesh.js';
+import { shortName, type MeshSnapshot } from '../model/mesh.js';
 import { notableLinks } from '../model/meshLayout.js';
 import { Section } from '../../../lab/sidebar/Section.js';
-import { linkText } from './texts.js';
+import { linkText } from './format.js';
 
-const MOST_LINKS = 8;
+const MAX_LINKS = 8;
 
 export function NotableLinks(props: {
-  readonly picture: MeshPicture;
+  readonly picture: MeshSnapshot;
   readonly choose: (id: string) => void;
 }): JSX.Element | null {
   const { picture, choose } = props;
@@ -18,7 +18,7 @@ export function NotableLinks(props: {
   if (links.length === 0) return null;
   return (
     <Section title="Busy or degraded links" count={links.length} empty={null}>
-      {links.slice(0, MOST_LINKS).map(link => (
+      {links.slice(0, MAX_LINKS).map(link => (
         <li
           key={`${link.source} ${link.target}`}
           data-state={link.state === 'up' ? 'alive' : link.state}

@@ -7,13 +7,13 @@ import {
   shortName,
   type Machine,
   type MeshLink,
-  type MeshPicture
+  type MeshSnapshot
 } from '../model/mesh.js';
-import { courseOf, layOutMesh, spread, type MeshLayout } from '../model/meshLayout.js';
-import { linkText, roleText } from './texts.js';
+import { routeOf, layOutMesh, spread, type MeshLayout } from '../model/meshLayout.js';
+import { linkText, roleText } from './format.js';
 
 /** With more links than this, only wires and degraded links are labeled. */
-const MOST_LABELS = 6;
+const MAX_LABELS = 6;
 
 /** Mean width of a letter of a label. */
 const LETTER_PX = 6;
@@ -26,7 +26,7 @@ const STEPS: Readonly<Record<string, number>> = {
 };
 
 interface StageProps {
-  readonly picture: MeshPicture;
+  readonly picture: MeshSnapshot;
   readonly chosen: string;
   readonly query: string;
   readonly choose: (id: string) => void;
@@ -141,7 +141,7 @@ function Face(props: { readonly machine: Machine; readonly isCard: boolean }): J
 }
 
 function Links(props: {
-  readonly picture: MeshPicture;
+  readonly picture: MeshSnapshot;
   readonly layout: MeshLayout;
   readonly chosen: string;
 }): JSX.Element {
@@ -151,17 +151,17 @@ function Links(props: {
   const links = picture.links.toSorted(
     (a, b) => Number(b.state === 'up') - Number(a.state === 'up')
   );
-  const courses = links.flatMap(link => {
+  const routes = links.flatMap(link => {
     const [from, to] = [link.source, link.target].map(id => layout.places.get(id));
     const relay =
       layout.places.get(`worker/${link.via}`) ?? layout.places.get(`server/${link.via}`);
     const key = `${link.source} ${link.target}`;
-    return from && to ? [{ key, link, ...courseOf(from, to, relay) }] : [];
+    return from && to ? [{ key, link, ...routeOf(from, to, relay) }] : [];
   });
-  const labelled = courses.filter(({ link }) => {
+  const labelled = routes.filter(({ link }) => {
     if (!linkText(link)) return false;
     if (chosen) return touches(link);
-    return courses.length <= MOST_LABELS || link.kind === 'wire' || link.state !== 'up';
+    return routes.length <= MAX_LABELS || link.kind === 'wire' || link.state !== 'up';
   });
   const labels = spread(
     labelled.map(({ link, label }) => ({
@@ -173,7 +173,7 @@ function Links(props: {
   return (
     <>
       <svg aria-hidden="true">
-        {courses.map(({ key, link, path }) => (
+        {routes.map(({ key, link, path }) => (
           <path
             key={key}
             d={path}

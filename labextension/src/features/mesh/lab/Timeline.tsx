@@ -3,10 +3,10 @@
 import type { JSX } from 'react';
 import type { MeshHistory } from '../model/mesh.js';
 import { Section } from '../../../lab/sidebar/Section.js';
-import { clockText } from './texts.js';
+import { clockText } from './format.js';
 
 /** Changes that are listed; the marks on the slider show all. */
-const MOST_CHANGES = 200;
+const MAX_CHANGES = 200;
 
 interface HistoryProps {
   readonly history: MeshHistory;
@@ -82,7 +82,7 @@ export function Changes({ history: { events }, at, turnTo }: HistoryProps): JSX.
       count={events.length}
       empty={<p className="vgd-side-empty">None yet.</p>}
     >
-      {events.slice(0, MOST_CHANGES).map(({ time, level, text }) => (
+      {events.slice(0, MAX_CHANGES).map(({ time, level, text }) => (
         <li key={`${time} ${text}`}>
           <button
             type="button"

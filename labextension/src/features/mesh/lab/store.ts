@@ -1,16 +1,16 @@
 /** The store of the Mesh panel: the live snapshot, the history and a selected past snapshot. */
 
-import { emptyPicture, type MeshHistory, type MeshPicture } from '../model/mesh.js';
+import { emptySnapshot, type MeshHistory, type MeshSnapshot } from '../model/mesh.js';
 import { reasonOf } from '../../../model/reason.js';
 import { SideStore, type Requests } from '../../../lab/sidebar/store.js';
 
 export interface MeshFacts {
-  readonly live: MeshPicture;
+  readonly live: MeshSnapshot;
   readonly history: MeshHistory;
   /** The selected time; null for now. */
   readonly at: number | null;
   /** The snapshot at that time, once it has loaded. */
-  readonly past: MeshPicture | null;
+  readonly past: MeshSnapshot | null;
   /** The error from loading it. */
   readonly failure: string;
 }
@@ -19,16 +19,16 @@ export class MeshStore extends SideStore<MeshFacts> {
   private fetching = false;
 
   constructor(api: Requests) {
-    const nothing = { live: emptyPicture(), history: { since: null, events: [] } };
-    super(api, { ...nothing, at: null, past: null, failure: '' }, async glance => {
-      const live = (await glance(['mesh'])) as MeshPicture;
-      return { live, history: (await glance(['mesh', 'history'])) as MeshHistory };
+    const nothing = { live: emptySnapshot(), history: { since: null, events: [] } };
+    super(api, { ...nothing, at: null, past: null, failure: '' }, async get => {
+      const live = (await get(['mesh'])) as MeshSnapshot;
+      return { live, history: (await get(['mesh', 'history'])) as MeshHistory };
     });
   }
 
   /** Shows the mesh at a past time, or live for null. */
-  turnTo(at: number | null): void {
-    this.keep(at === null ? { at, past: null, failure: '' } : { at });
+  showTime(at: number | null): void {
+    this.update(at === null ? { at, past: null, failure: '' } : { at });
     void this.fetchPast();
   }
 
@@ -38,11 +38,11 @@ export class MeshStore extends SideStore<MeshFacts> {
     if (at === null || this.fetching) return;
     this.fetching = true;
     const outcome = await this.api.request('GET', ['mesh'], undefined, { at: String(at) }).then(
-      data => ({ past: data as MeshPicture, failure: '' }),
-      (error: unknown) => ({ past: emptyPicture(at), failure: reasonOf(error) })
+      data => ({ past: data as MeshSnapshot, failure: '' }),
+      (error: unknown) => ({ past: emptySnapshot(at), failure: reasonOf(error) })
     );
     this.fetching = false;
-    if (this.getSnapshot().at !== null) this.keep(outcome);
+    if (this.getSnapshot().at !== null) this.update(outcome);
     if (this.getSnapshot().at !== at) await this.fetchPast();
   }
 }

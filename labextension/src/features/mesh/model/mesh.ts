@@ -2,12 +2,12 @@
 
 import type * as Rest from '../../../generated/rest.js';
 
-export type MeshPicture = Rest.Mesh;
-export type Machine = MeshPicture['machines'][number];
-export type MeshLink = MeshPicture['links'][number];
+export type MeshSnapshot = Rest.Mesh;
+export type Machine = MeshSnapshot['machines'][number];
+export type MeshLink = MeshSnapshot['links'][number];
 export type MeshHistory = Rest.Responses['getMeshHistory'];
 
-export function emptyPicture(time = 0): MeshPicture {
+export function emptySnapshot(time = 0): MeshSnapshot {
   return { time, machines: [], links: [], problems: [], has_gossip: false };
 }
 

@@ -16,7 +16,7 @@ export interface MeshLayout {
   readonly headings: readonly { readonly text: string; readonly y: number }[];
 }
 
-const MOST_ON_RING = 10;
+const MAX_ON_RING = 10;
 
 const CARD = { width: 164, height: 68 };
 const CHIP = { width: 96, height: 24 };
@@ -30,7 +30,7 @@ export function layOutMesh(
   width: number,
   height: number
 ): MeshLayout {
-  const ring = machines.length <= MOST_ON_RING ? onRing(machines, width, height) : null;
+  const ring = machines.length <= MAX_ON_RING ? onRing(machines, width, height) : null;
   return ring && hasRoom(ring) ? ring : inRows(machines, width);
 }
 
@@ -117,7 +117,7 @@ export function notableLinks(links: readonly MeshLink[]): MeshLink[] {
 }
 
 /** Returns a link's SVG path, through its relay if any, and the position of its label. */
-export function courseOf(from: Point, to: Point, relay?: Point): { path: string; label: Point } {
+export function routeOf(from: Point, to: Point, relay?: Point): { path: string; label: Point } {
   const next = relay ?? to;
   return {
     path: `M${from.x} ${from.y}L${next.x} ${next.y}L${to.x} ${to.y}`,

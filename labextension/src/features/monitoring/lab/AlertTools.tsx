@@ -2,9 +2,9 @@
 
 import type { JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
-import { Refused } from '../../../lab/sidebar/Refused.js';
+import { RequestError } from '../../../lab/sidebar/RequestError.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
-import { Ask } from './Ask.js';
+import { ActionButton } from './ActionButton.js';
 import { useOperationsStore } from './store.js';
 import { ownerOf } from '../../../model/spaces.js';
 
@@ -20,7 +20,7 @@ export function AlertTools(props: {
   const { id, name, runbook, silenced, acknowledged } = props.alert;
   const acknowledgedBy = acknowledged && ownerOf(acknowledged.by);
   const change = useChange(useOperationsStore());
-  const how = { needs: 'deployments:change', change } as const;
+  const buttonProps = { needs: 'deployments:change', change } as const;
   const matchers = { alertname: name, ...(props.flow ? { flow: props.flow } : {}) };
   return (
     <>
@@ -32,7 +32,7 @@ export function AlertTools(props: {
       ) : null}
       <div className="vgd-side-actions">
         {acknowledgedBy === null ? (
-          <Ask {...how} label="Acknowledge" request={['POST', ['alerts', id, 'acknowledge'], {}]} />
+          <ActionButton {...buttonProps} label="Acknowledge" request={['POST', ['alerts', id, 'acknowledge'], {}]} />
         ) : (
           <em>acknowledged{acknowledgedBy ? ` by ${acknowledgedBy}` : ''}</em>
         )}
@@ -40,8 +40,8 @@ export function AlertTools(props: {
           <em>silenced</em>
         ) : (
           SILENCES.map(([duration_s, label]) => (
-            <Ask
-              {...how}
+            <ActionButton
+              {...buttonProps}
               key={label}
               label={label}
               request={['POST', ['silences'], { matchers, duration_s }]}
@@ -49,7 +49,7 @@ export function AlertTools(props: {
           ))
         )}
       </div>
-      <Refused refused={change.refused} />
+      <RequestError refused={change.refused} />
     </>
   );
 }

@@ -8,15 +8,15 @@ import {
   SERIES,
   sinceFirst,
   type FlowRow,
-  type Level,
+  type Metric,
   type Recording
-} from '../model/levels.js';
-import { stretchOf, useOperations, useOperationsStore } from './store.js';
+} from '../model/metrics.js';
+import { rangeQuery, useOperations, useOperationsStore } from './store.js';
 import { useRecording } from './useRecording.js';
 
 const PAGE = 8;
 
-const COLUMNS: readonly (readonly [Level, string, (value: number | null) => string])[] = [
+const COLUMNS: readonly (readonly [Metric, string, (value: number | null) => string])[] = [
   ['inputs', 'In/s', countText],
   ['errors', 'Errors/s', countText],
   ['p99_s', 'p99', latencyText],
@@ -28,7 +28,7 @@ export function Flows(): JSX.Element {
   const { overview } = useOperations();
   const { flows } = overview;
   const [search, setSearch] = useState('');
-  const [order, setOrder] = useState<Level | null>(null);
+  const [order, setOrder] = useState<Metric | null>(null);
   const [turned, setTurned] = useState(0);
   const words = search.trim().toLowerCase();
   const matches = flows.filter(
@@ -37,7 +37,7 @@ export function Flows(): JSX.Element {
   if (order) matches.sort((a, b) => (b[order] ?? -1) - (a[order] ?? -1));
   const first = PAGE * Math.max(Math.min(turned, Math.ceil(matches.length / PAGE) - 1), 0);
   const rows = matches.slice(first, first + PAGE);
-  const head = (level: Level | null, title: string): JSX.Element => (
+  const head = (level: Metric | null, title: string): JSX.Element => (
     <th key={title} scope="col" aria-sort={order === level ? 'descending' : undefined}>
       <button
         type="button"
@@ -123,7 +123,7 @@ function Squares({ flows }: { readonly flows: readonly FlowRow[] }): JSX.Element
           data-chosen={name === sight.flow}
           title={`${name}: ${label}. ${reason}`}
           onClick={() => {
-            store.turn({ flow: name });
+            store.select({ flow: name });
           }}
         />
       ))}
@@ -136,7 +136,7 @@ function Rows({ rows }: { readonly rows: readonly FlowRow[] }): JSX.Element {
   const { sight } = useOperations();
   const flow = rows.map(it => it.name).sort();
   const name = [SERIES.inputs, SERIES.errors];
-  const trends = useRecording({ ...stretchOf(sight), name, flow, points: '48' });
+  const trends = useRecording({ ...rangeQuery(sight), name, flow, points: '48' });
   return (
     <tbody>
       {rows.map(row => (
@@ -146,7 +146,7 @@ function Rows({ rows }: { readonly rows: readonly FlowRow[] }): JSX.Element {
               type="button"
               aria-pressed={row.name === sight.flow}
               onClick={() => {
-                store.turn({ flow: row.name === sight.flow ? '' : row.name });
+                store.select({ flow: row.name === sight.flow ? '' : row.name });
               }}
             >
               <i className="vgd-side-dot" />
@@ -172,7 +172,7 @@ function Rows({ rows }: { readonly rows: readonly FlowRow[] }): JSX.Element {
 function Trend(props: { readonly recording: Recording; readonly flow: string }): JSX.Element {
   const { start, end, series } = props.recording;
   const own = series.filter(it => it.labels['flow'] === props.flow && it.values.some(Boolean));
-  const most = Math.max(...own.flatMap(it => it.values));
+  const max = Math.max(...own.flatMap(it => it.values));
   const x = (time: number): number => (Math.max(time - start, 0) / (end - start)) * 100;
   return (
     <svg viewBox="0 0 100 20" width={100} height={20} aria-hidden="true">
@@ -182,7 +182,7 @@ function Trend(props: { readonly recording: Recording; readonly flow: string }):
           key={name}
           data-health={name === SERIES.errors ? 'failing' : undefined}
           points={times
-            .map((time, at) => `${x(time)},${19 - (17 * (values[at] ?? 0)) / most}`)
+            .map((time, at) => `${x(time)},${19 - (17 * (values[at] ?? 0)) / max}`)
             .join(' ')}
         />
       ))}

@@ -2,13 +2,13 @@
 
 import { useMemo, useState, type JSX } from 'react';
 import { timeline } from '../model/charts.js';
-import { happeningsIn } from '../model/happenings.js';
-import { sinceFirst } from '../model/levels.js';
-import { Answering } from '../../../lab/sidebar/Section.js';
+import { eventsIn } from '../model/events.js';
+import { sinceFirst } from '../model/metrics.js';
+import { ConnectionStatus } from '../../../lab/sidebar/Section.js';
 import { Flows } from './Flows.js';
-import { Happenings } from './Happenings.js';
+import { EventList } from './EventList.js';
 import { Plot } from './Plot.js';
-import { Restraints } from './Restraints.js';
+import { SilencesAndRules } from './SilencesAndRules.js';
 import {
   EXTENSIONS,
   OperationsContext,
@@ -34,7 +34,7 @@ function Content(): JSX.Element {
   return (
     <div className="vgd-side vgd-ops" data-testid="operations">
       <TimeBar />
-      <Answering known={known} lost={lost} problem={problem} />
+      <ConnectionStatus known={known} lost={lost} problem={problem} />
       {known && isNew ? <Welcome /> : null}
       {known && !isNew ? <Board /> : null}
     </div>
@@ -63,7 +63,7 @@ function Board(): JSX.Element {
   const happenings = useMemo(() => {
     const added = EXTENSIONS.flatMap(each => each.happenings(answers[each.route]));
     const all = [...alerts.happenings, ...added, ...history.happenings];
-    return happeningsIn(all, sight.flow, recording.start, sight.end ?? Infinity);
+    return eventsIn(all, sight.flow, recording.start, sight.end ?? Infinity);
   }, [alerts, answers, history, sight, recording]);
   const figure = useMemo(
     () => timeline(sinceFirst(recording), happenings),
@@ -86,7 +86,7 @@ function Board(): JSX.Element {
               height={520}
               label={`Throughput, errors, latency, queues, and memory for ${sight.flow || 'all flows'}`}
               onStretch={(start, end) => {
-                store.turn({ end, span: Math.round(end - start) });
+                store.select({ end, span: Math.round(end - start) });
               }}
               onPick={setPicked}
             />
@@ -96,11 +96,11 @@ function Board(): JSX.Element {
           {EXTENSIONS.map(({ route, Above }) => (
             <Above key={route} />
           ))}
-          <Happenings happenings={happenings} picked={picked} />
+          <EventList happenings={happenings} picked={picked} />
           {EXTENSIONS.map(({ route, Below }) => (
             <Below key={route} />
           ))}
-          <Restraints />
+          <SilencesAndRules />
         </div>
       </div>
     </>

@@ -3,7 +3,7 @@
 import type { JSX } from 'react';
 import { spanText } from '../../../model/moment.js';
 import { countText, latencyText, shareText, UNKNOWN } from '../../../model/quantities.js';
-import { healthLabel, type FlowRow, type Health } from '../model/levels.js';
+import { healthLabel, type FlowRow, type Health } from '../model/metrics.js';
 import { useOperations } from './store.js';
 
 type Tile = readonly [title: string, value: string, note: string, health?: Health | undefined];

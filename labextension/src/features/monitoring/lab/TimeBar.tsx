@@ -19,7 +19,7 @@ export function TimeBar(): JSX.Element {
   const { sight, recording, lost } = useOperations();
   const { flow, span, end } = sight;
   const move = (direction: number) => (): void => {
-    store.turn({ end: (end ?? Date.now() / 1000) + (direction * span) / 2 });
+    store.select({ end: (end ?? Date.now() / 1000) + (direction * span) / 2 });
   };
   return (
     <div className="vgd-ops-bar">
@@ -31,7 +31,7 @@ export function TimeBar(): JSX.Element {
           aria-label={`Clear the filter for ${flow} and show all flows`}
           data-testid="all-flows"
           onClick={() => {
-            store.turn({ flow: '' });
+            store.select({ flow: '' });
           }}
         >
           {flow} <Icon name="close" size={12} />
@@ -44,7 +44,7 @@ export function TimeBar(): JSX.Element {
             type="button"
             aria-pressed={seconds === span}
             onClick={() => {
-              store.turn({ span: seconds });
+              store.select({ span: seconds });
             }}
           >
             {title}
@@ -60,7 +60,7 @@ export function TimeBar(): JSX.Element {
           aria-label="End time"
           value={(end ?? recording.end) ? localText(end ?? recording.end).slice(0, 16) : ''}
           onChange={({ target }) => {
-            if (target.value) store.turn({ end: secondsOf(target.value) });
+            if (target.value) store.select({ end: secondsOf(target.value) });
           }}
         />
         <button
@@ -81,7 +81,7 @@ export function TimeBar(): JSX.Element {
         title={end === null ? 'Pause live updates' : undefined}
         data-testid="live"
         onClick={() => {
-          store.turn({ end: end === null ? Date.now() / 1000 - 1 : null });
+          store.select({ end: end === null ? Date.now() / 1000 - 1 : null });
         }}
       >
         <i className="vgd-side-dot" /> {end === null ? 'Live' : 'Go live'}

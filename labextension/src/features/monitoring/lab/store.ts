@@ -5,19 +5,19 @@ import {
   parseAlerts,
   parseHistory,
   type Alerts,
-  type Happening,
+  type OperationsEvent,
   type History
-} from '../model/happenings.js';
+} from '../model/events.js';
 import {
   NO_RECORDING,
   NODE_ERRORS,
   SERIES,
   type Overview,
   type Recording
-} from '../model/levels.js';
+} from '../model/metrics.js';
 import { reasonOf } from '../../../model/reason.js';
 import type { Query } from '../../../lab/api.js';
-import { SideStore, useSide, type Requests, type Side } from '../../../lab/sidebar/store.js';
+import { SideStore, useSide, type Requests, type PanelState } from '../../../lab/sidebar/store.js';
 import type { Change } from '../../../lab/sidebar/useChange.js';
 import type * as Rest from '../../../generated/rest.js';
 
@@ -25,11 +25,11 @@ import type * as Rest from '../../../generated/rest.js';
 export interface OperationsExtension {
   /** Polled together with the alerts, with the query parameter `since`. */
   readonly route: string;
-  happenings(answer: unknown): readonly Happening[];
+  happenings(answer: unknown): readonly OperationsEvent[];
   /** Rows for the section "Silences and rules". */
   rules(answer: unknown, change: Change): readonly ReactNode[];
   /** Rendered at the end of every entry in the event list. */
-  readonly Details: ComponentType<{ readonly happening: Happening }>;
+  readonly Details: ComponentType<{ readonly happening: OperationsEvent }>;
   /** Sections above and below that list. */
   readonly Above: ComponentType;
   readonly Below: ComponentType;
@@ -38,7 +38,7 @@ export interface OperationsExtension {
 export const EXTENSIONS: OperationsExtension[] = [];
 
 /** The selected flow and time range. */
-export interface Sight {
+export interface ViewFilter {
   /** Empty: all flows. */
   readonly flow: string;
   /** In seconds. */
@@ -47,8 +47,8 @@ export interface Sight {
   readonly end: number | null;
 }
 
-export interface Facts {
-  readonly sight: Sight;
+export interface OperationsData {
+  readonly sight: ViewFilter;
   readonly overview: Overview;
   readonly recording: Recording;
   readonly alerts: Alerts;
@@ -61,7 +61,7 @@ export interface Facts {
   readonly missing: readonly string[];
 }
 
-type Measured = Pick<Facts, 'overview' | 'recording'>;
+type Measured = Pick<OperationsData, 'overview' | 'recording'>;
 
 const DAY = 86_400;
 /** The minimum window for availability and the other long-term metrics. */
@@ -70,9 +70,9 @@ const HISTORY_EVERY_MS = 15_000;
 const SHORTEST_SPAN = 60;
 const LONGEST_SPAN = 400 * DAY;
 
-export class OperationsStore extends SideStore<Facts> {
+export class OperationsStore extends SideStore<OperationsData> {
   /** Caches past metrics, which do not change and are slow to read for 500 flows. */
-  private past: { readonly sight: Sight; readonly levels: Measured } | null = null;
+  private past: { readonly sight: ViewFilter; readonly levels: Measured } | null = null;
 
   constructor(api: Requests) {
     const nothing = {
@@ -89,14 +89,14 @@ export class OperationsStore extends SideStore<Facts> {
   }
 
   /** Selects another flow or time range. An end time in the future means live. */
-  turn(change: Partial<Sight>): void {
+  select(change: Partial<ViewFilter>): void {
     const { flow, span, end } = { ...this.getSnapshot().sight, ...change };
     const sight = {
       flow,
       span: Math.min(Math.max(span, SHORTEST_SPAN), LONGEST_SPAN),
       end: end === null || end >= Date.now() / 1000 ? null : Math.max(end, 1)
     };
-    this.keep({ sight });
+    this.update({ sight });
     this.refresh();
   }
 
@@ -105,7 +105,7 @@ export class OperationsStore extends SideStore<Facts> {
     return this.api.request('GET', path, undefined, { ...query, no_track_activity: '1' });
   }
 
-  private async gather(): Promise<Partial<Facts>> {
+  private async gather(): Promise<Partial<OperationsData>> {
     const before = this.getSnapshot();
     const { sight } = before;
     const missing: string[] = [];
@@ -138,13 +138,13 @@ export class OperationsStore extends SideStore<Facts> {
     };
   }
 
-  private async levels(sight: Sight): Promise<Measured> {
+  private async levels(sight: ViewFilter): Promise<Measured> {
     if (this.past?.sight === sight) return this.past.levels;
     const { flow, end } = sight;
     const name = [...Object.values(SERIES), ...(flow ? [NODE_ERRORS] : [])];
     const [overview, recording] = await Promise.all([
       this.peek(['operations'], end === null ? {} : { at: String(end) }),
-      this.peek(['series'], { ...stretchOf(sight), name, flow })
+      this.peek(['series'], { ...rangeQuery(sight), name, flow })
     ]);
     const levels = { overview, recording } as Measured;
     this.past = end === null ? null : { sight, levels };
@@ -153,7 +153,7 @@ export class OperationsStore extends SideStore<Facts> {
 }
 
 /** The time range parameters of a series query. */
-export function stretchOf({ span, end }: Pick<Sight, 'span' | 'end'>): Query {
+export function rangeQuery({ span, end }: Pick<ViewFilter, 'span' | 'end'>): Query {
   return { span: String(span), ...(end === null ? {} : { end: String(end) }) };
 }
 
@@ -165,6 +165,6 @@ export function useOperationsStore(): OperationsStore {
   return store;
 }
 
-export function useOperations(): Facts & Side {
+export function useOperations(): OperationsData & PanelState {
   return useSide(useOperationsStore());
 }

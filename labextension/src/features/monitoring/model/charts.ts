@@ -1,8 +1,8 @@
 /** Builds the Operations panel's Plotly figures. The style sheet colors the text and grid. */
 
 import type * as Rest from '../../../generated/rest.js';
-import type { Happening, Tone } from './happenings.js';
-import { NODE_ERRORS, SERIES, type Recording, type Series } from './levels.js';
+import type { OperationsEvent, Tone } from './events.js';
+import { NODE_ERRORS, SERIES, type Recording, type Series } from './metrics.js';
 
 type Part = Readonly<Record<string, unknown>>;
 
@@ -21,10 +21,10 @@ const GREY = '#8a8f98';
 const TONES: Record<Tone, string> = { bad: RED, warn: AMBER, good: '#30a46c', plain: GREY };
 const SYMBOLS = { revision: 'diamond', incident: 'circle', alert: 'triangle-up' };
 
-const MOST_MARKS = 600;
+const MAX_MARKS = 600;
 /** More lines and bands across the charts would hide them. */
-const MOST_SHAPES = 24;
-const MOST_NODES = 3;
+const MAX_SHAPES = 24;
+const MAX_NODES = 3;
 
 const ROWS = [
   { title: 'Incoming messages per second', name: SERIES.inputs, color: BLUE, unit: '' },
@@ -94,7 +94,7 @@ function filled(color: string): Part {
 }
 
 /** The timeline figure: events above the metric charts, on a shared time axis. */
-export function timeline(recording: Recording, happenings: readonly Happening[]): Figure {
+export function timeline(recording: Recording, happenings: readonly OperationsEvent[]): Figure {
   const { start, end, step, series } = recording;
   const named = (name: string): Series | undefined => series.find(it => it.name === name);
   const height = (1 - LANE) / ROWS.length;
@@ -102,8 +102,8 @@ export function timeline(recording: Recording, happenings: readonly Happening[])
   const nodes = series
     .filter(it => it.name === NODE_ERRORS)
     .sort((a, b) => Math.max(...b.values) - Math.max(...a.values))
-    .slice(0, MOST_NODES);
-  const marks = happenings.slice(0, MOST_MARKS).reverse();
+    .slice(0, MAX_NODES);
+  const marks = happenings.slice(0, MAX_MARKS).reverse();
   const names = nodes.map(it => String(it.labels['name'])).join(', ');
   const titles = ROWS.map((row, at) =>
     at === 1 && names ? `${row.title}, in ${names}` : row.title
@@ -173,7 +173,7 @@ export function timeline(recording: Recording, happenings: readonly Happening[])
       ],
       shapes: happenings
         .filter(it => it.kind !== 'alert')
-        .slice(0, MOST_SHAPES)
+        .slice(0, MAX_SHAPES)
         .map(it => across(it, start, end))
     }
   };
@@ -185,7 +185,7 @@ function caption(text: string, y: number): Part {
 }
 
 /** A line for a revision, a band for an incident. */
-function across(happening: Happening, start: number, end: number): Part {
+function across(happening: OperationsEvent, start: number, end: number): Part {
   const x0 = localText(Math.max(happening.start, start));
   const color = TONES[happening.tone];
   const place = { xref: 'x', yref: 'paper', x0, y0: 0, y1: 1 - TITLE - 0.025, layer: 'below' };
@@ -199,7 +199,7 @@ function across(happening: Happening, start: number, end: number): Part {
 const WEEK = 7 * 86_400;
 
 /** The forecast figure: past values, the projection with its range, and the limit. */
-export function outlook(forecast: Rest.Forecast, past: Recording): Figure {
+export function forecastFigure(forecast: Rest.Forecast, past: Recording): Figure {
   const { time, value, limit, reached, kind } = forecast;
   const slopes = [forecast.slope_low, forecast.slope, forecast.slope_high];
   const ahead = Math.min(Math.max(((reached ?? Infinity) - time) * 1.3, 600), WEEK);
@@ -210,8 +210,8 @@ export function outlook(forecast: Rest.Forecast, past: Recording): Figure {
     it => it.name === forecast.series && it.labels['worker'] === forecast.worker
   );
   const edge = { type: 'scatter', mode: 'lines', x, line: { width: 0 }, hoverinfo: 'skip' };
-  const least = Math.min(value, ...(series?.values ?? []));
-  const room = Math.abs(limit - least) * 0.15;
+  const min = Math.min(value, ...(series?.values ?? []));
+  const room = Math.abs(limit - min) * 0.15;
   return {
     data: [
       { ...line('Measured', TEAL, unit), ...points(series, past.step) },
@@ -226,7 +226,7 @@ export function outlook(forecast: Rest.Forecast, past: Recording): Figure {
       yaxis: {
         ...Y_AXIS,
         nticks: 4,
-        range: [Math.max(least - room, 0), limit + room],
+        range: [Math.max(min - room, 0), limit + room],
         tickformat: unit ? '.3~s' : '~r',
         ticksuffix: unit
       },

@@ -42,10 +42,10 @@ export class Draft {
 
   /** Merges what someone else has deployed. This cannot be undone. */
   merge(deployed: Deployed): void {
-    const [before, ours] = [this.base.flows, this.entries];
-    if (sameJson(before, ours)) this.doc.load(JSON.stringify(deployed.flows));
+    const [before, local] = [this.base.flows, this.entries];
+    if (sameJson(before, local)) this.doc.load(JSON.stringify(deployed.flows));
     else {
-      this.doc.merge(before, ours, deployed.flows);
+      this.doc.merge(before, local, deployed.flows);
       // one side has deleted a tab on which the other has added nodes
       const { byId } = this.doc.getSnapshot();
       const used = new Set(this.entries.map(tabOf));

@@ -19,7 +19,7 @@ interface Preview {
 type Shown = readonly [HTMLElement[], string];
 
 /** With more tables than this, they start collapsed. */
-const MOST_OPEN = 3;
+const MAX_OPEN = 3;
 
 /** Queries only when a button is pressed, because opening a form must not contact a server. */
 function databaseView(parent: HTMLElement, { ask }: DatabaseOptions): void {
@@ -48,11 +48,11 @@ function databaseView(parent: HTMLElement, { ask }: DatabaseOptions): void {
       note.className = hasFailed ? 'vgd-finding' : 'vgd-description';
       note.textContent = shown[1];
     };
-    const made = element('button', 'vgd-button', label);
-    made.type = 'button';
-    made.dataset['testid'] = `database-${field}`;
-    made.addEventListener('click', () => void load());
-    return made;
+    const node = element('button', 'vgd-button', label);
+    node.type = 'button';
+    node.dataset['testid'] = `database-${field}`;
+    node.addEventListener('click', () => void load());
+    return node;
   };
   const buttons = element(
     'div',
@@ -71,7 +71,7 @@ function tablesOf({ tables, note }: Tables): Shown {
       element('summary', '', name, element('span', '', counted(columns.length, 'column'))),
       ...columns.map(([column, type]) => element('div', '', column, element('span', '', type)))
     );
-    fold.open = tables.length <= MOST_OPEN;
+    fold.open = tables.length <= MAX_OPEN;
     return fold;
   });
   return [folds, `${counted(tables.length, 'table')}. ${note}`];
@@ -103,10 +103,10 @@ function element<Tag extends keyof HTMLElementTagNameMap>(
   className: string,
   ...children: (HTMLElement | string)[]
 ): HTMLElementTagNameMap[Tag] {
-  const made = document.createElement(tag);
-  made.className = className;
-  made.append(...children);
-  return made;
+  const node = document.createElement(tag);
+  node.className = className;
+  node.append(...children);
+  return node;
 }
 
 export default { databaseView } satisfies DatabaseExtras;

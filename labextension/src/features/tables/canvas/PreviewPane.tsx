@@ -5,9 +5,9 @@ import { NO_PREVIEW, sizeText, tableOf, type Column, type Table } from '../model
 import { useEditor } from '../../../canvas/context.js';
 import { Figure } from '../../../canvas/Figure.js';
 import { Icon } from '../../../canvas/icons.js';
-import type { Previewing } from './usePreview.js';
+import type { PreviewState } from './usePreview.js';
 
-export function PreviewPane(props: Previewing & { readonly node: string }): JSX.Element {
+export function PreviewPane(props: PreviewState & { readonly node: string }): JSX.Element {
   const { preview, isStale, reload } = props;
   const [isOpen, setOpen] = useState(true);
   const { problem, result, figures, notes, isCut } = preview;
@@ -60,7 +60,7 @@ export function PreviewPane(props: Previewing & { readonly node: string }): JSX.
             ))}
           </div>
           <div className="vgd-rows-body" tabIndex={0} role="group" aria-label="Result">
-            <Lacking {...props} />
+            <Placeholder {...props} />
             {figures.map((figure, index) => (
               <Figure key={index} figure={figure} />
             ))}
@@ -73,7 +73,7 @@ export function PreviewPane(props: Previewing & { readonly node: string }): JSX.
 }
 
 /** Explains why there is no preview, with a button that loads one. */
-function Lacking({ preview, node, reload }: Previewing & { node: string }): JSX.Element | null {
+function Placeholder({ preview, node, reload }: PreviewState & { node: string }): JSX.Element | null {
   const { host } = useEditor();
   const { needs, address } = preview;
   if (preview === NO_PREVIEW) return <p className="vgd-rows-lack">Loading data…</p>;
@@ -142,7 +142,7 @@ function Rows({ table, before }: { table: Table; before: Table | undefined }): J
 
 function Head({ column }: { column: Column }): JSX.Element {
   const { name, type, bars = [], range, missing = 0 } = column;
-  const most = Math.max(...bars.map(([, count]) => count));
+  const max = Math.max(...bars.map(([, count]) => count));
   return (
     <th scope="col" data-type={type}>
       <div className="vgd-rows-bars" role="img" aria-label={`Histogram of ${name}`}>
@@ -150,7 +150,7 @@ function Head({ column }: { column: Column }): JSX.Element {
           <i
             key={index}
             title={`${label}: ${count}`}
-            style={{ height: count && `max(2px, ${(100 * count) / most}%)` }}
+            style={{ height: count && `max(2px, ${(100 * count) / max}%)` }}
           />
         ))}
       </div>

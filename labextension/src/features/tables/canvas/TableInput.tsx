@@ -21,13 +21,13 @@ export function TableInput(props: TableInputProps): JSX.Element {
   const { field, value, draft, onChange } = props;
   const table = tableOf(useContext(PreviewContext), field.table);
   const columns = table?.columns ?? [];
-  const fitting = columns.filter(({ type }) => !field.types[0] || field.types.includes(type));
+  const eligible = columns.filter(({ type }) => !field.types[0] || field.types.includes(type));
   const counts = Object.entries(table?.values ?? {}).find(([of]) => of === draft[field.of]);
   const values = (counts?.[1] ?? []).map(([text, count]): Option => [text, `${count}×`]);
   switch (field.widget) {
     case 'column': {
       if (!table) return <TextInput {...props} placeholder={field.empty} />;
-      const choices = fitting.map(column => ({
+      const choices = eligible.map(column => ({
         value: column.name,
         label: `${column.name}  ·  ${factsOf(column)}`
       }));
@@ -43,7 +43,7 @@ export function TableInput(props: TableInputProps): JSX.Element {
         <Checks
           {...props}
           value={Array.isArray(names) ? names.filter(Boolean) : []}
-          options={fitting.map(column => [column.name, factsOf(column)])}
+          options={eligible.map(column => [column.name, factsOf(column)])}
           empty={field.empty}
           onChange={chosen => {
             onChange(isText && !chosen.join('').includes(',') ? chosen.join(', ') : chosen);
@@ -52,7 +52,7 @@ export function TableInput(props: TableInputProps): JSX.Element {
       );
     }
     case 'value':
-      return <Suggesting {...props} options={values} />;
+      return <SuggestInput {...props} options={values} />;
     case 'values':
       if (!counts) return <TextsInput {...props} />;
       return <Checks {...props} options={values} empty={field.empty} isOpen />;
@@ -105,7 +105,7 @@ function Guessed(props: TableInputProps): JSX.Element {
   const text = typedText(value);
   if (isTyping || labels.size === 0) {
     const options = [...labels].map(([key, label]): Option => [key, label === key ? '' : label]);
-    return <Suggesting {...props} placeholder={first} options={options} />;
+    return <SuggestInput {...props} placeholder={first} options={options} />;
   }
   const choices = [['', first], ...labels, [true, 'Other…']] as const;
   return (
@@ -153,7 +153,7 @@ function FilePath(props: TableInputProps): JSX.Element {
       () => undefined // the preview says why the kernel does not answer
     );
   }, [host, canAsk]);
-  return <Suggesting {...props} placeholder={props.field.empty} options={files} />;
+  return <SuggestInput {...props} placeholder={props.field.empty} options={files} />;
 }
 
 
@@ -164,7 +164,7 @@ type Option = readonly [string, string];
 const FEW = 8;
 
 /** A text input with a dropdown that lists all options, regardless of the input. */
-function Suggesting(
+function SuggestInput(
   props: InputProps & { readonly options: readonly Option[]; readonly placeholder?: string }
 ): JSX.Element {
   const { options, title, testId, onChange } = props;

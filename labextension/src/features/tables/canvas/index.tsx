@@ -7,9 +7,9 @@ import type { FormProps } from '../../../canvas/slots.js';
 import { NO_PREVIEW } from '../model/tables.js';
 import { PreviewPane } from './PreviewPane.js';
 import { TableInput } from './TableInput.js';
-import { PreviewContext, usePreview, type Previewing } from './usePreview.js';
+import { PreviewContext, usePreview, type PreviewState } from './usePreview.js';
 
-const PreviewingContext = createContext<Previewing | null>(null);
+const PreviewingContext = createContext<PreviewState | null>(null);
 
 function PreviewProvider(props: FormProps & { readonly children: ReactNode }): JSX.Element {
   const previewing = usePreview(props.entry, props.values);

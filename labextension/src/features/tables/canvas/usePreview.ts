@@ -13,7 +13,7 @@ const PAUSE_MS = 150;
 /** URLs that the user has allowed, until the page closes. */
 const addresses = new Set<string>();
 
-export interface Previewing {
+export interface PreviewState {
   readonly preview: TablePreview;
   /** The preview is of an earlier state of the form, or there is none yet. */
   readonly isStale: boolean;
@@ -25,7 +25,7 @@ export interface Previewing {
 export const PreviewContext = createContext<TablePreview>(NO_PREVIEW);
 
 /** Null if the node has no preview or the host has no kernel. */
-export function usePreview(entry: Entry, values: Draft): Previewing | null {
+export function usePreview(entry: Entry, values: Draft): PreviewState | null {
   const { host, store, live, palette } = useEditor();
   const isOn =
     palette.get(entry.type)?.previews === true &&
@@ -48,9 +48,9 @@ export function usePreview(entry: Entry, values: Draft): Previewing | null {
   const turn = useRef<Promise<unknown>>(Promise.resolve()); // one request at a time
   useEffect(() => {
     if (question.draft === '') return undefined;
-    let isOver = false;
+    let isCanceled = false;
     const ask = async (): Promise<void> => {
-      if (isOver) return;
+      if (isCanceled) return;
       const data = await host
         .ask('table.preview', {
           flow: question.entries,
@@ -65,7 +65,7 @@ export function usePreview(entry: Entry, values: Draft): Previewing | null {
       turn.current = turn.current.then(ask);
     }, PAUSE_MS);
     return () => {
-      isOver = true;
+      isCanceled = true;
       clearTimeout(timer);
     };
   }, [host, question]);

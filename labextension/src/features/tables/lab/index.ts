@@ -97,15 +97,15 @@ const reportPlugin: JupyterFrontEndPlugin<void> = {
 /** Reloads the report when a flow rewrites it, while the tab is visible. */
 function followFile(tab: ReportTab, contents: Contents.IManager): void {
   const { context } = tab;
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     if (tab.isVisible && context.isReady && !document.hidden) {
       const file = await fileAt(contents, context.path);
       const isNew = file && file.last_modified !== context.contentsModel?.last_modified;
       if (isNew && !context.isDisposed) await context.revert().catch(() => undefined);
     }
-    if (!tab.isDisposed) window.setTimeout(() => void look(), LOOK_MS);
+    if (!tab.isDisposed) window.setTimeout(() => void poll(), LOOK_MS);
   };
-  void look();
+  void poll();
 }
 
 function addButtons({ toolbar, context, content }: ReportTab, contents: Contents.IManager): void {

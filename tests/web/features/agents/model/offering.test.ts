@@ -4,7 +4,7 @@ import { FlowDoc } from '../../../../../labextension/src/model/flow.js';
 import {
   addOffer,
   offerOf
-} from '../../../../../labextension/src/features/agents/model/offering.js';
+} from '../../../../../labextension/src/features/agents/model/publish.js';
 import type { NodeType, Palette } from '../../../../../labextension/src/model/palette.js';
 import { PALETTE } from '../../../samples.js';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { addChatEnds } from '../../../../../labextension/src/features/ai/model/chat/ends.js';
+import { addChatEnds } from '../../../../../labextension/src/features/ai/model/chat/wiring.js';
 import { wiresOf, type Entry } from '../../../../../labextension/src/model/entry.js';
 import { FlowDoc } from '../../../../../labextension/src/model/flow.js';
 import { parsePalette } from '../../../../../labextension/src/model/palette.js';

@@ -7,7 +7,7 @@ import {
 import type { Host, Placing } from '../../../../../labextension/src/canvas/host.js';
 import { FlowDoc } from '../../../../../labextension/src/model/flow.js';
 import { IDLE, Live } from '../../../../../labextension/src/model/live.js';
-import { placesOf } from '../../../../../labextension/src/features/deployments/model/places.js';
+import { placesOf } from '../../../../../labextension/src/features/deployments/model/nodeWorkers.js';
 import extras from '../../../../../labextension/src/extras/index.js';
 import { fakeHost } from '../../../fakeHost.js';
 import { ENTRIES, PALETTE } from '../../../samples.js';

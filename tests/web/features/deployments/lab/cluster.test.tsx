@@ -4,7 +4,7 @@ import { ClusterView } from '../../../../../labextension/src/features/deployment
 import {
   AFTER_FAILURE_MS,
   EVERY_MS
-} from '../../../../../labextension/src/lab/sidebar/repeated.js';
+} from '../../../../../labextension/src/lab/sidebar/poller.js';
 import { ClusterStore } from '../../../../../labextension/src/features/deployments/lab/store.js';
 import { FIGURES } from '../../../restSamples.js';
 

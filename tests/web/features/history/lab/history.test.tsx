@@ -4,7 +4,7 @@ import {
   FailureButton,
   NodeComparison
 } from '../../../../../labextension/src/features/history/lab/api.js';
-import { OPEN_HISTORY } from '../../../../../labextension/src/features/history/lab/opening.js';
+import { OPEN_HISTORY } from '../../../../../labextension/src/features/history/lab/events.js';
 import {
   badRowsText,
   liveNodes,

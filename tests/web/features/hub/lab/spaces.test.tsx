@@ -4,7 +4,7 @@ import type { Api } from '../../../../../labextension/src/lab/api.js';
 import { DeploymentHost } from '../../../../../labextension/src/features/deployments/lab/deployment.js';
 import { JobsView } from '../../../../../labextension/src/features/jobs/lab/JobsView.js';
 import { JobsStore } from '../../../../../labextension/src/features/jobs/lab/store.js';
-import { Copying } from '../../../../../labextension/src/features/hub/lab/copying.js';
+import { FileCopier } from '../../../../../labextension/src/features/hub/lab/fileCopier.js';
 import { Hub, HubContext, type Shareable } from '../../../../../labextension/src/lab/spaces.js';
 import { SpacesView } from '../../../../../labextension/src/features/hub/lab/SpacesView.js';
 import { Live } from '../../../../../labextension/src/model/live.js';
@@ -155,9 +155,9 @@ describe('a group', () => {
     const beside = ['pumps.canvas.json', 'other.canvas.json'].map(path => ({ path }));
     const get = (path: string): Promise<unknown> =>
       Promise.resolve({ content: path === '' ? beside : btoa('Flow("pumps")') });
-    const copying = new Copying({ get } as never, apiOf(''));
-    await copying.bring('@plant', 'ben', 'a.ipynb');
-    await copying.bring('@plant', 'ben', '@plant/ada/b.csv');
+    const copying = new FileCopier({ get } as never, apiOf(''));
+    await copying.copyToGroup('@plant', 'ben', 'a.ipynb');
+    await copying.copyToGroup('@plant', 'ben', '@plant/ada/b.csv');
     expect(changes.map(change => (change as string[])[0])).toEqual(
       ['ben/a.ipynb', 'ben/pumps.canvas.json', 'ada/b.csv'].map(path => `@plant PUT files/${path}`)
     );

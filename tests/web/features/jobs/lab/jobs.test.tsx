@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ApiError } from '../../../../../labextension/src/lab/api.js';
 import { JobsView } from '../../../../../labextension/src/features/jobs/lab/JobsView.js';
 import { JobsStore } from '../../../../../labextension/src/features/jobs/lab/store.js';
-import { EVERY_MS } from '../../../../../labextension/src/lab/sidebar/repeated.js';
+import { EVERY_MS } from '../../../../../labextension/src/lab/sidebar/poller.js';
 
 const RUN = {
   id: 'r1',

@@ -8,7 +8,7 @@ import {
 import { daysOf, spanOf } from '../../../../../labextension/src/features/jobs/model/calendar.js';
 import { compareRuns } from '../../../../../labextension/src/features/jobs/model/comparison.js';
 import { fieldAt, withField } from '../../../../../labextension/src/features/jobs/model/plan.js';
-import { picturesOf } from '../../../../../labextension/src/features/jobs/model/results.js';
+import { chartsOf } from '../../../../../labextension/src/features/jobs/model/results.js';
 import { JOB_RUN } from '../../../restSamples.js';
 
 function run(fields: Readonly<Record<string, unknown>>): JobRun {
@@ -75,7 +75,7 @@ describe('two runs', () => {
 describe('the results over the runs', () => {
   it('are drawn by name, oldest first, with the newest figures', () => {
     const figure = { data: [{ type: 'bar', x: ['a'], y: [1] }], layout: {} };
-    const pictures = picturesOf([
+    const pictures = chartsOf([
       run({ started: 200, finished: 202, results: { mean: 5, plot: figure } }),
       run({ started: 150, state: 'failed', results: { mean: 99 } }),
       run({ started: 100, finished: 101, results: { mean: 4, note: 'fine' } })

@@ -2,10 +2,10 @@ import { act, fireEvent, render, screen, within } from '@testing-library/react';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { OperationsView } from '../../../../../labextension/src/features/monitoring/lab/OperationsView.js';
 import { OperationsStore } from '../../../../../labextension/src/features/monitoring/lab/store.js';
-import { EVERY_MS } from '../../../../../labextension/src/lab/sidebar/repeated.js';
+import { EVERY_MS } from '../../../../../labextension/src/lab/sidebar/poller.js';
 import {
   localText,
-  outlook,
+  forecastFigure,
   plainText,
   secondsOf,
   timeline
@@ -13,7 +13,7 @@ import {
 import {
   NO_RECORDING,
   SERIES
-} from '../../../../../labextension/src/features/monitoring/model/levels.js';
+} from '../../../../../labextension/src/features/monitoring/model/metrics.js';
 import { shareText } from '../../../../../labextension/src/model/quantities.js';
 import { FIGURES } from '../../../restSamples.js';
 import type * as Rest from '../../../../../labextension/src/generated/rest.js';
@@ -200,7 +200,7 @@ describe('its charts', () => {
   });
 
   it('draw a forecast between its least and its greatest slope', () => {
-    const { data } = outlook(FORECAST, NO_RECORDING);
+    const { data } = forecastFigure(FORECAST, NO_RECORDING);
     expect(data.slice(1).map(trace => trace['y'])).toEqual([
       [10, 610],
       [10, 1810],

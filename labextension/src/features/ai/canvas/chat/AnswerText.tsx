@@ -9,8 +9,8 @@ import { CopyButton } from './buttons.js';
 import { LexerContext, type ChatExtras } from './lexer.js';
 
 /** Longer responses are shown as plain text: some Markdown takes quadratic time to parse. */
-const MOST_CHARACTERS = 40_000;
-const MOST_DEPTH = 24;
+const MAX_CHARACTERS = 40_000;
+const MAX_DEPTH = 24;
 
 const ENTITIES: Readonly<Record<string, string>> = {
   amp: '&',
@@ -42,7 +42,7 @@ export function Link({ href, children }: { href: string; children: ReactNode }):
 }
 
 function tokensOf(text: string, lex: ChatExtras['lexMarkdown']): Token[] | null {
-  if (text.length > MOST_CHARACTERS) return null;
+  if (text.length > MAX_CHARACTERS) return null;
   try {
     return lex(text);
   } catch {
@@ -53,7 +53,7 @@ function tokensOf(text: string, lex: ChatExtras['lexMarkdown']): Token[] | null 
 function draw(tokens: readonly Token[], depth: number): ReactNode {
   return tokens.map((token, index) => (
     <Fragment key={index}>
-      {depth > MOST_DEPTH ? token.raw : drawToken(token as MarkedToken, depth + 1)}
+      {depth > MAX_DEPTH ? token.raw : drawToken(token as MarkedToken, depth + 1)}
     </Fragment>
   ));
 }

@@ -9,7 +9,7 @@ import {
   type JSX,
   type ReactNode
 } from 'react';
-import { addChatEnds, ANSWERING, nodesOf } from '../../model/chat/ends.js';
+import { addChatEnds, ANSWERING, nodesOf } from '../../model/chat/wiring.js';
 import type { AskChat } from '../../model/chat/turn.js';
 import { labelOf, type Entry, type JsonObject } from '../../../../model/entry.js';
 import type { FlowStore } from '../../../../model/flow.js';
@@ -23,7 +23,7 @@ import { LexerContext, type ChatExtras } from './lexer.js';
 const WAIT_S = 0.4;
 
 /** Requests that change state. Users with view-only access can make all other requests. */
-const DOING = ['delete', 'rate', 'reply', 'say', 'stop'];
+const WRITE_REQUESTS = ['delete', 'rate', 'reply', 'say', 'stop'];
 
 /** The last conversation by flow and node, restored when the panel is reopened. */
 const shownBefore = new WeakMap<FlowStore, Map<string, string>>();
@@ -81,7 +81,7 @@ function NodeChat({ node, head }: { node: string; head: ReactNode }): JSX.Elemen
     const conversations = shownBefore.get(store) ?? new Map<string, string>();
     shownBefore.set(store, conversations);
     const ask: AskChat = (name, args = {}) =>
-      hostNow.current.ask(DOING.includes(name) ? 'node.do' : 'node.read', { node, name, args });
+      hostNow.current.ask(WRITE_REQUESTS.includes(name) ? 'node.do' : 'node.read', { node, name, args });
     const onShown = (conversation: string): void => void conversations.set(node, conversation);
     return [createChatStore({ ask, waitS: WAIT_S, onShown }), conversations] as const;
   }, [store, node]);

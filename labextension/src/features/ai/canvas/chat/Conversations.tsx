@@ -12,7 +12,7 @@ export function Conversations(props: {
 }): JSX.Element {
   const { store, shown } = props;
   const [headings, setHeadings] = useState<readonly Heading[] | null>(null);
-  const [doomed, setDoomed] = useState('');
+  const [deleteId, setDeleteId] = useState('');
   const load = useCallback(async () => {
     setHeadings(parseHeadings(await store.ask('conversations')));
   }, [store]);
@@ -42,14 +42,14 @@ export function Conversations(props: {
               {isOfVisitor ? ' · page visitor' : ''}
             </span>
           </button>
-          {doomed === id ? (
+          {deleteId === id ? (
             <button
               type="button"
               className="vgd-chat-button"
               autoFocus
               data-testid="chat-delete-sure"
               onBlur={() => {
-                setDoomed('');
+                setDeleteId('');
               }}
               onClick={() => void store.attempt(() => remove(id))}
             >
@@ -61,7 +61,7 @@ export function Conversations(props: {
               icon="trash"
               label={`Delete “${title}”`}
               onClick={() => {
-                setDoomed(id);
+                setDeleteId(id);
               }}
             />
           )}

@@ -1,14 +1,14 @@
 /** Converts an image file to a data URL for a model, scaling down large photos. */
 
 /** Longest side; providers scale larger ones to about this themselves. */
-const MOST_PX = 1568;
-const MOST_FILE_BYTES = 40_000_000;
+const MAX_PX = 1568;
+const MAX_FILE_BYTES = 40_000_000;
 const AS_THEY_ARE = ['image/png', 'image/jpeg', 'image/webp', 'image/gif'];
 
 export async function readImage(file: File, mostBytes: number): Promise<string> {
-  if (file.size > MOST_FILE_BYTES) {
+  if (file.size > MAX_FILE_BYTES) {
     throw new Error(
-      `${file.name} is larger than ${MOST_FILE_BYTES / 1e6} MB. Choose a smaller image.`
+      `${file.name} is larger than ${MAX_FILE_BYTES / 1e6} MB. Choose a smaller image.`
     );
   }
   const bitmap = await createImageBitmap(file).catch(() => {
@@ -16,7 +16,7 @@ export async function readImage(file: File, mostBytes: number): Promise<string> 
       `${file.name} is not a supported image. Choose a PNG, JPEG, WebP, or GIF file.`
     );
   });
-  const scale = Math.min(1, MOST_PX / Math.max(bitmap.width, bitmap.height));
+  const scale = Math.min(1, MAX_PX / Math.max(bitmap.width, bitmap.height));
   try {
     const fits = scale === 1 && file.size <= mostBytes && AS_THEY_ARE.includes(file.type);
     return await (fits ? dataUrl(file) : scaled(bitmap, scale).then(dataUrl));

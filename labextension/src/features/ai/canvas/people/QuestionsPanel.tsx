@@ -24,23 +24,23 @@ export function QuestionsPanel(): JSX.Element {
 function Lists(): JSX.Element {
   const [limit, setLimit] = useState(PAGE);
   const [unfolded, setUnfolded] = useState('');
-  const asked = useAnswer('person.questions', {}, EVERY_MS);
-  const listed = useAnswer('graph.threads', { limit }, EVERY_MS);
-  const questions = parseQuestions(asked.value);
-  const threads = parseThreads(listed.value);
+  const questionsQuery = useAnswer('person.questions', {}, EVERY_MS);
+  const threadsQuery = useAnswer('graph.threads', { limit }, EVERY_MS);
+  const questions = parseQuestions(questionsQuery.value);
+  const threads = parseThreads(threadsQuery.value);
   const graphs = new Set(threads.map(({ node }) => node));
   const refresh = (): void => {
-    asked.refresh();
-    listed.refresh();
+    questionsQuery.refresh();
+    threadsQuery.refresh();
   };
   return (
     <div className="vgd-panel-body vgd-log" data-testid="questions-panel">
       <h3 className="vgd-log-title" aria-live="polite">
         Open questions{questions.length > 0 ? ` (${questions.length})` : ''}
       </h3>
-      {asked.reason || questions.length === 0 ? (
+      {questionsQuery.reason || questions.length === 0 ? (
         <p className="vgd-panel-hint">
-          {asked.reason || 'No questions are waiting for an answer.'}
+          {questionsQuery.reason || 'No questions are waiting for an answer.'}
         </p>
       ) : null}
       {questions.slice(0, limit).map(question => (

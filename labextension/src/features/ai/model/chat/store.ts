@@ -136,14 +136,14 @@ export class ChatStore {
     const { epoch } = this;
     let lost = '';
     for (let turn = this.state.turns.at(-1); turn && isOpen(turn); turn = this.state.turns.at(-1)) {
-      const look = {
+      const watchArgs = {
         turn: turn.id,
         after: turn.revision,
         wait_s: this.options.waitS
       };
       let isIdle = true;
       try {
-        const next = parseTurn(await this.ask('watch', look));
+        const next = parseTurn(await this.ask('watch', watchArgs));
         if (epoch !== this.epoch) return;
         if (lost && lost === this.state.problem) this.dismiss();
         isIdle = next.state === 'waiting' && next.revision === turn.revision;

@@ -16,8 +16,8 @@ import { reasonOf } from '../../../../model/reason.js';
 import { hasSchedule } from '../../model/backfills.js';
 import { findingsOf } from '../../model/check.js';
 import { fieldAt, withField } from '../../model/plan.js';
-import { withTypedValues } from '../../model/typed.js';
-import { catchUpChoices, hasTrigger, withoutUnused } from '../../model/unused.js';
+import { withTypedValues } from '../../model/parameterValues.js';
+import { catchUpChoices, hasTrigger, withoutUnused } from '../../model/unusedOptions.js';
 import { groupsWith } from '../../../../model/spaces.js';
 import type { Findings } from '../../../../model/validate.js';
 import { ApiError } from '../../../../lab/api.js';
@@ -26,7 +26,7 @@ import { useHub, type Hub } from '../../../../lab/spaces.js';
 import { useJobsStore, type Draft } from '../store.js';
 import { NotifyFields } from './NotifyFields.js';
 import { BUILT_IN, BuiltInParameters, ParameterFields, useParameters } from './ParameterFields.js';
-import { PlanContext, usePlan, type Writing } from './plan.js';
+import { PlanContext, usePlan, type JobFormState } from './plan.js';
 import { Amount, Choice, Text } from './rows.js';
 import { DAILY } from '../../canvas/SchedulePicker.js';
 import { TriggerFields, TriggerParameter } from './TriggerFields.js';
@@ -52,7 +52,7 @@ export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
     [plan, draft, parameters]
   );
   const { checked, failure } = useChecked(typed);
-  const writing = useMemo<Writing>(() => {
+  const formState = useMemo<JobFormState>(() => {
     // do not report a missing file before the user has entered one
     const findings = new Map(
       plan['target'] === '' && !refused ? [] : findingsOf(checked?.problems)
@@ -88,7 +88,7 @@ export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
     }
   };
   return (
-    <PlanContext.Provider value={writing}>
+    <PlanContext.Provider value={formState}>
       <form
         ref={box}
         className="vgd-job-form"
@@ -132,8 +132,8 @@ export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
         <Text path="name" title="Name" description="Default: the file name." />
         <ParameterFields />
         <TriggerFields when={checked?.when ?? ''} next={checked?.next ?? []} />
-        <Notifying />
-        <Failing />
+        <NotifySection />
+        <RetrySection />
         <Limits />
         <div className="vgd-job-foot">
           {refused || failure ? (
@@ -160,21 +160,21 @@ export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
 
 /** Copies the file of a job to a group's space, adds the job there, and shows it. */
 async function addInGroup(hub: Hub, space: string, plan: JsonObject): Promise<void> {
-  const target = await hub.desk.bring(space, textOf(plan['target']));
+  const target = await hub.actions.copyToGroup(space, textOf(plan['target']));
   await hub.home.inSpace(space).request('POST', ['jobs'], { ...plan, target });
   hub.unfold(space);
-  hub.desk.showSpaces();
+  hub.actions.showSpaces();
 }
 
 /** The field path prefixes of each collapsible section. */
-const FAILING = ['retries'];
+const RETRIES = ['retries'];
 const LIMITS = ['timeout_s', 'catch_up', 'at_once', 'when_busy', 'keep', 'placement', 'kernel'];
 
 function isWrong(findings: Findings, fields: readonly string[]): boolean {
   return [...findings.keys()].some(path => fields.includes(path.split('.')[0] ?? ''));
 }
 
-function Notifying(): JSX.Element {
+function NotifySection(): JSX.Element {
   const { plan, findings } = usePlan();
   const isUsed = fieldAt(plan, 'notify.0') !== undefined;
   return (
@@ -184,11 +184,11 @@ function Notifying(): JSX.Element {
   );
 }
 
-function Failing(): JSX.Element {
+function RetrySection(): JSX.Element {
   const { plan, findings } = usePlan();
   const tries = Number(fieldAt(plan, 'retries.times') ?? 0);
   return (
-    <Section title="Retries" open={tries > 0} wrong={isWrong(findings, FAILING)}>
+    <Section title="Retries" open={tries > 0} wrong={isWrong(findings, RETRIES)}>
       <Amount path="retries.times" title="Number of retries" />
       {tries > 0 ? (
         <>

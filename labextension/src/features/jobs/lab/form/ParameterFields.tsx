@@ -73,13 +73,13 @@ function Row({ parameter }: { readonly parameter: Parameter }): JSX.Element {
   const { plan, set } = usePlan();
   const path = `parameters.${name}`;
   const field = useField(path);
-  const given = fieldAt(plan, path);
+  const override = fieldAt(plan, path);
   if (kind === 'bool') {
     return (
       <CheckRow
         title={help ? `${name}: ${help}` : name}
         testId={field.testId}
-        checked={(given ?? initial) === true}
+        checked={(override ?? initial) === true}
         onChange={checked => {
           set(path, checked === initial ? undefined : checked);
         }}
@@ -91,10 +91,10 @@ function Row({ parameter }: { readonly parameter: Parameter }): JSX.Element {
     <TextRow
       title={name}
       {...field}
-      value={given === undefined ? usual : field.value}
+      value={override === undefined ? usual : field.value}
       description={[
         help || KINDS[kind],
-        given === undefined ? '' : `${usual || 'empty'} in the file`
+        override === undefined ? '' : `${usual || 'empty'} in the file`
       ]
         .filter(Boolean)
         .join('; ')}
@@ -110,20 +110,20 @@ export function useParameters(target: string): readonly Parameter[] {
   const { api } = useJobsStore();
   const [parameters, setParameters] = useState<readonly Parameter[]>([]);
   useEffect(() => {
-    let over = false;
-    const take = (found: readonly Parameter[]): void => {
-      if (!over) setParameters(found);
+    let isCanceled = false;
+    const take = (result: readonly Parameter[]): void => {
+      if (!isCanceled) setParameters(result);
     };
     api.request('GET', ['jobs', 'form'], undefined, { target }).then(
-      found => {
-        take((found as Rest.Responses['getJobForm']).parameters ?? []);
+      result => {
+        take((result as Rest.Responses['getJobForm']).parameters ?? []);
       },
       () => {
         take([]); // the file's field shows the error
       }
     );
     return () => {
-      over = true;
+      isCanceled = true;
     };
   }, [api, target]);
   return parameters;

@@ -6,7 +6,7 @@ import type { Parameter } from '../../model/check.js';
 import { fieldAt } from '../../model/plan.js';
 import type { Findings } from '../../../../model/validate.js';
 
-export interface Writing {
+export interface JobFormState {
   readonly plan: JsonObject;
   /** The parameters that the file declares. */
   readonly parameters: readonly Parameter[];
@@ -17,12 +17,12 @@ export interface Writing {
   readonly set: (path: string, value: Json | undefined) => void;
 }
 
-export const PlanContext = createContext<Writing | null>(null);
+export const PlanContext = createContext<JobFormState | null>(null);
 
-export function usePlan(): Writing {
-  const writing = useContext(PlanContext);
-  if (!writing) throw new Error('usePlan was called outside JobForm; render it inside.');
-  return writing;
+export function usePlan(): JobFormState {
+  const formState = useContext(PlanContext);
+  if (!formState) throw new Error('usePlan was called outside JobForm; render it inside.');
+  return formState;
 }
 
 /** Returns one field's props for a form row (`canvas/form/rows`). */

@@ -15,21 +15,21 @@ export function useChecked(plan: JsonObject): { checked: Checked | null; failure
   const [checked, setChecked] = useState<Checked | null>(null);
   const [failure, setFailure] = useState('');
   useEffect(() => {
-    let over = false;
+    let isCanceled = false;
     const timer = setTimeout(() => {
       api.request('POST', ['jobs', 'check'], plan).then(
         answer => {
-          if (over) return;
+          if (isCanceled) return;
           setChecked(answer as Checked);
           setFailure('');
         },
         (error: unknown) => {
-          if (!over) setFailure(reasonOf(error));
+          if (!isCanceled) setFailure(reasonOf(error));
         }
       );
     }, PAUSE_MS);
     return () => {
-      over = true;
+      isCanceled = true;
       clearTimeout(timer);
     };
   }, [api, plan]);

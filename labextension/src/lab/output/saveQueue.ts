@@ -6,9 +6,9 @@ import type { DocumentRegistry } from '@jupyterlab/docregistry';
 
 type Context = Pick<DocumentRegistry.Context, 'save'>;
 
-const ofContext = new WeakMap<Context, Saves>();
+const ofContext = new WeakMap<Context, SaveQueue>();
 
-export class Saves {
+export class SaveQueue {
   /** When the last one began. */
   beganAt = 0;
   private waiting = 0;
@@ -30,8 +30,8 @@ export class Saves {
   }
 
   /** The same for all outputs of a notebook. */
-  static of(context: Context): Saves {
-    const saves = ofContext.get(context) ?? new Saves(context);
+  static of(context: Context): SaveQueue {
+    const saves = ofContext.get(context) ?? new SaveQueue(context);
     ofContext.set(context, saves);
     return saves;
   }

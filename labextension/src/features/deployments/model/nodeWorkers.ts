@@ -7,14 +7,14 @@ import type { Place } from '../../../model/live.js';
 /** @param nodePartitions The partition names by node id, from `/deployments/NAME/nodes`. */
 export function placesOf(
   deployment: Deployment,
-  homes: Rest.Responses['listNodes']['nodes']
+  nodePartitions: Rest.Responses['listNodes']['nodes']
 ): ReadonlyMap<string, Place> {
   const partitions = partitionsOf(deployment);
   const order = [...partitions.keys()];
   const places = new Map<string, Place>();
-  for (const [id, names] of Object.entries(homes)) {
+  for (const [id, names] of Object.entries(nodePartitions)) {
     const own = order.filter(name => names.includes(name));
-    const workers = own.flatMap(name => partitions.get(name) ?? []).map(copy => copy.worker ?? '');
+    const workers = own.flatMap(name => partitions.get(name) ?? []).map(replica => replica.worker ?? '');
     if (own[0] === undefined) continue;
     places.set(id, {
       partitions: own,

@@ -1,7 +1,7 @@
 /** A hook that polls while the panel is visible. */
 
 import { useEffect, useState } from 'react';
-import { Repeated } from './repeated.js';
+import { Poller } from './poller.js';
 import { useSide, type SideStore } from './store.js';
 
 /**
@@ -9,27 +9,27 @@ import { useSide, type SideStore } from './store.js';
  * @param again If false, polling stops after the first success.
  * @returns The error of the last poll, or empty.
  */
-export function useRepeated<Facts extends object>(
+export function usePolling<Facts extends object>(
   store: SideStore<Facts>,
-  look: () => Promise<() => void>,
+  poll: () => Promise<() => void>,
   again = true
 ): string {
   const { seen } = useSide(store);
   const [failure, setFailure] = useState('');
   useEffect(() => {
     if (!seen) return undefined;
-    const repeated = new Repeated(async () => {
-      const take = await look();
+    const poller = new Poller(async () => {
+      const take = await poll();
       return () => {
         setFailure('');
         take();
-        if (!again) repeated.pause();
+        if (!again) poller.pause();
       };
     }, setFailure);
-    repeated.resume();
+    poller.resume();
     return () => {
-      repeated.pause();
+      poller.pause();
     };
-  }, [look, seen, again]);
+  }, [poll, seen, again]);
   return failure;
 }

@@ -7,8 +7,8 @@ export const EVERY_MS = 2000;
 /** The polling interval after a failure. */
 export const AFTER_FAILURE_MS = 5000;
 
-export class Repeated {
-  private wanted = false;
+export class Poller {
+  private isActive = false;
   private timer: ReturnType<typeof setTimeout> | null = null;
   private turn = 0;
 
@@ -18,19 +18,19 @@ export class Repeated {
    * @param fail Called with the error text of a failed poll.
    */
   constructor(
-    private readonly look: () => Promise<() => void>,
+    private readonly poll: () => Promise<() => void>,
     private readonly fail: (reason: string) => void
   ) {}
 
   resume(): void {
-    if (this.wanted) return;
-    this.wanted = true;
+    if (this.isActive) return;
+    this.isActive = true;
     void this.now();
   }
 
   /** Stops polling and discards the pending result. */
   pause(): void {
-    this.wanted = false;
+    this.isActive = false;
     this.turn += 1;
     if (this.timer !== null) clearTimeout(this.timer);
   }
@@ -41,13 +41,13 @@ export class Repeated {
     if (this.timer !== null) clearTimeout(this.timer);
     let wait = EVERY_MS;
     try {
-      const take = await this.look();
+      const take = await this.poll();
       if (turn === this.turn) take();
     } catch (error) {
       wait = AFTER_FAILURE_MS;
       if (turn === this.turn) this.fail(reasonOf(error));
     }
-    if (turn !== this.turn || !this.wanted) return;
+    if (turn !== this.turn || !this.isActive) return;
     this.timer = setTimeout(() => void this.now(), wait);
   }
 }

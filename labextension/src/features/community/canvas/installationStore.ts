@@ -9,7 +9,7 @@ import { useEditor } from '../../../canvas/context.js';
 import type { Host } from '../../../canvas/host.js';
 import { announcePalette } from './events.js';
 
-export class Installing {
+export class InstallationStore {
   /** The latest status; null if there is none or it was dismissed. */
   status: Installation | null = null;
   private place: JsonObject = {};
@@ -64,12 +64,12 @@ export class Installing {
   }
 }
 
-const byFlow = new WeakMap<FlowStore, Installing>();
+const byFlow = new WeakMap<FlowStore, InstallationStore>();
 
-export function useInstalling(): Installing {
+export function useInstallation(): InstallationStore {
   const { store } = useEditor();
-  const installing = byFlow.get(store) ?? new Installing();
-  byFlow.set(store, installing);
-  useSyncExternalStore(installing.subscribe, () => installing.status);
-  return installing;
+  const installer = byFlow.get(store) ?? new InstallationStore();
+  byFlow.set(store, installer);
+  useSyncExternalStore(installer.subscribe, () => installer.status);
+  return installer;
 }

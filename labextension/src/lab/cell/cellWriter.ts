@@ -93,11 +93,11 @@ function difference(
   before: string,
   after: string
 ): { readonly start: number; readonly end: number; readonly text: string } {
-  const most = Math.min(before.length, after.length);
+  const max = Math.min(before.length, after.length);
   let start = 0;
-  while (start < most && before[start] === after[start]) start += 1;
+  while (start < max && before[start] === after[start]) start += 1;
   let same = 0;
-  while (same < most - start && before.at(-1 - same) === after.at(-1 - same)) same += 1;
+  while (same < max - start && before.at(-1 - same) === after.at(-1 - same)) same += 1;
   return {
     start,
     end: before.length - same,

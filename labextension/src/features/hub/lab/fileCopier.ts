@@ -6,13 +6,13 @@ import { isObject, textOf } from '../../../model/entry.js';
 import type { Api } from '../../../lab/api.js';
 
 /** The server's limit, checked before a file is read into the page. */
-const MOST_BYTES = 25_000_000;
+const MAX_BYTES = 25_000_000;
 
 const CANVAS = '.canvas.json';
 
 type Files = Pick<Contents.IManager, 'get' | 'save'>;
 
-export class Copying {
+export class FileCopier {
   constructor(
     private readonly contents: Files,
     private readonly api: Pick<Api, 'inSpace'>
@@ -22,18 +22,18 @@ export class Copying {
    * Copies a file to a group, including a notebook's canvas files. Returns its path there: in a
    * folder named after the user, or the path that it was fetched from.
    */
-  async bring(space: string, user: string, path: string): Promise<string> {
-    const there = (own: string): string =>
+  async copyToGroup(space: string, user: string, path: string): Promise<string> {
+    const groupPath = (own: string): string =>
       own.startsWith(`${space}/`) ? own.slice(space.length + 1) : `${user}/${own}`;
     const put = (own: string, content: string): Promise<unknown> =>
-      this.api.inSpace(space).request('PUT', ['files', ...there(own).split('/')], { content });
+      this.api.inSpace(space).request('PUT', ['files', ...groupPath(own).split('/')], { content });
     const content = await this.read(path);
     await put(path, content);
     if (path.endsWith('.ipynb')) {
       const canvases = await this.canvasesOf(path, atob(content));
       await Promise.all(canvases.map(async own => put(own, await this.read(own))));
     }
-    return there(path);
+    return groupPath(path);
   }
 
   /**
@@ -61,8 +61,8 @@ export class Copying {
     const { size, type } = await this.contents.get(path, { content: false });
     if (type === 'directory')
       throw new Error(`${path} is a folder. Select the files in it instead.`);
-    if ((size ?? 0) > MOST_BYTES) {
-      throw new Error(`${path} exceeds the ${MOST_BYTES / 1e6} MB limit for copying.`);
+    if ((size ?? 0) > MAX_BYTES) {
+      throw new Error(`${path} exceeds the ${MAX_BYTES / 1e6} MB limit for copying.`);
     }
     const file = await this.contents.get(path, { type: 'file', format: 'base64', content: true });
     return textOf(file.content).replaceAll(/\s/g, '');

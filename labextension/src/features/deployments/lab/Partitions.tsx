@@ -3,11 +3,11 @@
 import type { JSX } from 'react';
 import { Icon } from '../../../canvas/icons.js';
 import { rateText } from '../../../canvas/overlay/figures.js';
-import { isRunning, partitionsOf, type Copy } from '../model/cluster.js';
+import { isRunning, partitionsOf, type Replica } from '../model/cluster.js';
 import { OFFLINE_BEHAVIORS } from '../model/placement.js';
 import { useCluster, type PageProps } from './store.js';
 
-export function Parts({ deployment, change }: PageProps): JSX.Element {
+export function Partitions({ deployment, change }: PageProps): JSX.Element {
   const { mayChange } = useCluster();
   const partitions = [...partitionsOf(deployment)];
   if (partitions.length === 0) {
@@ -15,16 +15,16 @@ export function Parts({ deployment, change }: PageProps): JSX.Element {
   }
   return (
     <ul className="vgd-side-parts" data-testid="parts">
-      {partitions.map(([name, copies]) => (
+      {partitions.map(([name, replicaList]) => (
         <li key={name} data-testid={`partition-${name}`}>
           <div className="vgd-side-part">
             <b title={name}>{name}</b>
-            {copies[0]?.device ? (
-              <span>{copies.length === 1 ? '1 device' : `${copies.length} devices`}</span>
+            {replicaList[0]?.device ? (
+              <span>{replicaList.length === 1 ? '1 device' : `${replicaList.length} devices`}</span>
             ) : mayChange ? (
               <Scale
                 partition={name}
-                count={copies.length}
+                count={replicaList.length}
                 disabled={change.busy}
                 onCount={replicas => {
                   const path = ['deployments', deployment.name, 'scale'];
@@ -32,16 +32,16 @@ export function Parts({ deployment, change }: PageProps): JSX.Element {
                 }}
               />
             ) : (
-              <span>{copyCount(copies.length)}</span>
+              <span>{replicaCount(replicaList.length)}</span>
             )}
           </div>
           <ul>
-            {copies.map(copy => (
-              <CopyRow
-                key={copy.replica}
-                copy={copy}
+            {replicaList.map(replica => (
+              <ReplicaRow
+                key={replica.replica}
+                copy={replica}
                 // do not repeat the deployment's reason
-                reason={deployment.reason.includes(copy.reason) ? '' : copy.reason}
+                reason={deployment.reason.includes(replica.reason) ? '' : replica.reason}
               />
             ))}
           </ul>
@@ -51,7 +51,7 @@ export function Parts({ deployment, change }: PageProps): JSX.Element {
   );
 }
 
-function CopyRow(props: { readonly copy: Copy; readonly reason: string }): JSX.Element {
+function ReplicaRow(props: { readonly copy: Replica; readonly reason: string }): JSX.Element {
   const { state, device, rate, queued, when_alone } = props.copy;
   const worker = device ?? props.copy.worker;
   const rule = !device && when_alone && OFFLINE_BEHAVIORS.find(([key]) => key === when_alone)?.[1];
@@ -95,7 +95,7 @@ function Scale(props: {
       >
         <Icon name="minus" size={10} />
       </button>
-      <output>{copyCount(count)}</output>
+      <output>{replicaCount(count)}</output>
       <button
         type="button"
         aria-label={`Add a replica of ${partition}`}
@@ -112,6 +112,6 @@ function Scale(props: {
   );
 }
 
-function copyCount(count: number): string {
+function replicaCount(count: number): string {
   return count === 1 ? '1 replica' : `${count} replicas`;
 }

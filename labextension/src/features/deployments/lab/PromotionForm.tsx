@@ -12,7 +12,7 @@ type Promotion = Rest.Responses['previewPromotion'];
 /** Debounce delay for the preview request. */
 const TYPING_MS = 300;
 
-export function Promoting({ deployment, change }: PageProps): JSX.Element {
+export function PromotionForm({ deployment, change }: PageProps): JSX.Element {
   const { name, revision } = deployment;
   const { api } = useClusterStore();
   const { deployments } = useCluster();
@@ -29,21 +29,21 @@ export function Promoting({ deployment, change }: PageProps): JSX.Element {
   const rollout = strategies.find(id => id === chosen) ?? strategies[0];
   const rolling = deployments.some(it => [name, promotion?.target].includes(it.name) && it.rollout);
   useEffect(() => {
-    let over = false;
+    let isCanceled = false;
     const timer = setTimeout(() => {
       api.request('POST', ['deployments', name, 'promotion', 'preview'], { to, environment }).then(
         answer => {
-          if (over) return;
+          if (isCanceled) return;
           setShown({ to, promotion: answer as Promotion });
           setFailure('');
         },
         (error: unknown) => {
-          if (!over) setFailure(reasonOf(error));
+          if (!isCanceled) setFailure(reasonOf(error));
         }
       );
     }, TYPING_MS);
     return () => {
-      over = true;
+      isCanceled = true;
       clearTimeout(timer);
     };
   }, [api, name, revision, staged, rolling, to, environment]);
@@ -61,12 +61,12 @@ export function Promoting({ deployment, change }: PageProps): JSX.Element {
           }}
         />
       </label>
-      {Object.entries(promotion?.values ?? {}).map(([key, standing]) => (
+      {Object.entries(promotion?.values ?? {}).map(([key, status]) => (
         <label key={key}>
           {key}
           <input
             value={environment[key] ?? ''}
-            placeholder={standing === 'missing' ? 'not set in the target' : 'unchanged'}
+            placeholder={status === 'missing' ? 'not set in the target' : 'unchanged'}
             spellCheck={false}
             onChange={event => {
               const typed = Object.entries({ ...environment, [key]: event.target.value });

@@ -1,7 +1,7 @@
 /** The "Publish as" commands, which expose the current tab or subflow over MCP, A2A or HTTP. */
 
 import { tabOf, type Entry } from '../../../model/entry.js';
-import { addOffer, offerOf, type OfferedProtocol } from '../model/offering.js';
+import { addOffer, offerOf, type OfferedProtocol } from '../model/publish.js';
 import { reasonOf } from '../../../model/reason.js';
 import type { EditorCommand, Scope } from '../../../canvas/commands/command.js';
 

@@ -15,10 +15,10 @@ export function deployChecked(parts: Parts, deploy: () => void): void {
 
 function deployKnown({ live, palette, store }: Parts, deploy: () => void): void {
   const { entries, byId } = store.getSnapshot();
-  const wanted = entries.filter(
+  const enabled = entries.filter(
     entry => entry['d'] !== true && byId.get(tabOf(entry))?.['disabled'] !== true
   );
-  const missing = [...missingTypes(wanted, palette)];
+  const missing = [...missingTypes(enabled, palette)];
   if (missing.length === 0) {
     deploy();
     return;

@@ -5,21 +5,21 @@ import { isObject } from '../../../model/entry.js';
 import { momentText } from '../../../model/moment.js';
 import { reasonOf } from '../../../model/reason.js';
 import { Item } from '../../../lab/sidebar/Item.js';
-import { Refused } from '../../../lab/sidebar/Refused.js';
+import { RequestError } from '../../../lab/sidebar/RequestError.js';
 import { Section } from '../../../lab/sidebar/Section.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
-import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
-import { Ask, useOperations, useOperationsStore } from '../../monitoring/lab/api.js';
-import { useHealing } from './answer.js';
+import { usePolling } from '../../../lab/sidebar/usePolling.js';
+import { ActionButton, useOperations, useOperationsStore } from '../../monitoring/lab/api.js';
+import { useHealing } from './useHealing.js';
 import type * as Rest from '../../../generated/rest.js';
 
 type Fields = Readonly<Record<string, unknown>>;
-type Dealing = Parameters<typeof useChange>[0];
+type ChangeStore = Parameters<typeof useChange>[0];
 
 /** Further messages appear as these are handled. */
-const MOST_SHOWN = 10;
+const MAX_SHOWN = 10;
 
-export function SetAside(): JSX.Element | null {
+export function DeadLetterQueue(): JSX.Element | null {
   const { sight } = useOperations();
   const healing = useHealing();
   const flows = Object.entries(healing.set_aside ?? {}).filter(
@@ -29,7 +29,7 @@ export function SetAside(): JSX.Element | null {
   const total = flows.reduce((sum, [, count]) => sum + count, 0);
   return (
     <Section title="Dead-letter queue" count={total} empty={null}>
-      {flows.slice(0, MOST_SHOWN).map(([flow, count]) => (
+      {flows.slice(0, MAX_SHOWN).map(([flow, count]) => (
         <Item
           key={flow}
           name={flow}
@@ -49,32 +49,32 @@ export function SetAside(): JSX.Element | null {
 function Messages({ flow }: { readonly flow: string }): JSX.Element {
   const store = useOperationsStore();
   const [messages, setMessages] = useState<readonly Rest.SetAside[]>([]);
-  const look = useCallback(async () => {
+  const poll = useCallback(async () => {
     const answer = await store.peek(['deployments', flow, 'set-aside']);
     return () => {
       setMessages((answer as Rest.Responses['listSetAside']).messages);
     };
   }, [store, flow]);
-  const failure = useRepeated(store, look);
+  const failure = usePolling(store, poll);
   /** Reloads right after a change, so that the next click cannot hit a removed message. */
-  const dealing: Dealing = {
+  const reloadingStore: ChangeStore = {
     async change(method, path, body) {
       await store.change(method, path, body);
-      (await look())();
+      (await poll())();
     }
   };
   return (
     <>
-      <Refused refused={failure} />
-      {messages.slice(0, MOST_SHOWN).map(message => (
-        <Letter key={String(message.id)} flow={flow} message={message} store={dealing} />
+      <RequestError refused={failure} />
+      {messages.slice(0, MAX_SHOWN).map(message => (
+        <DeadLetterForm key={String(message.id)} flow={flow} message={message} store={reloadingStore} />
       ))}
     </>
   );
 }
 
 /** Parses an edited message, or returns the error text. */
-function mended(text: string): Fields | string {
+function parseMessage(text: string): Fields | string {
   try {
     const msg: unknown = JSON.parse(text);
     return isObject(msg) ? msg : 'A message must be a JSON object, such as {"payload": …}.';
@@ -83,10 +83,10 @@ function mended(text: string): Fields | string {
   }
 }
 
-function Letter(props: {
+function DeadLetterForm(props: {
   readonly flow: string;
   readonly message: Rest.SetAside;
-  readonly store: Dealing;
+  readonly store: ChangeStore;
 }): JSX.Element {
   const { flow, message, store } = props;
   const original = JSON.stringify(message.msg, null, 2);
@@ -98,7 +98,7 @@ function Letter(props: {
   const isPreview = !message.is_whole && text === original;
   const msg = isPreview
     ? 'This message was too large to store. Enter it again or discard it.'
-    : mended(text);
+    : parseMessage(text);
   return (
     <div className="vgd-ops-letter" data-testid="letter">
       <p>
@@ -117,11 +117,11 @@ function Letter(props: {
         {typeof msg === 'string' ? (
           <span role="status">{msg}</span>
         ) : (
-          <Ask {...run} label="Resend" request={['POST', path, text === original ? {} : { msg }]} />
+          <ActionButton {...run} label="Resend" request={['POST', path, text === original ? {} : { msg }]} />
         )}
-        <Ask {...run} label="Discard" request={['DELETE', path]} />
+        <ActionButton {...run} label="Discard" request={['DELETE', path]} />
       </div>
-      <Refused refused={change.refused} />
+      <RequestError refused={change.refused} />
     </div>
   );
 }

@@ -6,8 +6,8 @@ import type { JSX } from 'react';
 import { reasonOf } from '../../../model/reason.js';
 import type { Belonging } from '../../../model/spaces.js';
 import type { Api } from '../../../lab/api.js';
-import { Copying } from './copying.js';
-import type { Desk, Shareable, Shown } from '../../../lab/spaces.js';
+import { FileCopier } from './fileCopier.js';
+import type { HubActions, Shareable, SpaceItem } from '../../../lab/spaces.js';
 import { SpaceCanvas } from './SpaceCanvas.js';
 import { ShareForm } from './ShareForm.js';
 
@@ -16,8 +16,8 @@ export const PANEL = 'vgd-spaces';
 /** Options for confirmation notifications, which close automatically. */
 export const CONFIRMING = { autoClose: 6000 };
 
-export class LabDesk implements Desk {
-  private readonly copying: Copying;
+export class LabHubActions implements HubActions {
+  private readonly copier: FileCopier;
 
   constructor(
     private readonly app: JupyterFrontEnd,
@@ -25,18 +25,18 @@ export class LabDesk implements Desk {
     private readonly themes: IThemeManager | null,
     private readonly belonging: () => Belonging
   ) {
-    this.copying = new Copying(app.serviceManager.contents, api);
+    this.copier = new FileCopier(app.serviceManager.contents, api);
   }
 
-  shareForm(thing: Shareable): JSX.Element {
-    return <ShareForm {...thing} />;
+  shareForm(item: Shareable): JSX.Element {
+    return <ShareForm {...item} />;
   }
 
   showSpaces(): void {
     this.app.shell.activateById(PANEL);
   }
 
-  showCanvas(shown: Shown): void {
+  showCanvas(shown: SpaceItem): void {
     const { shell } = this.app;
     const id = `vgd-space-${encodeURIComponent(`${shown.space}/${shown.kind}/${shown.name}`)}`;
     if (![...shell.widgets('main')].some(widget => widget.id === id)) {
@@ -64,13 +64,13 @@ export class LabDesk implements Desk {
     });
   }
 
-  bring(space: string, path: string): Promise<string> {
-    return this.copying.bring(space, this.belonging().user, path);
+  copyToGroup(space: string, path: string): Promise<string> {
+    return this.copier.copyToGroup(space, this.belonging().user, path);
   }
 
   private async openCopy(space: string, path: string): Promise<void> {
     const question = `Your copy of ${path} differs from the file in ${space}.`;
-    const own = await this.copying.fetch(space, path, () =>
+    const own = await this.copier.fetch(space, path, () =>
       confirm('Replace your copy?', question, 'Replace', 'Keep mine')
     );
     Notification.info(`This is your copy, in the folder ${space}.`, CONFIRMING);

@@ -2,21 +2,21 @@
 
 import { useEffect, useRef, useState, type JSX } from 'react';
 import { momentText, spanText } from '../../../model/moment.js';
-import type { Happening } from '../model/happenings.js';
+import type { OperationsEvent } from '../model/events.js';
 import { Section } from '../../../lab/sidebar/Section.js';
 import { AlertTools } from './AlertTools.js';
 import { EXTENSIONS, useOperationsStore } from './store.js';
 
 const AT_FIRST = 6;
 
-export function Happenings(props: {
-  readonly happenings: readonly Happening[];
+export function EventList(props: {
+  readonly happenings: readonly OperationsEvent[];
   /** The key of the event to scroll into view. */
   readonly picked: string;
 }): JSX.Element {
   const { happenings, picked } = props;
-  const [most, setMost] = useState(AT_FIRST);
-  const shown = happenings.filter((it, at) => at < most || it.key === picked);
+  const [limit, setLimit] = useState(AT_FIRST);
+  const shown = happenings.filter((it, at) => at < limit || it.key === picked);
   return (
     <Section
       title="Events"
@@ -33,7 +33,7 @@ export function Happenings(props: {
           <button
             type="button"
             onClick={() => {
-              setMost(most * 3);
+              setLimit(limit * 3);
             }}
           >
             Show more ({happenings.length - shown.length})
@@ -44,7 +44,7 @@ export function Happenings(props: {
   );
 }
 
-function Entry(props: { readonly happening: Happening; readonly isPicked: boolean }): JSX.Element {
+function Entry(props: { readonly happening: OperationsEvent; readonly isPicked: boolean }): JSX.Element {
   const { happening, isPicked } = props;
   const { kind, flow, title, sentence, detail, tone, start, end, alert } = happening;
   const store = useOperationsStore();
@@ -75,7 +75,7 @@ function Entry(props: { readonly happening: Happening; readonly isPicked: boolea
           onClick={() => {
             const length = (end ?? Date.now() / 1000) - start;
             const margin = Math.max(length / 4, 60);
-            store.turn({ flow, end: start + length + margin, span: length + 2 * margin });
+            store.select({ flow, end: start + length + margin, span: length + 2 * margin });
           }}
         >
           {momentText(start * 1000)}

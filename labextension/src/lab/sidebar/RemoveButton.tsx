@@ -3,7 +3,7 @@
 import { useState, type JSX, type ReactNode } from 'react';
 import { useIsGuest } from './store.js';
 
-export function Removing(props: {
+export function RemoveButton(props: {
   readonly name: string;
   readonly question: string;
   readonly busy: boolean;
@@ -12,9 +12,9 @@ export function Removing(props: {
   readonly children: ReactNode;
 }): JSX.Element {
   const { name, question, busy, onRemove, children } = props;
-  const [asked, setAsked] = useState(false);
+  const [isConfirming, setConfirming] = useState(false);
   if (useIsGuest()) return <div className="vgd-side-actions">{children}</div>;
-  if (!asked) {
+  if (!isConfirming) {
     return (
       <div className="vgd-side-actions">
         {children}
@@ -22,7 +22,7 @@ export function Removing(props: {
           type="button"
           data-testid="remove"
           onClick={() => {
-            setAsked(true);
+            setConfirming(true);
           }}
         >
           Remove…
@@ -47,7 +47,7 @@ export function Removing(props: {
         autoFocus
         data-testid="remove-no"
         onClick={() => {
-          setAsked(false);
+          setConfirming(false);
         }}
       >
         Cancel

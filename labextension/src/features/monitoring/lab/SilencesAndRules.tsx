@@ -2,13 +2,13 @@
 
 import type { JSX } from 'react';
 import { momentOfDay } from '../../../model/moment.js';
-import { Refused } from '../../../lab/sidebar/Refused.js';
+import { RequestError } from '../../../lab/sidebar/RequestError.js';
 import { Section } from '../../../lab/sidebar/Section.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
-import { Ask } from './Ask.js';
+import { ActionButton } from './ActionButton.js';
 import { EXTENSIONS, useOperations, useOperationsStore } from './store.js';
 
-export function Restraints(): JSX.Element | null {
+export function SilencesAndRules(): JSX.Element | null {
   const { alerts, answers } = useOperations();
   const change = useChange(useOperationsStore());
   const lift = { label: 'Remove', needs: 'deployments:change', change } as const;
@@ -23,12 +23,12 @@ export function Restraints(): JSX.Element | null {
             <p>
               Silenced until {momentOfDay(until * 1000)}: {Object.values(matchers).join(', ')}
             </p>
-            <Ask {...lift} request={['DELETE', ['silences', id]]} />
+            <ActionButton {...lift} request={['DELETE', ['silences', id]]} />
           </li>
         ))}
         {rules}
       </Section>
-      <Refused refused={change.refused} />
+      <RequestError refused={change.refused} />
     </>
   );
 }

@@ -13,12 +13,12 @@ interface FileBrowser extends Widget {
 const RUNNABLE = /\.(ipynb|flow\.json)$/;
 
 /** The path of the notebook or flow selected in the file browser, or empty. */
-export function chosenInBrowser(app: JupyterFrontEnd): string {
-  return allChosenInBrowser(app).find(path => RUNNABLE.test(path)) ?? '';
+export function selectedInBrowser(app: JupyterFrontEnd): string {
+  return allSelectedInBrowser(app).find(path => RUNNABLE.test(path)) ?? '';
 }
 
 /** The paths of all items selected in the file browser. */
-export function allChosenInBrowser({ shell }: JupyterFrontEnd): string[] {
+export function allSelectedInBrowser({ shell }: JupyterFrontEnd): string[] {
   const all = [...shell.widgets('left'), ...shell.widgets('right')];
   const browser = all.find((widget): widget is FileBrowser => 'selectedItems' in widget);
   const items = [...(browser?.selectedItems() ?? [])];
@@ -26,7 +26,7 @@ export function allChosenInBrowser({ shell }: JupyterFrontEnd): string[] {
 }
 
 /** The path of the notebook or flow in the active tab, or empty. */
-export function openInFront({ shell }: JupyterFrontEnd): string {
+export function activePath({ shell }: JupyterFrontEnd): string {
   const { currentWidget: widget } = shell;
   const path = widget instanceof DocumentWidget ? widget.context.localPath : '';
   return RUNNABLE.test(path) ? path : '';

@@ -5,7 +5,7 @@ import { ownerOf } from '../../../model/spaces.js';
 
 export type Tone = 'bad' | 'warn' | 'good' | 'plain';
 
-export interface Happening {
+export interface OperationsEvent {
   readonly key: string;
   readonly kind: 'alert' | 'incident' | 'revision';
   /** Empty for an event about a worker or the platform. */
@@ -20,12 +20,12 @@ export interface Happening {
   readonly alert?: Rest.Alert;
 }
 
-interface WithHappenings {
-  readonly happenings: readonly Happening[];
+interface WithEvents {
+  readonly happenings: readonly OperationsEvent[];
 }
 
-export type Alerts = Pick<Rest.Responses['listAlerts'], 'silences' | 'problems'> & WithHappenings;
-export type History = Partial<Rest.History> & WithHappenings;
+export type Alerts = Pick<Rest.Responses['listAlerts'], 'silences' | 'problems'> & WithEvents;
+export type History = Partial<Rest.History> & WithEvents;
 
 /** Here and below, the answer is absent when its request has failed or has not been made. */
 export function parseAlerts(answer?: Rest.Responses['listAlerts']): Alerts {
@@ -34,7 +34,7 @@ export function parseAlerts(answer?: Rest.Responses['listAlerts']): Alerts {
   return { happenings: [...firing, ...resolved].map(parseAlert), silences, problems };
 }
 
-function parseAlert(alert: Rest.Alert): Happening {
+function parseAlert(alert: Rest.Alert): OperationsEvent {
   const { id, name, severity, since } = alert;
   return {
     key: `alert ${id} ${since}`,
@@ -54,7 +54,7 @@ export function parseHistory(answer?: Rest.History): History {
   return { ...answer, happenings: answer?.revisions.map(parseRevision) ?? [] };
 }
 
-function parseRevision(item: Rest.History['revisions'][number]): Happening {
+function parseRevision(item: Rest.History['revisions'][number]): OperationsEvent {
   const { flow, revision, verdict, created, text: sentence } = item;
   const owner = ownerOf(item.owner);
   return {
@@ -75,12 +75,12 @@ function parseRevision(item: Rest.History['revisions'][number]): Happening {
 }
 
 /** The events of a flow (of all, if empty) in a time range: ongoing first, then the newest. */
-export function happeningsIn(
-  all: readonly Happening[],
+export function eventsIn(
+  all: readonly OperationsEvent[],
   flow: string,
   start: number,
   end: number
-): Happening[] {
+): OperationsEvent[] {
   return all
     .filter(it => (!flow || it.flow === flow) && it.start <= end && (it.end ?? end) >= start)
     .sort((a, b) => Number(b.end === null) - Number(a.end === null) || b.start - a.start);

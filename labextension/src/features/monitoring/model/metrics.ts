@@ -13,7 +13,7 @@ export const SERIES = {
 } as const;
 export const NODE_ERRORS = 'vgd_node_errors_per_second';
 
-export type Level = keyof typeof SERIES;
+export type Metric = keyof typeof SERIES;
 
 /** The worst flows come first. */
 export type Overview = Pick<Rest.Responses['getOperations'], 'total' | 'flows' | 'problems'>;

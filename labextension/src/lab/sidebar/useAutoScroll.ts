@@ -5,7 +5,7 @@ import { useLayoutEffect, useRef, type RefObject, type UIEvent } from 'react';
 /** The distance in pixels that still counts as the end. */
 const NEAR = 20;
 
-export function useFollowing<Box extends HTMLElement>(
+export function useAutoScroll<Box extends HTMLElement>(
   content: unknown
 ): { readonly ref: RefObject<Box>; readonly onScroll: (event: UIEvent) => void } {
   const ref = useRef<Box>(null);

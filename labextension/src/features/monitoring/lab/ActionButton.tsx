@@ -4,7 +4,7 @@ import type { JSX } from 'react';
 import type { Change } from '../../../lab/sidebar/useChange.js';
 import { useOperations } from './store.js';
 
-export function Ask(props: {
+export function ActionButton(props: {
   readonly label: string;
   /** A tooltip. */
   readonly title?: string;
