@@ -3,16 +3,16 @@
 The tabs that have community nodes (`vgd_kernel.engine.planning.islands`) run in one Node.js
 process, under Node-RED's own runtime, with its core nodes, wires, hooks and contexts. Python still
 decides what starts and stops, and runs the nodes that Node-RED lacks. The process starts only when
-a flow needs it, and its code is not confined.
+a flow needs it, and its code is not sandboxed.
 
 - Types: `packages` finds the installed packages, `catalogue` offers their types to the registry,
-  and `guest_classes` and `forms` generate a class and a form for each.
-- Running: `companion` owns the process, `flat_flow` is what it is given to run, and `seats` tracks
-  its nodes and their messages. `culprits` decides which node to leave out after a crash.
-- Bridges to the run: `reports` (messages, counts and errors), `recalls` (context values)
-  and `web` (HTTP and WebSockets).
-- `user_folder` finds the nodes beside a flow, and `renewals` keeps the credentials they change.
-  `outlines` and `literals` read their types without running them.
+  and `node_classes` generates a class, a form and help for each.
+- Running: `sidecar` supervises the process, `flat_flow` builds the flow that it runs, and
+  `hosted_nodes` tracks its nodes and their messages, and disables those that crash it.
+- Bridges to the run: `reports` (messages, counts and errors), `context_bridge` (context values) and
+  `web` (HTTP and WebSockets).
+- `user_folder` finds the nodes next to a flow, and `renewals` stores the credentials they change.
+  `outlines` and `js_literals` read their types without running them.
 - `palette`: searching npm and installing packages, starting at `palette.manager`.
 """
 

@@ -23,14 +23,14 @@ if TYPE_CHECKING:
 
 
 class Catalogue:
-    """Looks at its folders whenever it is asked, so that nothing has to be restarted.
+    """The node types in the package folders. It rescans on changes, so no restart is needed.
 
     Attributes:
-        installation: The folders, and Node.js.
+        installation: The package folders and Node.js.
     """
 
     def __init__(self, installation: Installation, *, reads_nodes_dir: bool = False) -> None:
-        """Take the places, and whether the first is a folder that `in_folder` has come across."""
+        """``reads_nodes_dir`` means that `in_folder` discovered the first folder."""
         self._reads_nodes_dir = reads_nodes_dir
         self._may_run = not reads_nodes_dir
         self._own: frozenset[str] = frozenset()
@@ -99,7 +99,7 @@ class Catalogue:
         )
 
     def needed(self, names: Iterable[str]) -> dict[str, Package]:
-        """Return what Node.js loads for some packages: also plugins, and what subflows contain."""
+        """Return the packages to load for these: also plugins and subflow dependencies."""
         installed, wanted = self.packages(), list(names)
         for name in wanted:
             inner = (self._classes.get(kind) for kind in self._inner_types.get(name, ()))
@@ -108,7 +108,7 @@ class Catalogue:
 
     @property
     def classes(self) -> Mapping[str, type[Guest]]:
-        """Type name to class; the classes of a package stay the same while it does."""
+        """The node classes by type. A package's classes are reused until it changes."""
         with self._reading:
             packages = self.packages()
             if packages is not self._read_of:
@@ -122,7 +122,7 @@ class Catalogue:
 
     @property
     def broken(self) -> Mapping[str, str]:
-        """Package to why its types are not known, as of the last look at `classes`."""
+        """The load error of each package, as of the last access to `classes`."""
         return self._unread | self._broken
 
     def versions(self) -> Mapping[str, str]:
@@ -159,7 +159,7 @@ class Catalogue:
             may_run = self._may_run or package.name not in self._own
             description = describe(package, self.installation, may_run=may_run) or outline(package)
         except PlatformError as error:
-            if str(error) not in self._broken.values():  # that Node.js is missing is said once
+            if str(error) not in self._broken.values():  # report a missing Node.js only once
                 self._broken[package.name] = str(error)
             return {}
         if not description["types"]:
@@ -170,7 +170,7 @@ class Catalogue:
         return guest_classes(package, description, self)
 
     def host(self, view: RunView) -> Host:
-        """Return what plays these types in a run."""
+        """Return the host that runs these types in a run."""
         from vgd_kernel.features.community.companion import Companion
 
         return Companion(self, view)

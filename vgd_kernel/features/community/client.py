@@ -1,4 +1,4 @@
-"""The calls of a `Client` about installed node packages."""
+"""The `Client` methods for managing installed node packages."""
 
 from __future__ import annotations
 

@@ -1,10 +1,10 @@
-"""The Node.js process that runs the islands of one run; implements `model.catalog.community.Host`.
+"""Supervises the Node.js sidecar that runs a run's community nodes and their tabs.
 
-It runs while there is a hosted node or a standing package. Each message from Python is a task of
-the run until Node.js has handled all that came of it, so queue limits and acknowledgements between
-workers cover it. When the process dies or hangs another one starts with the same nodes and gets
-what was not acknowledged, in order; a message, node or package that is to blame (`culprits`) shows
-the reason and is left out.
+It implements `model.catalog.community.Host`, and runs while there is a hosted node or an
+always-loaded package. Each message from Python is a task of the run until Node.js has handled all
+resulting messages, so queue limits and acknowledgments between workers cover it. If the process
+dies or hangs, a new one starts with the same nodes and receives the unacknowledged messages in
+order. The message, node or package at fault (see `hosted_nodes`) shows the reason and is skipped.
 """
 
 from __future__ import annotations
@@ -47,17 +47,16 @@ if TYPE_CHECKING:
     from vgd_kernel.features.community.packages import Package
 
 CLOSE_S = 17.0
-"""How long Node.js has to end: Node-RED gives its nodes 15 s to close."""
+"""The timeout for Node.js to exit. Node-RED gives its nodes 15 s to close."""
 
 STEADY_S = 30.0
-"""A process that has lived so long is restarted without delay."""
+"""A process that has run this long is restarted without delay."""
 
 
 class Companion:
-    """All methods on the loop of the run."""
+    """The Node.js process of one run. Call all methods on the run's event loop."""
 
     def __init__(self, catalogue: Catalogue, view: RunView) -> None:
-        """Take the packages and the run; nothing is started."""
         self._catalogue, self._view = catalogue, view
         self._loop = asyncio.get_running_loop()
         self._numbers = itertools.count(1)
@@ -78,10 +77,10 @@ class Companion:
         self._watching: WatchState | None = None
         self._idle_answers: deque[asyncio.Future[bool]] = deque()
 
-    # what the engine calls
+    # Engine interface
 
     def admit(self, node: Node | None, ctx: PlatformContext) -> Receive | None:
-        """Take a node that starts; Node.js hears of it in `changed`."""
+        """Register a starting node. It is deployed to Node.js in `changed`."""
         seat = self._seats.by_id[ctx.id] = Seat(node, ctx, next(self._numbers))
         ctx.on_close(partial(self._dismiss, seat))
         ctx.on_room(partial(self._on_room, seat))
@@ -106,7 +105,7 @@ class Companion:
         return None if seat.is_config else receive
 
     def changed(self) -> None:
-        """Bring Node.js in line with the run."""
+        """Synchronize Node.js with the run's current nodes."""
         if self._supervisor is None or self._supervisor.done():
             if not self._seats.by_id and not self._standing():
                 return
@@ -131,7 +130,7 @@ class Companion:
             self._tell("watch", now.ports, now.heard, *flags)
 
     async def is_idle(self) -> bool:
-        """Ask Node.js whether its nodes work on messages."""
+        """Return whether no node in Node.js is processing a message."""
         if self._process is None:
             return True
         answer = self._loop.create_future()
@@ -161,10 +160,10 @@ class Companion:
         del self._seats.by_id[seat.ctx.id]
         self._on_room(seat, True)
 
-    # the life of processes
+    # Process lifecycle
 
     async def _supervise(self) -> None:
-        """Keep a process running while there are guests."""
+        """Keep a process running while there are hosted nodes."""
         quarters = self._quarters = Quarters(self._catalogue.installation)
         self._claim_early()
         restarts = Restarts(STEADY_S)
@@ -189,7 +188,7 @@ class Companion:
             self._quarters = None
             await quarters.close()
             self._deployed.set()
-        if self._needs_process():  # guests have come meanwhile
+        if self._needs_process():  # nodes were added in the meantime
             self._supervisor = None
             self.changed()
 
@@ -208,7 +207,7 @@ class Companion:
             self._view.log("error", f"Could not load {names}: {reason}")
 
     async def _run_process(self, quarters: Quarters) -> Ending | None:
-        """Run one process; return its end, or None when it was asked to end."""
+        """Run one process. Return how it exited, or None if it was asked to stop."""
         environment = self._view.process_environment()
         if self._catalogue.installation.runtime() is None:
             self._view.log(
@@ -252,9 +251,9 @@ class Companion:
         return None if self._is_leaving else ending
 
     def _directory(self, user_folder: Path | None) -> Path | None:
-        """Return the working directory of Node.js: that of the run's other nodes.
+        """Return the working directory for Node.js, which is that of the run's other nodes.
 
-        It was the user directory once, and stays that for flows whose files lie only there.
+        It used to be the user directory, and still is for flows whose files exist only there.
         """
         folder, seats = self._view.folder(), self._seats.by_id
         entries = [(seats[id], entry) for id, entry in self._view.entries().items() if id in seats]
@@ -293,7 +292,7 @@ class Companion:
         wanted = self._catalogue.needed(names) | standing
         needed = {k: v for k, v in wanted.items() if k in names or v not in self._left_out}
         if any(self._loaded.get(name, package) != package for name, package in needed.items()):
-            self._is_leaving = True  # Node.js cannot forget the version that it has loaded
+            self._is_leaving = True  # Node.js cannot unload the old version
             self._view.spawn(self._leave(process))
             return
         process.silence_s = LOADING * self._silence_s
@@ -323,7 +322,7 @@ class Companion:
             reason = f"Node.js {ending.reason} in its code. Update or remove it."
             self._leave_out([self._loaded[suspect.name]], reason)
 
-    # what Node.js says
+    # Calls from Node.js
 
     def _on_deployed(self, number: int, failures: dict[str, str], unmet: dict[str, str]) -> None:
         if number != self._deployment or self._is_leaving or self._process is None:
@@ -403,13 +402,13 @@ class Companion:
         self._regulate()
 
     def _regulate(self) -> None:
-        """Stop reading while a flow is full, which stops Node.js; never while it owes an answer."""
+        """Apply backpressure by not reading from Node.js, unless a response is pending."""
         if self._process is not None:
             owes = bool(self._deliveries) or self._is_leaving or not self._deployed.is_set()
             self._process.read(owes or not self._full)
 
     async def ask_admin(self, method: str, path: str, body: str = "", type: str = "") -> Any:
-        """Answer a request of a node's own form, by the routes that its package has for that."""
+        """Forward a request from a node's original form to its package's admin routes."""
         if self._standing().keys() - self._loaded.keys():
             self.changed()
         await self._deployed.wait()

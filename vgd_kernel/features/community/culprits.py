@@ -21,26 +21,31 @@ _FUNCTION = re.compile(r"Function node(?: \w+)?:(.+?)(?: \[|:\d+:\d+)")
 
 @dataclass(frozen=True, slots=True)
 class Culprit:
-    """An ``input`` (by the number of its delivery), a ``node`` (by id) or a ``package``."""
+    """An ``input`` (by delivery number), a ``node`` (by ID) or a ``package``."""
 
     kind: str
     name: str
     node: str = field(default="", compare=False)
-    """Where an input was."""
+    """The node that was processing an input."""
 
 
 class Culprits:
-    """Remembers the suspects of one run."""
+    """Identifies the code that crashed or hung Node.js, so that the next process can skip it.
+
+    ``scripts/blame.js`` writes a *mark* that names the code it called last, and a hung process
+    prints its stack. A process can also be killed from outside, so an exit counts against a suspect
+    only the second time. A hang counts immediately. Each mark costs a write, so messages on wires
+    inside Node.js are marked only for a while after a failure.
+    """
 
     def __init__(self) -> None:
-        """Begin without any."""
         self._suspected: Counter[Culprit] = Counter()
         self.has_failed = False
 
     def judge(
         self, ending: Ending, mark: str, packages: Iterable[Package]
     ) -> tuple[Culprit | None, bool]:
-        """Return the suspect, if there is one, and whether it is to be left out from now on."""
+        """Return the suspect, if any, and whether to skip it from now on."""
         kind, _, name = mark.partition("\n")[0].partition(" ")
         is_marked, self.has_failed = self.has_failed, True
         if kind == "input":
@@ -62,7 +67,7 @@ class Culprits:
 
 
 def package_in(stack: str, packages: Iterable[Package]) -> str:
-    """Return the name of the package whose file stands first in a stack; empty when none does."""
+    """Return the name of the first package in a stack trace, or an empty string."""
     text = stack.replace("\\", "/")
     places = [(text.find(f"{p.folder.as_posix()}/{p.script}"), p.name) for p in packages]
     return min((place for place in places if place[0] >= 0), default=(0, ""))[1]

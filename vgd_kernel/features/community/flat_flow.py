@@ -1,8 +1,8 @@
-"""What Node-RED's runtime is given of a run: a flat flow, with stand-ins for Python's nodes.
+"""Builds the flat flow that Node-RED's runtime runs, with stand-ins for Python's nodes.
 
-Pure. Subflows are expanded already, so ids are the same on both sides; each tab or instance becomes
-a tab. Python decides what restarts: a node that has started anew gets another ``_vgd.start``, which
-Node-RED takes for a change.
+Subflows are already expanded, so IDs are the same on both sides, and each tab or instance becomes a
+tab. Python decides what restarts: a restarted node gets a new ``_vgd.start``, which Node-RED treats
+as a change. This module does no I/O.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ from vgd_kernel.model.runtime.folders import FlowFolder
 CORE_PACKAGE = "node-red"
 
 CORE_CONFIGS = frozenset({"tls-config", "http proxy", "mqtt-broker"})
-"""Config nodes that both sides may use; Node.js gets a twin of each that its nodes name."""
+"""Config node types that both sides can use. Node.js gets a copy of those that it needs."""
 
 NO_TAB = "vgd-no-tab"
-"""Holds nodes that stand on no tab, which Node-RED would not start."""
+"""The tab for nodes that have none, which Node-RED would not start."""
 
 _STAND_IN = "vgd-stand-in"
 _LEFT_OUT = frozenset({"credentials", "vgd", "x", "y", "wires"})
@@ -32,11 +32,11 @@ _LEFT_OUT = frozenset({"credentials", "vgd", "x", "y", "wires"})
 def flat_flow(
     view: RunView, marks: Mapping[str, Mapping[str, Any]]
 ) -> tuple[list[Entry], dict[str, Any]]:
-    """Return entries for Node-RED, each after those that it uses, and their credentials by id.
+    """Return the entries for Node-RED in dependency order, and their credentials by ID.
 
     Args:
         view: The run.
-        marks: `Seat.mark` of each node that Node.js runs.
+        marks: The `HostedNode.mark` of each node that Node.js runs.
     """
     entries, containers = view.entries(), view.containers()
     flat = {id: _hosted(entry, marks[id]) for id, entry in entries.items() if id in marks}
@@ -94,7 +94,7 @@ def _in_start_order(flat: Mapping[str, Entry]) -> list[Entry]:
 
 def _hosted(entry: Entry, mark: Mapping[str, Any]) -> Entry:
     own = {key: value for key, value in entry.items() if key not in _LEFT_OUT} | {"_vgd": mark}
-    if "wires" not in entry:  # Node-RED knows config nodes by their having no place
+    if "wires" not in entry:  # Node-RED treats nodes without a position as config nodes
         return own
     if entry["type"].startswith(SUBFLOW_PREFIX):
         own = {"id": entry["id"], "type": "junction", "name": entry.get("name", ""), "_vgd": mark}
@@ -129,7 +129,7 @@ def _twin(entry: Entry, folder: FlowFolder, *, is_shared: bool) -> Entry:
             key: str(Path(folder.locate(path)).absolute()) for key, path in files.items() if path
         }
     if entry["type"] == "mqtt-broker" and is_shared:
-        # a broker drops one of two clients with the same id; announcements are Python's to make
+        # A broker drops one of two clients with the same ID. Only Python sends announcements.
         twin |= {"birthTopic": "", "closeTopic": "", "willTopic": ""}
         if twin.get("clientid"):
             twin["clientid"] = f"{twin['clientid']}-nodejs"

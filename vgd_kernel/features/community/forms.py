@@ -16,10 +16,9 @@ _BLOCKED = DOCUMENT_FIELDS | {"credentials"}
 
 
 class OwnForm:
-    """The form of one type, as ``describe.js`` has found it."""
+    """Converts a type's original HTML form, as ``describe.js`` reports it, into JSON Schema."""
 
     def __init__(self, facts: Mapping[str, Any]) -> None:
-        """Read the HTML."""
         self._facts = facts
         self._page = LexborHTMLParser(facts["form"])
         self._inputs = self._by_field("[id]", "id")
@@ -79,7 +78,7 @@ class OwnForm:
             return schema | {"default": default, "x-vgd": hint}
         if type(value) in (int, float) and kind in ("", "number", "range"):
             return schema | {"type": "number"}
-        # Node-RED's forms write numbers as texts, and its files hold both
+        # Node-RED's forms store numbers as strings, and flow files contain both
         schema |= {
             "anyOf": [{"type": "string"}, {"type": "number"}],
             "default": "" if value is None else value,
@@ -115,7 +114,7 @@ class OwnForm:
         return own or words.capitalize()
 
     def _text(self, element: LexborNode) -> str:
-        """Return what a person reads in an element, in English where the form is translated."""
+        """Return an element's visible text, in English if the form is translated."""
         keys = [each.attributes.get("data-i18n") for each in (element, *element.css("[data-i18n]"))]
         texts = dict.fromkeys(self._facts["texts"].get(key, "") for key in keys)
         return " ".join((" ".join(texts).strip() or element.text()).split())

@@ -1,4 +1,4 @@
-"""A node class for each type of an npm package: palette entry, form, help, labels and ports."""
+"""Generates a node class for each type of an npm package: palette entry, form and help."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ if TYPE_CHECKING:
     from vgd_kernel.features.community.catalogue import Catalogue
 
 PLAIN_COLOR = "#DDDDDD"
-"""Of a type whose form has no colour, or names one in words."""
+"""The color of a type that declares none, or uses a color name."""
 
 ICON_BYTES = 32_768
-"""Largest icon that travels with the palette; Node-RED's are 40 by 60 pixels."""
+"""The largest icon that is sent with the palette. Node-RED's are 40 by 60 pixels."""
 
 _IMAGES = {".svg": "svg+xml", ".png": "png", ".gif": "gif"}
 
@@ -36,12 +36,12 @@ _IMAGES = {".svg": "svg+xml", ".png": "png", ".gif": "gif"}
 class CommunityNode(Guest):
     """A node of an npm package; its fields take any value, as Node-RED's runtime does."""
 
-    # a package's field may be called like one of ours: only its own names count
+    # A package's field may have the same name as one of ours, so only aliases are accepted.
     model_config = ConfigDict(populate_by_name=False)
     catalogue: ClassVar[Catalogue]
 
     def examine(self, service: FindService) -> Iterable[tuple[str, Exception]]:
-        """Say how to get Node.js when there is none."""
+        """Report a missing Node.js, with installation advice."""
         try:
             self.catalogue.installation.nodejs()
         except NoNodeJsError as error:
@@ -54,7 +54,7 @@ class CommunityNode(Guest):
 def guest_classes(
     package: Package, description: Mapping[str, Any], catalogue: Catalogue
 ) -> dict[str, type[Guest]]:
-    """Return the classes of a package by type; ``description`` is what ``describe.js`` says."""
+    """Return a package's node classes by type, given the output of ``describe.js``."""
     return {
         type_name: _guest_class(type_name, facts, package, catalogue)
         for type_name, facts in description["types"].items()
@@ -120,7 +120,7 @@ def _spec(
 
 
 def _color(css: str) -> str:
-    """Return a colour of CSS as ``#RRGGBB``."""
+    """Convert a CSS color to ``#RRGGBB``."""
     css = css.strip().upper()
     if match := re.fullmatch(r"#([0-9A-F]{3})[0-9A-F]?", css):
         return "#" + "".join(digit * 2 for digit in match[1])

@@ -13,7 +13,7 @@ _DEEPEST = 60
 
 
 def markdown(html: str) -> str:
-    r"""Return headings, paragraphs, lists, links and code; of all else the text alone.
+    r"""Convert a node's HTML help to Markdown: headings, paragraphs, lists, links and code.
 
     >>> markdown("<p>Sends <code>a</code>.</p><ul><li>one</li></ul>")
     'Sends `a`.\n\n- one'

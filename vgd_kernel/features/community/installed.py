@@ -1,4 +1,4 @@
-"""Joins the settings to the community nodes that they name; the entry point ``vgd.guests``."""
+"""Creates the catalog and the palette manager from settings (entry point ``vgd.guests``)."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def community_types(
 def palette_manager(
     settings: Settings, catalogue: Catalogue | None = None, *, installs_in_user_folder: bool = False
 ) -> PaletteManager:
-    """Return what installs the community nodes of the user or space; see `PaletteManager`."""
+    """Return the `PaletteManager` for the user or space."""
     from vgd_kernel.features.community.palette.manager import PaletteManager
     from vgd_kernel.features.community.palette.npm import find_npm
 

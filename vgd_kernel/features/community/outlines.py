@@ -1,6 +1,6 @@
-"""The node types of a package that must not run yet, as far as its files spell them out.
+"""Reads a package's node types statically, for packages whose code must not run yet.
 
-The result has the shape of ``scripts/describe.js``'s. What a form computes is left open.
+The result has the same shape as that of ``scripts/describe.js``, without computed values.
 """
 
 from __future__ import annotations

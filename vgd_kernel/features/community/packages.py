@@ -1,7 +1,7 @@
-"""The npm packages with nodes that lie in a folder, and what their forms declare.
+"""Finds the Node-RED packages in a folder, and reads the node types that they declare.
 
-Forms are scripts, so Node.js reads them (``scripts/describe.js``); what it finds is kept in a file
-for each version of a package, and from then on nothing starts Node.js for a palette.
+Forms are scripts, so Node.js evaluates them (``scripts/describe.js``). The result is cached in a
+file per package version, so later palette loads do not start Node.js.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.process import run
 
 DESCRIBE_S = 60.0
-"""Longest time for the forms of one package; each script of them has a second."""
+"""The timeout for all forms of one package. Each of their scripts gets one second."""
 
 _DESCRIBE = SCRIPTS / "describe.js"
 _HAS_PERMISSIONS = (22, 13)
@@ -32,11 +32,11 @@ class Package:
     """An installed package.
 
     Attributes:
-        name: As npm knows it.
+        name: Its npm name.
         version: Its version.
-        folder: Where it lies.
-        modified_ns: When its ``package.json`` or a form was last written.
-        has_nodes: False for one that has plugins alone.
+        folder: Its location.
+        modified_ns: When its ``package.json`` or a form was last modified.
+        has_nodes: False if it has only plugins.
         script: The file name of a node that is only a script and a form. Such a node is named by
             its path, which npm would not accept, and has no version.
     """
@@ -50,7 +50,7 @@ class Package:
 
     @property
     def source(self) -> Path:
-        """What Node.js loads: the folder, or the single script."""
+        """The path that Node.js loads: the folder, or the single script."""
         return self.folder / self.script
 
 
@@ -64,7 +64,7 @@ def package_at(folder: Path) -> Package | None:
         forms = [(folder / path).with_suffix(".html") for path in sets.values()]
         name, version = str(manifest["name"]), str(manifest.get("version", ""))
     except (OSError, ValueError, LookupError, TypeError, AttributeError):
-        return None  # Node-RED passes over it, too
+        return None  # Node-RED skips it too
     written_ns = max(map(modified_ns, (file, *forms)))
     return Package(name, version, folder.resolve(), written_ns, bool(sets))
 
@@ -114,7 +114,7 @@ def read_only(
 def describe(
     package: Package, installation: Installation, *, may_run: bool = True
 ) -> Mapping[str, Any]:
-    """Return what ``describe.js`` says of a package; empty if it would have to run and may not.
+    """Return the ``describe.js`` output for a package. Without ``may_run``, only if cached.
 
     Raises:
         PlatformError: It is not in the cache, and there is no Node.js or that fails.
@@ -134,7 +134,7 @@ def describe(
         raise PlatformError(
             f"Could not read the forms of {package.name} ({reason}). Reinstall the package."
         ) from None
-    with suppress(OSError):  # a folder that is only read: the next process asks again
+    with suppress(OSError):  # read-only folder: the next process tries again
         file.parent.mkdir(parents=True, exist_ok=True)
-        file.write_bytes(output)  # half of it is no JSON, and is made again
+        file.write_bytes(output)  # a partial write is invalid JSON, and is redone
     return description

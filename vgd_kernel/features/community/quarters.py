@@ -1,4 +1,4 @@
-"""What the companion of one run has on the machine: a folder, sockets, paths of the port."""
+"""The temporary files, sockets and HTTP routes of one run's Node.js sidecar."""
 
 from __future__ import annotations
 
@@ -18,14 +18,13 @@ from vgd_kernel.services.nodejs.process import Launch
 from vgd_kernel.system.sockets import private_address
 
 LOADING = 3
-"""So many times the usual silence is allowed while packages load, which blocks Node.js."""
+"""The factor for the heartbeat timeout while packages load, which blocks Node.js."""
 
 
 class Quarters:
-    """Outlives the restarts of Node.js, so that the port stays open meanwhile."""
+    """A sidecar's resources. They outlive Node.js restarts, so the port stays open."""
 
     def __init__(self, installation: Installation) -> None:
-        """Make the folder."""
         self._installation = installation
         self._folder = tempfile.TemporaryDirectory(prefix="vgd-node-", ignore_cleanup_errors=True)
         self._mark = Path(self._folder.name, "mark")
@@ -83,13 +82,13 @@ class Quarters:
         return self._relays["web"].handover.attach(launch)
 
     def mark(self) -> str:
-        """Return whose code the last process had called when it ended; see `culprits`."""
+        """Return the name of the code that the last process called last; see `CrashAnalyzer`."""
         with suppress(OSError):
             return self._mark.read_text("utf-8", errors="replace")
         return ""
 
     def relay(self, name: str) -> Relay:
-        """Return what leads to the server ``web`` or ``admin``."""
+        """Return the relay to the ``web`` or ``admin`` server."""
         return self._relays[name]
 
     def claim(self, claim: Sequence[Any], server: HttpServer) -> None:
@@ -101,7 +100,7 @@ class Quarters:
         self._routes.claim(claim, server)
 
     async def close(self) -> None:
-        """Give everything back."""
+        """Release the routes and sockets, and delete the folder."""
         self._routes.close()
         for relay in self._relays.values():
             relay.close()

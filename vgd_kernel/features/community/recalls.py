@@ -19,16 +19,15 @@ _LOOK_S = 0.1
 
 
 class Recalls:
-    """The contexts of a run while a process has them; see `vgd_kernel.engine.state.context_loans`.
+    """Lends a run's contexts to a process until `close`; see `engine.state.context_loans`.
 
     Attributes:
-        process: Set by who starts it.
+        process: Set by the code that starts the process.
     """
 
     process: NodeProcess
 
     def __init__(self, view: RunView, journal: Path) -> None:
-        """Lend the contexts until `close`."""
         self._journal = journal
         self._lent = view.lend_contexts(self._recall, self._remove)
         self._loop, self._thread = asyncio.get_running_loop(), threading.get_ident()
@@ -41,7 +40,7 @@ class Recalls:
         return {**self._lent.handlers(), "context.recalled": self._on_recalled}
 
     def close(self) -> None:
-        """Take what the process had journaled and not saved; it is gone."""
+        """After the process has exited, recover the unsaved values from its journal."""
         if not self._is_closed:
             self._is_closed, codec = True, Codec()
             with suppress(FileNotFoundError):
@@ -59,7 +58,7 @@ class Recalls:
         self._recall(*place)
 
     def _recall(self, *place: str) -> None:
-        """Hold up the caller until Node.js has answered; nodes read contexts synchronously."""
+        """Block until Node.js has responded, because nodes read context synchronously."""
         if threading.get_ident() != self._thread and self._loop.is_running():
             asyncio.run_coroutine_threadsafe(self._recall_on_loop(*place), self._loop).result()
             return
@@ -70,7 +69,7 @@ class Recalls:
                 self.close()
                 return
             if time.monotonic() > until_s:
-                self._overdue = number  # nobody waits again before this is answered
+                self._overdue = number  # do not block again until this is answered
         if self._answered < number and place[2:]:
             raise FlowError(
                 f'The context value "{place[2]}" is in Node.js, which does not respond. '

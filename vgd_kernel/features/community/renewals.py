@@ -1,4 +1,4 @@
-"""Keeps the credentials that packages change while they run, such as OAuth refresh tokens.
+"""Stores the credentials that packages change at run time, such as OAuth refresh tokens.
 
 ``vgd serve`` writes them to its credentials file (`CredentialsFile`). Other runs get credentials
 from something that cannot change, such as a revision. There, a renewal is kept in the machine's
@@ -46,7 +46,6 @@ class Renewals:
     """The renewed credentials of one run; the other end is ``scripts/credentials.js``."""
 
     def __init__(self, view: RunView, secrets_folder: Path) -> None:
-        """Take the run and the folder of the secret store; nothing is read yet."""
         self._view = view
         self._store = SecretStore(secrets_folder, installed())
         self._deployed: dict[str, Values] = {}
@@ -83,7 +82,7 @@ class Renewals:
         return {id: self._current[id] for id in deployed}
 
     def renew(self, id: str, values: Values) -> None:
-        """Keep the new credentials of a node."""
+        """Store the new credentials of a node."""
         if not isinstance(values, dict) or self._current.get(id) == values:
             return
         is_running = id in self._deployed

@@ -1,4 +1,4 @@
-"""What hosted nodes send and report, done in the run as if Python's own nodes had done it."""
+"""Applies the messages, statuses, errors and logs from Node.js nodes to the Python run."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from vgd_kernel.services.nodejs.process import Handlers
 _FILLS: dict[str, StatusFill] = {"gray": "grey", **{fill: fill for fill in get_args(StatusFill)}}
 _SHAPES = get_args(StatusShape)
 _LIVE: WeakKeyDictionary[HttpResponse, ObjectValue] = WeakKeyDictionary()
-"""The responses of Node.js, by what stands for them in Python."""
+"""The Node.js response objects, keyed by their Python proxies."""
 
 
 class NodeJsError(FlowError):
@@ -30,13 +30,12 @@ class NodeJsError(FlowError):
     """
 
     def __init__(self, text: str, code: Any = "") -> None:
-        """Keep text and code."""
         super().__init__(text)
         self.code = code
 
 
 class Reports:
-    """The handlers for all that needs no memory."""
+    """The stateless handlers for calls from Node.js."""
 
     def __init__(
         self,
@@ -44,7 +43,7 @@ class Reports:
         context: Callable[[str], PlatformContext | None],
         tell: Callable[..., None],
     ) -> None:
-        """Take the run, what finds the context of a node, and what calls Node.js."""
+        """``context`` looks up a node's context by ID, and ``tell`` calls Node.js."""
         self._view, self._context, self._tell = view, context, tell
 
     def handlers(self) -> Handlers:
@@ -93,7 +92,7 @@ class Reports:
     def _status(self, id: str, status: dict[str, Any], words: str) -> None:
         if (ctx := self._context(id)) is not None:
             fill, shape, text = (status.pop(key, UNDEFINED) for key in ("fill", "shape", "text"))
-            if words:  # people see the words; status nodes get the key, as in Node-RED
+            if words:  # users see the translation; status nodes get the key, as in Node-RED
                 status["text"], text = text, words
             ctx.status(
                 _FILLS.get(to_text(fill), ""),
@@ -112,7 +111,7 @@ class Reports:
             ctx.log(text, level=level)
 
     def _message(self, msg: Message) -> Message:
-        """Return a message as core nodes take it: a plain one, whose request they can answer."""
+        """Return a plain message whose HTTP request Python's core nodes can respond to."""
         if type(msg) is not dict:
             msg = dict(msg)
         response = msg.get("res")
@@ -138,7 +137,7 @@ class Reports:
 
 
 def with_live_parts(msg: Message) -> Message:
-    """Return a message for Node.js, which finds its own request and response in it again."""
+    """Return a message for Node.js, with its original request and response restored."""
     response = msg.get("res")
     if isinstance(response, HttpResponse) and response in _LIVE:
         return {**msg, "req": None, "res": _LIVE[response]}

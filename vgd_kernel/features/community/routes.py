@@ -1,4 +1,4 @@
-"""The palette manager: packages of community nodes, of this server's user or of their space."""
+"""REST routes of the palette manager, for the packages of this server's user or space."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class PackagesHandler(VGDHandler):
 
     @allowed("palette:read")
     async def get(self, question: str) -> None:
-        """Answer a question that changes nothing; its arguments are the query."""
+        """Handle a read-only request, whose arguments are the query parameters."""
         manager = await self._manager(question, READING)
         arguments = {
             name: ",".join(self.get_query_arguments(name)).split(",")
@@ -68,7 +68,7 @@ class PackagesHandler(VGDHandler):
 
     async def _manager(self, question: str, questions: Sequence[str]) -> PaletteManager:
         if self.get_query_argument("space", ""):
-            await self.platform()  # where that is elsewhere, the request is handed on
+            await self.platform()  # forwards the request if that is another process
         if question not in questions:
             raise PackageError(
                 f"Unknown request {question[:40]!r} for {self.request.method}; expected one of "

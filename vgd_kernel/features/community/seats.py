@@ -1,4 +1,4 @@
-"""The hosted nodes of one run and the messages in their hands, whichever process plays them."""
+"""Tracks the nodes that Node.js runs and their pending messages, across crashes."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ from vgd_kernel.model.telemetry.events import StatusFill
 from vgd_kernel.services.nodejs.process import Ending
 
 MOST_ENDS = 3
-"""A message is given up when so many processes have ended over it and nobody was to blame."""
+"""A message fails after this many processes have died with it and no cause was found."""
 
 MOST_HANGS = 2
-"""A node is left out when it has hung on so many messages: each time all others had to wait."""
+"""A node is disabled after hanging on this many messages, as each hang blocks all others."""
 
 _READ_PYTHON_VALUES = frozenset({
     "change", "csv", "file", "http request", "http response", "json", "split", "switch",
@@ -38,11 +38,11 @@ class Seat:
 
     Attributes:
         node: None for a subflow instance.
-        start: Grows with each start of any guest.
+        start: A counter that increases whenever any hosted node starts.
         is_ready: Node.js has started it.
-        failure: Why it does not run; empty when it does, or may yet.
-        is_banned: It is not given to Node.js again until it starts anew.
-        hangs: On how many messages it has hung.
+        failure: The reason that it is not running. Empty if it is running or still starting.
+        is_banned: It is not deployed to Node.js again until it is restarted.
+        hangs: The number of messages on which it has hung.
     """
 
     node: Node | None
@@ -60,11 +60,10 @@ class Seat:
 
     @property
     def is_config(self) -> bool:
-        """Whether it is a config node."""
         return self.node is not None and self.node.spec.config
 
     def mark(self) -> dict[str, Any]:
-        """Return what Node.js is told of it beside its entry."""
+        """Return the metadata that Node.js gets with the node's entry."""
         node = self.node
         uses = [] if node is None else [field for field, _, _ in config_references(type(node))]
         mark = {"package": self.package, "start": self.start, "uses": uses}
@@ -80,9 +79,9 @@ class Delivery:
     """A message that Node.js has not acknowledged.
 
     Attributes:
-        is_sent: The present process has got it.
-        ends: How many processes have had it, and ended for no known reason.
-        parts: Counts what the present process has sent for it; see `engine.delivery.part_ids`.
+        is_sent: The current process has received it.
+        ends: The number of processes that had it and exited for an unknown reason.
+        parts: Counts what the current process has sent for it; see `engine.delivery.part_ids`.
     """
 
     seat: Seat
@@ -93,21 +92,20 @@ class Delivery:
     parts: dict[int, int] = dataclasses.field(default_factory=dict)
 
     def give_up(self, reason: str) -> None:
-        """Make it an error of its node."""
+        """Fail the message with an error of its node."""
         if not self.acknowledged.done():
             self.acknowledged.set_exception(NodeJsError(reason))
 
 
 class Seats:
-    """Shows at the nodes what goes wrong with them.
+    """The hosted nodes of one run. Reports their failures as node statuses and errors.
 
     Attributes:
-        by_id: The guests.
-        deliveries: By number, oldest first.
+        by_id: The nodes.
+        deliveries: The unacknowledged messages by number, oldest first.
     """
 
     def __init__(self, view: RunView) -> None:
-        """Begin without any."""
         self._view = view
         self._noticed: list[Seat] = []
         self.by_id: dict[str, Seat] = {}
@@ -124,7 +122,7 @@ class Seats:
         return [seat for seat in self.by_id.values() if seat.package == package]
 
     def notice(self, fill: StatusFill = "", text: str = "") -> None:
-        """Show at all nodes why they wait for Node.js; without arguments take that away."""
+        """Show on all nodes why they are waiting for Node.js. Without arguments, clear it."""
         seats = [seat for seat in self.by_id.values() if not seat.failure]
         seats = [seat for seat in seats if isinstance(seat.node, Guest)] or seats
         for seat in seats:
@@ -133,7 +131,7 @@ class Seats:
         self._noticed = seats if text else []
 
     def show(self, seat: Seat, reason: str) -> None:
-        """Show a reason at a node; that of a config node, which is not drawn, at its users too."""
+        """Show an error on a node, and for a config node also on the nodes that use it."""
         seat.ctx.error(reason)
         seat.ctx.status("red", "ring", reason)
         if seat.is_config:
@@ -143,7 +141,7 @@ class Seats:
                     user.ctx.status("red", "ring", f"{name}: {reason}")
 
     def ban(self, seats: Iterable[Seat], reason: str) -> None:
-        """Leave nodes out."""
+        """Disable nodes until they are restarted."""
         for seat in seats:
             if not seat.is_banned:
                 seat.is_banned = True
@@ -159,11 +157,11 @@ class Seats:
                 delivery.give_up(reason)
 
     def started(self, failures: Mapping[str, str], unmet: Mapping[str, str]) -> None:
-        """Take note that Node.js has started all nodes that it could.
+        """Record that Node.js has started all nodes that it could.
 
         Args:
-            failures: Why it could not, by the node's id.
-            unmet: What a package asks of Node.js or Node-RED in vain, by its name.
+            failures: The start errors, by node ID.
+            unmet: The unmet Node.js or Node-RED version requirements, by package name.
         """
         entries = self._view.entries()
         for id, seat in self.admitted().items():
@@ -195,7 +193,7 @@ class Seats:
             self.show(seat, unreachable or advice)
 
     def _unreachable_config(self, guest: Guest, entry: Entry) -> str:
-        """Say so when a node names a config node that Node.js does not have; else nothing."""
+        """Return an error if a node uses a config node that Node.js does not have."""
         for field, kind, _ in config_references(type(guest)):
             id = entry.get(field)
             is_pythons = isinstance(id, str) and id not in self.by_id and kind not in CORE_CONFIGS
@@ -208,7 +206,7 @@ class Seats:
         return ""
 
     def blame(self, ending: Ending, suspect: Culprit | None, *, is_guilty: bool) -> None:
-        """Give up or leave out what has ended a process; see `culprits`."""
+        """Fail the message, or disable the nodes, that crashed a process."""
         reason = f"Node.js {ending.reason}"
         guilty = suspect if is_guilty else None
         seats = self.of(**{guilty.kind: guilty.name}) if guilty and guilty.kind != "input" else []

@@ -30,14 +30,13 @@ from vgd_kernel.system.tasks import cancel_and_wait
 logger = logging.getLogger(__name__)
 
 STEADY_S = 30.0
-"""A process that has lived so long is restarted without delay."""
+"""A process that has run this long is restarted without delay."""
 
 
 class SettingsServer:
-    """Declare its layers, then `start` it."""
+    """Runs middleware and login functions from settings.js. Add layers, then `start` it."""
 
     def __init__(self, installation: Installation, file: Path) -> None:
-        """Start nothing yet."""
         self._installation, self._file = installation, file
         self._folder = tempfile.TemporaryDirectory(prefix="vgd-node-", ignore_cleanup_errors=True)
         self._address = private_address(self._folder.name, "settings")

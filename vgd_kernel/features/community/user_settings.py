@@ -1,4 +1,4 @@
-"""What a user directory's ``settings.js`` means for Node-RED's runtime; no I/O."""
+"""Node-RED runtime settings and package rules from a user's ``settings.js``; no I/O."""
 
 from __future__ import annotations
 

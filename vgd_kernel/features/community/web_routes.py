@@ -41,7 +41,7 @@ class WebRoutes:
     """Outlives the restarts of Node.js, so that its routes answer 503 meanwhile."""
 
     def __init__(self, web: Relay, admin: Relay) -> None:
-        """Take what leads to ``RED.httpNode`` and ``RED.httpAdmin``."""
+        """``web`` and ``admin`` relay to ``RED.httpNode`` and ``RED.httpAdmin``."""
         self._web, self._admin = web, admin
         self._releases: dict[tuple[str, str], Callable[[], None]] = {}
         self._next_start = asyncio.Event()
@@ -66,8 +66,8 @@ class WebRoutes:
             try:
                 self._releases[kind, path] = self._add(kind, path, app, server)
             except FlowError:
-                # a WebSocket server does not say its path, and so claims all; those of dashboards
-                # lie below their pages, and two runs of one kernel may have one each
+                # A WebSocket server does not report its path, so it claims all paths. Dashboards
+                # have theirs below their pages, and two runs of one kernel may have one each.
                 if path or all(other == "admin" for other, _ in self._releases):
                     raise
 

@@ -1,4 +1,4 @@
-"""WebSockets of Node.js: it gets the connection itself where possible, else each message."""
+"""Passes WebSocket connections to Node.js, or relays each message where that is impossible."""
 
 from __future__ import annotations
 
@@ -27,7 +27,6 @@ class Handover:
     """
 
     def __init__(self) -> None:
-        """Start without a channel."""
         self._ends: Sequence[socket.socket] = ()
 
     def attach(self, launch: Launch) -> Launch:

@@ -1,3 +1,3 @@
-"""The commands of this feature."""
+"""The ``vgd palette`` command."""
 
 TASKS = {"extend": ("palette",)}

@@ -49,7 +49,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Do it; 1 when a package was not installed."""
+    """Run the verb. Returns 1 if a package was not installed."""
     with _manager(arguments.space) as ask:
         match arguments.verb:
             case "search":
@@ -156,10 +156,10 @@ def _wants_scripts(package: Json, arguments: argparse.Namespace) -> bool:
 
 
 def confirm(question: str, arguments: argparse.Namespace) -> None:
-    """Ask a person, unless ``--yes`` is given.
+    """Prompt for confirmation, unless ``--yes`` was given.
 
     Raises:
-        PackageError: Nobody can be asked, or the answer is no.
+        PackageError: There is no terminal, or the user declined.
     """
     if arguments.yes:
         return

@@ -1,1 +1,1 @@
-"""The objects of this feature in a notebook."""
+"""Notebook support for community nodes: the palette manager of the canvas."""

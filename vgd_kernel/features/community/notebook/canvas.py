@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def attach(backend: CanvasBackend) -> None:
-    """Add the questions ``packages.NAME``; see `community.palette.manager`."""
+    """Add the ``packages.NAME`` request handlers; see `community.palette.manager`."""
     backend.questions.add(
         {f"packages.{name}": partial(_ask, name) for name in (*READING, *CHANGING)}
     )

@@ -1,1 +1,1 @@
-"""Community nodes for people: finding packages on npm, installing them, their original forms."""
+"""The palette manager: searches npm, installs packages and serves their original forms."""

@@ -10,4 +10,4 @@ class PackageError(FlowError):
 
 
 class InstallCancelledError(PackageError):
-    """A person cancelled an installation."""
+    """The user canceled an installation."""

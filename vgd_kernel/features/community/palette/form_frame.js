@@ -7,7 +7,7 @@
 (() => {
   const { page, entries, edit, stubs, dark, port } = window.vgd;
 
-  /** Stands for a secret that is set; its value never comes to a page. */
+  /** The placeholder for a stored secret, whose value is never sent to a page. */
   const HIDDEN = '••••••••';
 
   const items = new Map([['editor-language', 'en-US']]);
@@ -61,7 +61,7 @@
     );
   }
 
-  /** What the editor asks of its own server; undefined for all else. */
+  /** Answer the editor's requests to its own server. Returns undefined for other paths. */
   function ownAnswer(path, accept) {
     const [first, second, third] = path.split('/');
     if (first === 'locales') return page.messages[second] ?? {};
@@ -227,7 +227,7 @@
     RED.utils.getNodeIcon = () => 'data:,'; // of the hidden palette and workspace
     const { registerType, setNodeList, import: importNodes } = RED.nodes;
     let sets = [];
-    // a server would have said which set has which type; here their pages say it
+    // A server would list the types of each set. Here they are collected on registration.
     RED.nodes.setNodeList = list => setNodeList((sets = list));
     RED.nodes.registerType = (type, definition) => {
       const set = sets.find(({ id }) => id === RED._loadingModule);

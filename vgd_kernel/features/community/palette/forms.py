@@ -1,7 +1,7 @@
-"""The files of a node's original form: Node-RED's editor, and the pages of the node's package.
+"""Serves the files for a node's original form: Node-RED's editor and the package's pages.
 
-The form runs in a frame that has no origin and no network (``canvas/OriginalForm.tsx``).
-All that it loads is asked for by question, so it works wherever a canvas does.
+The form runs in a frame with no origin and no network (``canvas/OriginalForm.tsx``). It loads
+everything through canvas requests, so it works wherever a canvas does.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ EDITOR = PackageSpec("@node-red/editor-client", "5.0.7")
 """Node-RED's editor; ``form_frame.js`` is written against this version."""
 
 LARGEST_FILE_BYTES = 8 * 1024 * 1024
-"""Of a file that a form loads; the largest script of the editor has 1 MB."""
+"""The largest file that a form can load. The editor's largest script is 1 MB."""
 
 _LANGUAGE = "en-US"
 
@@ -48,7 +48,7 @@ _RESOURCE = re.compile(r"resources/((?:@[^/]+/)?[^/]+)/(.+)")
 
 
 class OriginalForms:
-    """Reads what original forms need; nothing outside the packages' folders."""
+    """Reads the files of original forms, and nothing outside the package folders."""
 
     def __init__(
         self,
@@ -57,14 +57,13 @@ class OriginalForms:
         runtime: Callable[[], Path | None],
         packages: Callable[[], Mapping[str, Package]] = dict,
     ) -> None:
-        """Take the editor's installer, the palette, and what finds runtime and packages."""
         self._packages = packages
         self._runtime = runtime
         self._editor = editor.path(EDITOR.name)
         self._modules = folder / "node_modules"
 
     def page(self, packages: Sequence[str]) -> Json:
-        """Return what a frame begins with; only ``lacks`` (a package) while there is no editor.
+        """Return a frame's initial content, or only ``lacks`` if the editor is missing.
 
         Keys: ``style``, ``scripts``, ``sets`` (of each file of nodes ``id``, ``module``, ``html``,
         ``isPlugin``), ``messages`` (catalogues by namespace).
@@ -138,7 +137,7 @@ class OriginalForms:
 
 
 def _below(folder: Path, path: str) -> Path | None:
-    """Return a file that lies below a folder and is not too large."""
+    """Return a file if it is inside a folder and not too large."""
     try:
         file = (folder / path).resolve()
         fits = file.is_file() and file.stat().st_size <= LARGEST_FILE_BYTES
@@ -148,7 +147,7 @@ def _below(folder: Path, path: str) -> Path | None:
 
 
 def _style(file: Path) -> str:
-    """Return a style sheet with its fonts and pictures in it."""
+    """Return a style sheet with its fonts and images inlined."""
 
     def inlined(match: re.Match[str]) -> str:
         part = _below(file.parent.parent, f"{file.parent.name}/{match[1]}")

@@ -1,4 +1,4 @@
-"""One installation of some packages, on a thread of its own, as people see it."""
+"""A background task that installs packages and reports its progress."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ logger = logging.getLogger(__name__)
 
 
 class Installation:
-    """Installs packages one after the other; one that fails hinders no other."""
+    """Installs packages one at a time on a thread. A failure does not stop the others."""
 
     def __init__(
         self,
@@ -28,7 +28,7 @@ class Installation:
         scripts: bool,
         ensure_runtime: Callable[[], object] | None = None,
     ) -> None:
-        """Begin at once, with the installer of each package. Node-RED's runtime comes last."""
+        """Start installing immediately. Node-RED's runtime is installed last."""
         self._ensure_runtime = ensure_runtime
         self._installer, self._packages, self._scripts = installer, list(packages), scripts
         self._cancellation = Cancellation()
@@ -38,19 +38,18 @@ class Installation:
         self._listeners: list[Callable[[Json], None]] = []
         self._lock = threading.Lock()
         self._thread = threading.Thread(target=self._run, name="vgd-palette", daemon=True)
-        atexit.register(self.cancel)  # npm has a session of its own, and would go on
+        atexit.register(self.cancel)  # npm runs in its own session, and would outlive us
         self._thread.start()
 
     @property
     def is_running(self) -> bool:
-        """Whether it has not ended."""
         return self._state == "running"
 
     def status(self) -> Json:
-        """Return how far it is.
+        """Return the progress.
 
-        Keys: ``state`` (running, done, failed or cancelled), ``packages`` (as they were asked
-        for), ``text`` (what is being done), ``installed`` (see `Installer.installed`), ``errors``.
+        Keys: ``state`` (running, done, failed or cancelled), ``packages`` (as requested), ``text``
+        (the current step), ``installed`` (see `Installer.installed`), ``errors``.
         """
         return {
             "state": self._state,
@@ -61,16 +60,15 @@ class Installation:
         }
 
     def cancel(self) -> None:
-        """End it, and wait for that; what is installed by then stays."""
+        """Cancel and wait for the thread. Packages that are already installed remain."""
         self._cancellation.cancel()
         self._thread.join(10)
 
     def wait(self, timeout_s: float) -> None:
-        """Wait for its end, so long at most."""
         self._thread.join(timeout_s)
 
     def when_ended(self, listener: Callable[[Json], None]) -> None:
-        """Have the last status told, on any thread."""
+        """Call a listener with the final status, on any thread."""
         with self._lock:
             if self.is_running:
                 self._listeners.append(listener)
@@ -90,7 +88,7 @@ class Installation:
             state = "cancelled"
         atexit.unregister(self.cancel)
         with self._lock:
-            for listener in self._listeners:  # before anybody hears of the end by asking
+            for listener in self._listeners:  # before polling clients see the final state
                 listener({**self.status(), "state": state})
             self._state, self._text = state, ""
 
@@ -109,7 +107,7 @@ class Installation:
             step()
         except InstallCancelledError:
             raise
-        except Exception as error:  # boundary: a person waits for the end
+        except Exception as error:  # boundary: the user is waiting for the result
             if not isinstance(error, VgdError):
                 logger.exception("Failed to install %s", self._packages)
             self._errors.append(str(error) or type(error).__name__)

@@ -1,4 +1,4 @@
-"""Installs packages from npm into a folder, each whole or not at all.
+"""Installs npm packages into a folder, each one atomically.
 
 npm works in a staging folder and puts a package's dependencies below the package itself. One rename
 then moves it into ``node_modules``. So a cancelled or failed installation changes nothing, no
@@ -33,15 +33,15 @@ from vgd_kernel.features.community.settings import PaletteSettings
 from vgd_kernel.system.files import locked, read_json_object, write_atomic
 
 INSTALL_LIMIT_S = 1800.0
-"""Longest run of npm; compiling SQLite takes a quarter of an hour on a Raspberry Pi."""
+"""The timeout for npm. Compiling SQLite takes 15 minutes on a Raspberry Pi."""
 
 _STAGING = ".staging-"
 
 _SKIPPED = "vgdSkippedScripts"
-"""Key of ``package.json``: by package, the install scripts that nobody has agreed to."""
+"""The ``package.json`` key that lists each package's unapproved install scripts."""
 
 Progress = Callable[[str], None]
-"""Hears what is being done, as a few words."""
+"""Receives a short description of the current step."""
 
 
 class Installer:
@@ -59,14 +59,7 @@ class Installer:
         settings: PaletteSettings,
         rules: PackageRules | None = None,
     ) -> None:
-        """Take a folder.
-
-        Args:
-            folder: See the attributes.
-            npm: Finds npm when it is first needed; raises a `VgdError` when there is none.
-            settings: See the attributes.
-            rules: Further limits, from ``settings.js``.
-        """
+        """``npm`` is called lazily and may raise `VgdError`. ``rules`` come from settings.js."""
         self._rules = rules or PackageRules()
         self.folder = folder
         self.settings = settings
@@ -106,17 +99,17 @@ class Installer:
         progress: Progress = lambda text: None,
         cancellation: Cancellation | None = None,
     ) -> Json:
-        """Install a package, or another version of it; return it as `installed` does.
+        """Install a package or another version of it, and return it as `installed` does.
 
         Args:
             package: ``NAME`` or ``NAME@VERSION``.
-            scripts: Run its install scripts and those of its dependencies. Of a package that is
-                installed in just this version, these are the scripts that were skipped then.
+            scripts: Run its install scripts and those of its dependencies. If this version is
+                already installed, run the scripts that were skipped then.
             progress: See `Progress`.
-            cancellation: Can end it.
+            cancellation: Lets another thread cancel the installation.
 
         Raises:
-            PackageError: It is not allowed, or npm failed; nothing has changed.
+            PackageError: It is not allowed, or npm failed. Nothing was changed.
         """
         self._refuse_changes()
         spec = as_allowed(parse_spec(package), self.settings.palette_allow)
@@ -134,7 +127,7 @@ class Installer:
         return next(each for each in self.installed() if each["name"] == spec.name)
 
     def remove(self, name: str) -> None:
-        """Remove a package with all that it brought along.
+        """Remove a package and its dependencies.
 
         Raises:
             PackageError: It is not installed, or its folder cannot be changed.
@@ -163,7 +156,7 @@ class Installer:
             return
         with self._staging() as staging:
             staged = staging / "node_modules" / spec.name
-            if is_present:  # a person has read these very scripts
+            if is_present:  # the user has reviewed exactly these scripts
                 shutil.copytree(self.path(spec.name), staged, symlinks=True)
             else:
                 self._download(spec, staging, scripts, progress, cancellation)
@@ -235,7 +228,7 @@ class Installer:
 
     @contextmanager
     def _changing(self) -> Iterator[Json]:
-        """Give the folder's ``package.json`` to one process at a time, and write it back."""
+        """Lock and yield the folder's ``package.json``, then write it back."""
         path = self.folder / "package.json"
         with locked(self.folder / ".lock"):
             own = {"private": True, **read_json_object(path)}
@@ -245,7 +238,7 @@ class Installer:
 
     @contextmanager
     def _staging(self) -> Iterator[Path]:
-        """Give an empty project on the folder's file system; clear up after killed processes."""
+        """Yield an empty project on the same file system, and remove stale ones."""
         self.folder.mkdir(parents=True, exist_ok=True)
         for old in self.folder.glob(f"{_STAGING}*"):
             with suppress(OSError):
@@ -259,9 +252,9 @@ class Installer:
 
 
 def _take_in_peers(staging: Path, name: str) -> None:
-    """Move the peer dependencies that npm put beside a package below it.
+    """Move the peer dependencies that npm installed next to a package into that package.
 
-    Other packages of nodes stay out: they are installed by their own name, by a person's word.
+    Other node packages are skipped, because the user must install those explicitly.
     """
     modules = staging / "node_modules"
     for peer in manifests.names_in(modules):

@@ -9,14 +9,14 @@ from vgd_kernel.features.community.palette.manifests import Json
 
 
 class Installers:
-    """Chooses the folder for each package.
+    """Combines the installers of a user directory and of the palette's folder.
 
     Attributes:
-        default: Gets the new packages.
+        default: The installer for new packages.
     """
 
     def __init__(self, in_order: Sequence[Installer], default: Installer) -> None:
-        """Take the installers in the order in which their folders are searched for a package."""
+        """``in_order`` lists the installers in the search order of their folders."""
         self._in_order, self.default = in_order, default
 
     def installed(self) -> list[Json]:

@@ -1,6 +1,6 @@
-"""Which package has a node type that is not installed: a flow may say so, or it is well known.
+"""Finds the npm packages that provide a flow's missing node types and modules.
 
-The browser's twin is ``labextension/src/model/packages.ts``; a test keeps their tables equal.
+The browser's version is ``labextension/src/model/packages.ts``. A test keeps their tables equal.
 """
 
 from __future__ import annotations

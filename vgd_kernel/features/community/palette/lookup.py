@@ -1,4 +1,4 @@
-"""What the registry tells of packages before they are installed."""
+"""Searches the npm registry and looks up packages before they are installed."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ from vgd_kernel.features.community.palette.specs import (
 from vgd_kernel.model.catalog.npm_packages import PACKAGES
 
 MOST_PACKAGES = 30
-"""Packages that are looked up, or installed, at a time."""
+"""The most packages that can be looked up or installed in one request."""
 
 LONGEST_SEARCH = 200
-"""Characters of a search text."""
+"""The maximum length of a search string."""
 
 NO_SEARCH = (
     "This registry does not support search, so weekly downloads are unavailable and only "
@@ -32,25 +32,24 @@ NO_SEARCH = (
 NO_WEEKLY_USE = "This registry does not report download counts."
 
 _AT_ONCE = 4
-"""Processes of npm that ask at a time."""
+"""The number of concurrent npm processes."""
 
 _SEARCH = Path(__file__).with_name("search.js")
 
 
 class Lookup:
-    """Asks the registry. Its methods block.
+    """Queries the registry. Its methods block.
 
     A package is a JSON object: see `manifests.describe`, and ``weekly`` (downloads; None when they
     are not known) and ``problem`` (why it cannot be installed; else empty).
     """
 
     def __init__(self, npm: Callable[[], Npm], allowed: Sequence[str]) -> None:
-        """Take what finds npm, and the administrator's list."""
         self._npm = npm
         self._allowed = allowed
 
     def search(self, text: str) -> Json:
-        """Return the ``packages`` that fit a text, and a ``note`` on what could not be had.
+        """Return the matching ``packages``, and a ``note`` about unavailable information.
 
         Raises:
             PackageError: The text is empty or too long.
@@ -132,10 +131,10 @@ class Lookup:
 
 
 def checked(packages: object) -> list[str]:
-    """Return a list of packages, each ``NAME`` or ``NAME@VERSION``.
+    """Validate a list of packages, each ``NAME`` or ``NAME@VERSION``, and return it.
 
     Raises:
-        PackageError: It is none, is empty, or too long.
+        PackageError: It is not a list, is empty or is too long.
     """
     if not isinstance(packages, (list, tuple)) or not 0 < len(packages) <= MOST_PACKAGES:
         count = len(packages) if isinstance(packages, (list, tuple)) else "no list of"

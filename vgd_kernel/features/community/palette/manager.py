@@ -1,4 +1,4 @@
-"""The palette manager: what canvas, REST API and command line ask about packages."""
+"""The palette manager, which handles package requests from the canvas, REST API and CLI."""
 
 from __future__ import annotations
 
@@ -23,26 +23,26 @@ from vgd_kernel.features.community.palette.specs import as_allowed, parse_spec
 from vgd_kernel.features.community.settings import PaletteSettings
 
 LONGEST_WAIT_S = 0.5
-"""How long ``progress`` waits for the end, so that who asks again and again needs no pause."""
+"""How long ``progress`` waits for completion, so that polling clients need no delay."""
 
 
 class Runtime(Protocol):
-    """Where Node-RED's runtime is; see `vgd_kernel.features.community.installation`."""
+    """Locates Node-RED's runtime; see `vgd_kernel.features.community.installation`."""
 
     def runtime(self) -> Path | None:
         """Return its folder; None when it has yet to be installed."""
 
     def ensure_runtime(self) -> Path:
-        """Return its folder, installed first if need be."""
+        """Return its folder, installing it first if necessary."""
 
 
 class PaletteManager:
-    """The packages of one user or space. Questions block; any thread may ask.
+    """Manages the packages of one user or space. Requests block and are thread-safe.
 
     Attributes:
-        installer: Of new packages of nodes.
+        installer: The installer for new node packages.
         may_install: Whether the settings allow any package.
-        installation: The one that runs, or ran last.
+        installation: The current or most recent installation.
     """
 
     def __init__(
@@ -55,15 +55,15 @@ class PaletteManager:
         catalogue: Catalogue | None = None,
         installs_in_user_folder: bool = False,
     ) -> None:
-        """Prepare.
+        """Set up the installers.
 
         Args:
-            folder: The palette's; see `Installer`.
+            folder: The palette's folder; see `Installer`.
             npm: Finds npm.
-            settings: What may be installed.
-            runtime: Node-RED's runtime, which comes with the nodes.
+            settings: The installation restrictions.
+            runtime: Node-RED's runtime, which is installed along with nodes.
             catalogue: Adds the packages of a user directory, and the rules of its ``settings.js``.
-            installs_in_user_folder: New packages go there, where Node-RED finds them too.
+            installs_in_user_folder: Install new packages there, where Node-RED finds them too.
         """
         self._ensure_runtime = runtime.ensure_runtime if runtime else None
         rules = catalogue.installation.user_settings.packages if catalogue else PackageRules()
@@ -73,7 +73,7 @@ class PaletteManager:
         self._installers = Installers(installers, self.installer)
         self.may_install = rules.may_install and bool(settings.palette_allow)
         self.installation: Installation | None = None
-        # whoever may install some nodes may have their forms
+        # A user who may install any node may also install the editor for its forms.
         of_editor = PaletteSettings(palette_allow=("*",) if settings.palette_allow else ())
         self._editor = Installer(folder / "editor", npm, of_editor)
         self._lock = threading.Lock()
@@ -118,7 +118,7 @@ class PaletteManager:
         return ask(**arguments)
 
     async def ask(self, question: str, arguments: Mapping[str, Any]) -> Json:
-        """Answer beside the event loop."""
+        """Run `answer` in a thread."""
         return await asyncio.to_thread(self.answer, question, arguments)
 
     def _list(self) -> Json:

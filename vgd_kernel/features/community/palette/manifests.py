@@ -1,4 +1,4 @@
-"""What a ``package.json`` tells people; anybody may have written it, so no field is trusted."""
+"""Extracts display information from a package's untrusted ``package.json``."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from vgd_kernel.system.files import read_json_object
 Json = dict[str, Any]
 
 LONGEST_TEXT = 300
-"""Characters of a description that are shown."""
+"""The number of characters shown from a description."""
 
 LONGEST_SCRIPT = 10_000
-"""People agree to scripts, so they see more of them."""
+"""The limit for install scripts, which is higher because users must approve them."""
 
 _INSTALL_EVENTS = ("preinstall", "install", "postinstall")
 

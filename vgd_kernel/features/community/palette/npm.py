@@ -1,4 +1,4 @@
-"""Calls npm as the user has configured it: registry, proxy, certificates and log-in are its own."""
+"""Runs npm with the user's configuration: registry, proxy, certificates and login."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from vgd_kernel.services.nodejs.executable import find_nodejs
 from vgd_kernel.system.process import PIPE, kill_group, spawn
 
 LOG_LINES = 12
-"""Lines of npm's complaint that an error repeats."""
+"""The number of npm error lines that are quoted in an error message."""
 
 _OPTIONS = {
     "npm_config_audit": "false",
@@ -55,15 +55,14 @@ _ADVICE = {
 
 
 class Cancellation:
-    """Lets another thread end the processes of one piece of work."""
+    """Lets another thread kill the processes of one installation."""
 
     def __init__(self) -> None:
-        """Begin as not cancelled."""
         self.is_cancelled = False
         self._process: subprocess.Popen[str] | None = None
 
     def cancel(self) -> None:
-        """End the process that runs, and each that would follow."""
+        """Kill the running process, and any that would follow."""
         self.is_cancelled = True
         if (process := self._process) is not None:
             kill_group(process)  # with the compilers that it has started
@@ -75,7 +74,7 @@ class Cancellation:
 
     @contextlib.contextmanager
     def covering(self, process: subprocess.Popen[str]) -> Iterator[None]:
-        """Have a process ended when the work is cancelled, or the block is left by an error."""
+        """Kill a process if the work is canceled or the block raises."""
         self._process = process
         try:
             self.check()
@@ -90,12 +89,12 @@ class Cancellation:
 
 @dataclass(frozen=True, slots=True)
 class Npm:
-    """One npm.
+    """An npm installation.
 
     Attributes:
-        node: The program Node.js.
+        node: The Node.js executable.
         cli: npm's ``npm-cli.js``.
-        environment: Variables of its processes.
+        environment: The environment variables for its processes.
     """
 
     node: Path
@@ -112,18 +111,18 @@ class Npm:
         on_line: Callable[[str], None] | None = None,
         cancellation: Cancellation | None = None,
     ) -> str:
-        """Run npm and return what it printed.
+        """Run npm and return its output.
 
         Args:
-            arguments: Of npm, or of the script.
-            folder: Where it runs.
-            limit_s: After this time it is ended.
-            script: Runs in place of npm.
-            on_line: Gets each line of its log.
-            cancellation: Can end it.
+            arguments: The arguments for npm, or for the script.
+            folder: The working directory.
+            limit_s: The timeout.
+            script: A script to run instead of npm.
+            on_line: Called with each log line.
+            cancellation: Lets another thread kill it.
 
         Raises:
-            PackageError: It failed; the text is the end of a sentence about a package.
+            PackageError: It failed. The message completes a sentence about a package.
         """
         log: deque[str] = deque(maxlen=400)
         with (
@@ -151,7 +150,7 @@ class Npm:
         return printed
 
     def ask(self, arguments: Sequence[str], *, script: Path | None = None) -> Any:
-        """Return the JSON that npm answers a question with; see `run`."""
+        """Run an npm query and return its JSON output; see `run`."""
         options = [] if script else ["--json", "--fetch-retries=0", "--fetch-timeout=15000"]
         with tempfile.TemporaryDirectory() as folder:  # no project's .npmrc counts, as in installs
             (Path(folder) / "package.json").write_text("{}", "utf-8", newline="\n")

@@ -1,9 +1,9 @@
-"""The names of the palette manager's questions; who only hands them on loads nothing else."""
+"""The names of the palette manager's requests, separate so that forwarders import little."""
 
 from __future__ import annotations
 
 READING = ("details", "form", "form-file", "list", "progress", "search")
-"""Questions that change nothing."""
+"""The read-only requests."""
 
 CHANGING = ("add", "add-editor", "cancel", "remove")
-"""Questions that need the permission ``palette:change``."""
+"""The requests that need the ``palette:change`` permission."""

@@ -1,4 +1,4 @@
-"""What people may ask npm for: a package of the registry by name, and the administrator's list."""
+"""Parses ``NAME@VERSION`` package specs, and checks them against the allowlist."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from fnmatch import fnmatchcase
 from vgd_kernel.features.community.palette.errors import PackageError
 
 LONGEST_SPEC = 214
-"""Characters of a name with its version; npm allows as many for a name."""
+"""The maximum length of a spec, which is npm's limit for a name."""
 
 _WORD = r"[A-Za-z0-9][\w.-]*"
 _SPEC = re.compile(rf"((?:@{_WORD}/)?{_WORD})(?:@([\w*^~<>=][\w.*^~<>=|+ -]*))?", re.ASCII)
@@ -30,7 +30,7 @@ class PackageSpec:
     version: str = ""
 
     def __str__(self) -> str:
-        """Return it as npm takes it; with a version, npm never takes a name for a file."""
+        """Return the spec for npm. The version keeps npm from treating the name as a path."""
         return f"{self.name}@{self.version or 'latest'}"
 
 
@@ -54,7 +54,7 @@ def parse_spec(text: object) -> PackageSpec:
 
 
 def is_allowed(name: str, version: str | None, patterns: Sequence[str]) -> bool:
-    """Tell whether a list has a package: in one version, or in any when that is None.
+    """Return whether an allowlist has a package version, or any version if that is None.
 
     >>> is_allowed("node-red-node-ping", "0.3.3", ["node-red-node-*"])
     True
@@ -68,7 +68,7 @@ def is_allowed(name: str, version: str | None, patterns: Sequence[str]) -> bool:
 
 
 def as_allowed(spec: PackageSpec, patterns: Sequence[str]) -> PackageSpec:
-    """Return a package without a version in the one that a list names, if it names one.
+    """Return a spec, with a missing version filled in from the allowlist if it has one.
 
     Raises:
         PackageError: The list does not have the package.

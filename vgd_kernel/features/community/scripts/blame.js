@@ -1,8 +1,8 @@
-// Whose fault it is: packages share this process, and one that fails must not take the others along.
+// Attributes errors and crashes to a node or package, so that one failure does not stop the rest.
 //
-// What a node or a package has begun carries its name through timers and callbacks, so an exception
-// that nobody catches is that node's error, and the process goes on. For what cannot be survived a
-// small file always says whose code was called last; Python reads it when the process is gone.
+// Async context carries the owner through timers and callbacks, so an uncaught exception becomes
+// that node's error and the process keeps running. For fatal failures, a small marker file names
+// the code that was called last. Python reads it after the process has died.
 'use strict';
 const { AsyncLocalStorage } = require('node:async_hooks');
 const fs = require('node:fs');
@@ -24,7 +24,7 @@ const owner = () => current ?? owners.getStore() ?? {};
 /** Note what is about to be called: "input NUMBER ID", "node ID", "package NAME", or "" for nothing. */
 const mark = what => writeSync(marker, `${what}\n`, 0);
 
-/** Mark the messages on wires inside this process too, for a while: its predecessor has failed. */
+/** Also mark the messages on local wires for a while, because the previous process failed. */
 function markAll() {
   isMarkingAll = true;
   setTimeout(() => (isMarkingAll = false), SUSPICION_MS).unref();
@@ -85,7 +85,7 @@ function uncaught(error) {
     border.tell('uncaught', node, name, textOf(error), String(error?.stack ?? ''));
 }
 
-/** `flush` tells what is waiting, so that it does not replace the report of an exception. */
+/** `flush` sends pending reports first, so that they do not overwrite an exception's report. */
 function watch(file, flush) {
   marker = fs.openSync(file, 'w');
   for (const event of ['uncaughtException', 'unhandledRejection'])

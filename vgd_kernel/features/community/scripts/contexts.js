@@ -10,7 +10,7 @@ const border = require('../../../services/nodejs/scripts/border');
 const codec = require('../../../services/nodejs/scripts/codec');
 const nextTurn = require('./turns');
 
-/** See ../flat_flow.py; in Python's ids of scopes there is nothing in its place. */
+/** See ../flat_flow.py. Python's scope IDs omit this part. */
 const NO_TAB = /:?vgd-no-tab$/;
 const SAVE_MS = 2000;
 /** The interval of Node-RED's own file store. */
@@ -34,7 +34,7 @@ let writes = PROMPT_WRITES;
 let writesAt = 0;
 let timer;
 
-/** Packs without lending: a live object stands for itself by a number that stays the same. */
+/** Serializes without lending: a live object is represented by a stable number. */
 const probe = new (class extends codec.Packer {
   last = 0;
   lend(value) {
@@ -158,7 +158,7 @@ function append(key) {
   journalBytes += fs.writeSync(journal, probe.bytes, 0, probe.at, journalBytes);
 }
 
-/** Save some keys, and all that the journal has, which then begins anew. */
+/** Save some keys and all journaled ones, then truncate the journal. */
 function save(keys) {
   for (const key of keys) key.save();
   if (!journalBytes) return;
@@ -254,7 +254,7 @@ function saveAll() {
   save([...stores.values()].flatMap(({ scopes }) => [...scopes.values()].flatMap(doubtful)));
 }
 
-/** Hand a key over to Python; without one only update its record, of a scope or of all. */
+/** Hand a key over to Python. Without a key, only save the changes of one scope or of all. */
 function recall(number, store, id, name) {
   const scope = stores.get(store)?.lent.get(id);
   if (store === undefined) saveAll();

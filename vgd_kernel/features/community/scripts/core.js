@@ -1,4 +1,4 @@
-// Node-RED's own nodes: loaded when a flow first has them, and asked whether they still work.
+// Loads Node-RED's core nodes on demand, and detects whether they are still busy.
 'use strict';
 const path = require('node:path');
 const vm = require('node:vm');
@@ -70,7 +70,7 @@ function speedUpFunctions() {
       : createContext(sandbox, options);
 }
 
-/** Return what registers the core types among some entries, and loads their functions' modules. */
+/** Return a function that registers an entry's core type and loads a function node's modules. */
 function loader(fromRuntime, { palette }) {
   const registry = fromRuntime('@node-red/registry');
   const { createNodeApi } = fromRuntime('@node-red/registry/lib/util');

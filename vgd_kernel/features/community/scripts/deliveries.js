@@ -1,9 +1,9 @@
-// Messages in the hands of nodes. Each stay at a node is a *hop*; the flow is idle when none is open.
-// A message from Python is acknowledged when all hops that came of it are over, so that it can be
-// delivered again if this process dies.
+// Tracks the messages that nodes are processing. Each visit to a node is a *hop*, and the flow is
+// idle when no hop is open. A message from Python is acknowledged when all resulting hops have
+// ended, so that it can be redelivered if this process dies.
 //
-// A node says that it is finished by `done`. Old nodes have no `done`, and some have it and never
-// call it: for these, sending the message on counts, or else some time without a word.
+// A node signals completion with `done`. Old nodes lack it, and some never call it. For those, a
+// hop ends when the message is sent on or after a timeout.
 'use strict';
 const blame = require('./blame');
 const core = require('./core');
@@ -15,14 +15,14 @@ const PATIENCE_MS = 30000;
 /** The same for one that is not known to call it. */
 const GRACE_MS = 1000;
 const SWEEP_MS = 250;
-/** Open hops that are searched for the id of a cloned message. */
+/** The most open hops that are searched for the ID of a cloned message. */
 const MOST_SEARCHED = 200;
 
 const waitedFor = new Set();
 let sweeper;
 let openCount = 0;
 
-/** Whether a handler names `done` and never uses it, as those that were copied from a template. */
+/** Whether a handler declares `done` but never uses it, as is common in copied templates. */
 function ignoresDone(handler) {
   const source = String(handler);
   const name = /^[\w\s]*\(\s*\w+\s*,\s*\w+\s*,\s*(\w+)\s*\)/.exec(source)?.[1];
@@ -47,7 +47,7 @@ function sweep() {
 const end = hop => hop.end();
 const endAfterWork = hop => (hop.msg && lateWork.isPending(hop) ? hop.waitFor(1) : hop.end());
 
-/** Also the owner of all that its handler begins; see ./blame.js. */
+/** One message at one node. It also owns the async work that its handler starts (./blame.js). */
 class Hop {
   hasSent = false;
   key = undefined;
@@ -121,7 +121,7 @@ class Hands {
     else hop.end();
   }
 
-  /** The parts of a sequence may share an id: the very object counts, else the oldest. */
+  /** The parts of a sequence may share an ID, so prefer the same object, then the oldest hop. */
   #find(msg, mayBeNew) {
     const owner = blame.owner();
     const own = owner.hands === this && owner.msg !== undefined ? owner : undefined;
@@ -138,7 +138,7 @@ class Hands {
     return mayBeNew ? own : undefined;
   }
 
-  /** The hop that a message which is being sent comes of. */
+  /** Return the hop that caused an outgoing message. */
   causeOf(msg) {
     return this.#find(msg, true);
   }

@@ -1,5 +1,5 @@
-// `node describe.js FOLDER [SCRIPT]`: the node types of a package or a single script, as JSON.
-// A form's script runs in an empty world, where every unknown name is a function that returns itself.
+// `node describe.js FOLDER [SCRIPT]`: prints the node types of a package or script as JSON.
+// Form scripts run in an empty VM context, where each unknown name is a self-returning stub.
 'use strict';
 const fs = require('node:fs');
 const path = require('node:path');
@@ -56,7 +56,7 @@ function messagesOf(set) {
   }
 }
 
-/** What looks up `a.b.c` in the texts of a set, or `PACKAGE/SET:a.b.c` in those of another. */
+/** Return a translator for `a.b.c` in a set's messages, or `PACKAGE/SET:a.b.c` in another's. */
 function translator(own) {
   const catalogues = new Map();
   return key => {
@@ -68,7 +68,7 @@ function translator(own) {
   };
 }
 
-/** The world of a form. Its `$` notes typed inputs, and calls what waits for the page. */
+/** Create a form's VM context. Its `$` records typed inputs and runs ready callbacks. */
 function makeWorld(definitions, typed, translate) {
   const $ = selector => {
     if (typeof selector === 'function' && selector !== anything) selector($);
@@ -86,7 +86,7 @@ function makeWorld(definitions, typed, translate) {
   return world;
 }
 
-/** Run code; a library of the editor's page is one more unknown name. */
+/** Run code, stubbing each undefined name, such as a library of the editor's page. */
 function run(world, code) {
   for (let tries = 0; ; tries++) {
     try {
@@ -188,7 +188,7 @@ function describeType(definition, { world, typed, translate }, form) {
   };
 }
 
-/** The forms, help texts and scripts of a set; scripts may lie in the package's `resources`. */
+/** The forms, help texts and scripts of a set. Scripts may be in the package's `resources`. */
 function partsOf(file) {
   const [forms, helps, scripts] = [new Map(), new Map(), []];
   for (const [, head, body] of (read(file) + localised(file, '.html')).matchAll(SCRIPT)) {
@@ -237,14 +237,14 @@ function describeSet(set) {
   const { forms, helps, scripts } = partsOf(html);
   if (read(folder, sets[set]).includes('registerSubflow')) describeSubflows(set);
   let page = runScripts(scripts, translator(set));
-  // a real library may refuse what an unreal page gives it
+  // A real library may fail on the stubbed page, so retry without libraries.
   const own = scripts.filter(script => !script.isLibrary);
   if (page.errors.length && own.length < scripts.length) {
     const bare = runScripts(own, page.translate);
     if (bare.definitions.size > page.definitions.size) page = bare;
   }
   problems.push(...page.errors.map(error => `${path.basename(html)}: ${error}`));
-  // a form whose script has failed still tells that there is such a type
+  // A form whose script failed still shows that the type exists.
   for (const type of page.errors.length ? forms.keys() : []) {
     const category = forms.get(type).includes('node-config-input-') ? 'config' : '';
     if (!page.definitions.has(type))

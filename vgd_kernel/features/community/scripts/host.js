@@ -1,4 +1,4 @@
-// The islands of a Python run; ../companion.py is the other end.
+// The Node.js sidecar's entry point: runs the tabs with community nodes for ../sidecar.py.
 //
 // Node-RED's own runtime loads, starts, wires and closes their nodes. Errors and statuses go to
 // Python, which knows the catch and status nodes of both sides.
@@ -50,7 +50,7 @@ const settings = {
   nodesDir: [],
   credentialSecret: false,
   disableEditor: true,
-  // flows and secrets are Python's: nothing is kept here
+  // Python stores the flows and secrets, so this storage is empty.
   storageModule: {
     init: nothing,
     getFlows: none,
@@ -63,7 +63,7 @@ const settings = {
     saveSessions: nothing,
     getLibraryEntry: none
   },
-  // else a deployment runs npm, and the runtime speaks to nodered.org
+  // Otherwise a deployment would run npm, and the runtime would contact nodered.org.
   externalModules: {
     autoInstall: false,
     modules: { allowInstall: false },
@@ -116,7 +116,7 @@ function createNodes() {
   const { createNode } = flowUtil;
   RED._.nodes.registerType(`${core.PACKAGE}/${STAND_IN}`, STAND_IN, function (entry) {
     RED._.nodes.createNode(this, entry);
-    this.scope = []; // as a status node it hears nothing here
+    this.scope = []; // as a status node, it receives nothing here
   });
   flowUtil.createNode = async (flow, entry) => {
     const { id, type, _alias, _vgd: mark } = entry;

@@ -1,6 +1,6 @@
-// What a handler has left running: timers, file operations, programs and unanswered requests.
-// Many nodes never call `done`, so a run that ends when it is idle would cut their work off.
-// Watching costs time for every promise, so other runs do without it.
+// Tracks the async work that a handler leaves running: timers, file I/O, programs and requests.
+// Many nodes never call `done`, so a run that stops when idle would cut their work off.
+// Tracking slows down every promise, so other runs do not enable it.
 'use strict';
 const { createHook } = require('node:async_hooks');
 const { subscribe } = require('node:diagnostics_channel');
@@ -20,7 +20,7 @@ const owesResult = hop => !hop.hasSent && hop.hands.node._wireCount > 0;
 const owesDone = ({ hands }) => hands.expectsDone && !hands.isCore;
 const limitMs = hop => (owesResult(hop) ? RESULT_MS : CLEANUP_MS);
 
-/** Add a test of whether something still runs to the present hop, and return its tests. */
+/** Add an is-running check to the current hop, and return the hop's checks. */
 function note(key, isRunning, mayRecur) {
   const hop = blame.owner();
   if (!hop.msg || (hop.hands.isCore && hop.hands.node.type !== 'function')) return undefined;

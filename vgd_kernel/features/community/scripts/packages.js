@@ -1,4 +1,4 @@
-// Loading packages when a flow first needs them, and saying in plain words why one does not load.
+// Loads packages when a flow first needs them, and explains load failures.
 'use strict';
 const fs = require('node:fs');
 const { createRequire } = require('node:module');
@@ -78,7 +78,7 @@ module.exports = (fromRuntime, loadS) => {
     }
   }
 
-  /** The words for a status whose text is a key of a catalogue, as Node-RED's editor shows it. */
+  /** Translate a status whose text is a message key, as Node-RED's editor does. */
   function wordsFor(id, status) {
     if (typeof status?.text !== 'string' || !KEY.test(status.text)) return '';
     const options = { ns: namespaces.get(id), lng: 'en-US', replace: status };
@@ -86,7 +86,7 @@ module.exports = (fromRuntime, loadS) => {
     return typeof words === 'string' ? words : '';
   }
 
-  /** What a package asks of Node.js and Node-RED and does not get; "" when it gets all. */
+  /** Describe a package's unmet Node.js or Node-RED version requirement, or return "". */
   function unmet(name) {
     const { engines, 'node-red': own } = manifests.get(name) ?? {};
     const needs = [

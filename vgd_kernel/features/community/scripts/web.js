@@ -20,7 +20,7 @@ const REQUEST_KEYS = [
   'ip'
 ];
 const METHODS = ['use', 'route', 'all', 'get', 'head', 'post', 'put', 'patch', 'delete', 'options'];
-/** The prefixes of packages, which Express has no way to take back. */
+/** The prefixes that packages have claimed. Express cannot remove them. */
 const prefixes = new Map();
 
 const claim = (kind, path) => border.tell('claim', [kind, path], blame.owner().package ?? '');

@@ -1,8 +1,8 @@
-// Wires between nodes stay in this process; ../../../engine/execution/hosts.py is the other end.
+// Delivers messages on the wires inside Node.js; see ../../../engine/execution/hosts.py.
 //
-// Node-RED routes and clones each message and calls the hooks of packages. Only the last step is
-// ours: a message for a Python node, which has a *stand-in* here, crosses the border. Of the others
-// Python gets counts, and copies where somebody looks. In *step* mode every wire leads through
+// Node-RED routes and clones each message and calls package hooks. Only the last step is replaced:
+// a message for a Python node, which has a *stand-in* here, is sent to Python. For other messages,
+// Python gets counts, and copies if the port is watched. In *step* mode every wire goes through
 // Python, for its breakpoints, hooks, traces and checkpoints.
 'use strict';
 const blame = require('./blame');
@@ -14,7 +14,7 @@ const nextTurn = require('./turns');
 const web = require('./web');
 const { Hands, Hop, openCount } = require('./deliveries');
 
-/** What Python wants of a port beside its count; see `Interest` in model/guests.py. */
+/** The detail that Python requests for a port besides counts; see `Interest` in Python. */
 const [SAMPLES, COPIES, STEPS] = [1, 2, 3];
 /** Samples of a port in each report; after these, the last message of each turn. */
 const MOST_SAMPLES = 100;
@@ -43,7 +43,7 @@ function outgoing(msg) {
   return plain;
 }
 
-/** Tell Python of a message; one that cannot cross is an error of a node. */
+/** Send a message to Python. One that cannot be serialized becomes an error of the node. */
 function cross(node, tell, call, msg) {
   try {
     tell(...call, outgoing(msg));
@@ -52,7 +52,7 @@ function cross(node, tell, call, msg) {
   }
 }
 
-/** Without a status node, only the last status of a node in each report is told. */
+/** Without a status node, only a node's last status in each report is sent. */
 function status(id, describe) {
   statuses.set(id, describe);
   if (watching.isStatusHeard) tellStatuses(border.tell);
@@ -70,7 +70,7 @@ function tellStatuses(tell) {
   }
 }
 
-/** Tell the statuses and counts since the last report. */
+/** Send the statuses and counts since the last report. */
 function report() {
   tellStatuses(border.tellLater);
   if (!uncounted.size) return;
@@ -92,7 +92,7 @@ function acknowledge() {
   if (acknowledged.push(this.number) === 1) border.atTurnEnd(tellAcknowledged);
 }
 
-/** An output, or with the number -1 what a node gets without a wire. */
+/** An output port. Number -1 counts the messages that a node receives without a wire. */
 class Port {
   level = 0;
   #count = 0;
@@ -136,7 +136,7 @@ class Port {
   }
 }
 
-/** A node of the run, as far as wires are concerned. */
+/** The wiring state of one node of the run. */
 class Seat extends Hands {
   ports = [];
   receiver = undefined;
@@ -202,7 +202,7 @@ function deliver(number, node, msg) {
   blame.as(hop, `input ${number} ${node.id}`, run);
 }
 
-/** The number of the message from Python that the one being sent comes of; else 0. */
+/** The number of the message from Python that caused the one being sent, or 0. */
 const causeNumber = () => (cause?.msg && cause.delivery?.number) || 0;
 
 const firstRunning = (node, port) => node.wires[port]?.find(id => node._flow.getNode(id)?.[SEAT]);
@@ -343,7 +343,7 @@ function interceptNodes({ prototype }, { log, util }) {
   if (!log.metric()) prototype.metric = () => false; // it would build a record for every message
 }
 
-/** Make a node one of the run, unless it is. */
+/** Register a node with the run, unless it is already registered. */
 function seat(node, mark) {
   if (!node[SEAT]) Object.defineProperty(node, SEAT, { value: new Seat(node, mark) });
   seats.set(node.id, node[SEAT]);
@@ -359,7 +359,7 @@ async function whileDeploying(work) {
   for (const send of sends) send();
 }
 
-/** Tell whether any node works on a message or waits for a timer. */
+/** Report whether no node is processing a message or waiting for a timer. */
 function tellIdle() {
   const isDue = each => each.isCore && !each.isRemote && core.isDue(each.node);
   report();
