@@ -62,5 +62,5 @@ def load_ipython_extension(shell: Any) -> None:
 
 
 def _jupyter_labextension_paths() -> list[dict[str, str]]:
-    """Tell JupyterLab where the built extension lies."""
+    """Return the location of the built extension, for JupyterLab."""
     return [{"src": "labextension", "dest": "@visualgriddev/labextension"}]

@@ -4,7 +4,7 @@ import sys
 from pathlib import Path
 
 if sys.path[0] == "" or Path(sys.path[0]) == Path.cwd():
-    # a calendar.py beside the notebook is no module of Python's; IPython puts the folder back later
+    # A local calendar.py must not shadow the standard library. IPython restores the path later.
     del sys.path[0]
 
 from vgd_kernel.notebook.kernel import launch

@@ -43,7 +43,7 @@ ServiceT = TypeVar("ServiceT")
 
 
 def secret_store(registry: Registry) -> SecretStore:
-    """Return where this user's secrets are kept."""
+    """Return this user's secret store."""
     settings = read_settings(Path.cwd())
     return SecretStore(secrets_folder(settings), registry, _external(settings))
 
@@ -55,9 +55,9 @@ def _external(settings: Settings) -> ExternalSecrets:
 def check_flow(
     document: FlowDocument, registry: Registry, services: Mapping[type, Any] | None = None
 ) -> tuple[Problem, ...]:
-    """Return every finding about a flow, code in its nodes included; nothing is started.
+    """Return all problems of a flow, including the code in its nodes, without starting it.
 
-    ``services`` take the place of the process's own.
+    ``services`` override the process's own.
     """
     found = check(document, registry, {**runtime_services(), **(services or {})}.__getitem__)
     return (*found, *secret_store(registry).missing(document))
@@ -96,7 +96,7 @@ def open_revisions(settings: Settings | None = None) -> RevisionStore:
 
 
 def job_history(document: FlowDocument, registry: Registry) -> RunHistory | None:
-    """Return what stores the history of a flow, if this process works for the run of a job."""
+    """Return the history recorder for a flow, if this process is part of a job's run."""
     folder = whole_environment().get(FOLDER_VARIABLE)
     if not folder or not Path(folder).is_dir():
         return None
@@ -117,15 +117,14 @@ async def start_run(
     Args:
         document: The flow.
         registry: The node types.
-        options: How to run it; services and context stores are filled in, its environment goes
-            over the process's.
-        state: File (or folder) that keeps node states and contexts from run to run.
-        history: Stores what each node does; see `job_history`.
+        options: The run options. Services and context stores are filled in, and its environment
+            overrides the process's.
+        state: The file or folder that persists node state and context between runs.
+        history: Records what each node does; see `job_history`.
 
     Raises:
-        FlowInvalidError: No node could be started, or with ``strict`` not all of them, which may
-            show only when they start; nothing runs.
-        PlatformError: What is kept cannot be read.
+        FlowInvalidError: No node could start, or with ``strict`` not all of them. Nothing runs.
+        PlatformError: The stored state cannot be read.
     """
     settings = read_settings(Path.cwd())
     folder = state_folder(settings, Path.cwd())
@@ -163,19 +162,19 @@ async def start_run(
 
 
 class Hooks(NamedTuple):
-    """What ``setup(platform)`` in a feature's ``server.py`` returns; every hook is optional.
+    """The optional lifecycle hooks that ``setup(platform)`` in a feature's ``server.py`` returns.
 
     The three start hooks run in rounds, each round in the order of ``requires``. The stop hooks and
     `follow_move` run in the reverse order. Stop hooks also run on a platform that never started.
 
     Attributes:
         before_start: Runs before any feature has started.
-        start: Resumes the work that is stored.
+        start: Resumes the stored work.
         after_start: Runs when all features have started.
         before_stop: Runs before any feature has stopped.
-        stop: Ends its work; what is stored starts again the next time.
-        follow_move: Updates what names a file or folder that has moved.
-        has_work: Tells whether the server must not be shut down as idle.
+        stop: Stops the feature's work. Stored work resumes on the next start.
+        follow_move: Updates the references to a file or folder that has moved.
+        has_work: Returns whether the server must not be shut down as idle.
     """
 
     before_start: Callable[[], Awaitable[object] | None] | None = None
@@ -195,14 +194,14 @@ class Platform:
 
     Attributes:
         settings: See `vgd_kernel.settings`.
-        root: The folder that notebooks and flows are below, resolved.
-        notebook_environment: Variables by which the notebooks of jobs find this server.
-        options: Further arguments of the constructor, for the features that know them.
-        store: What survives a restart.
+        root: The resolved root folder of notebooks and flows.
+        notebook_environment: The variables with which job notebooks find this server.
+        options: Extra constructor arguments, for the features that use them.
+        store: The persistent state.
         revisions: The revisions of flow files.
-        secrets: What nodes get when they start.
-        standing: Whose work may run.
-        servers: Returns the servers that share the state; none while this one is alone.
+        secrets: The secrets that nodes get when they start.
+        standing: Tracks which users' deployments and jobs are still allowed to run.
+        servers: Returns the servers that share the state. Empty for a single server.
     """
 
     def __init__(
@@ -267,16 +266,16 @@ class Platform:
         return self
 
     async def follow_move(self, move: Move) -> None:
-        """Update all that names a file or folder that has moved."""
+        """Update all references to a file or folder that has moved."""
         await asyncio.to_thread(self.revisions.follow_move, move.old, move.new)
         await _run_hooks(self._hooks[::-1], "follow_move", move)
 
     def has_work(self) -> bool:
-        """Tell whether somebody counts on this process: a deployment runs, a job runs or waits."""
+        """Return whether a deployment is running, or a job is running or waiting."""
         return any(hooks.has_work() for hooks in self._hooks if hooks.has_work)
 
     async def stop(self) -> None:
-        """Stop runs and own workers; what is wanted stays, and starts again the next time."""
+        """Stop runs and local workers. The desired state is stored, and resumes on restart."""
         for round in ("before_stop", "stop"):
             await _run_hooks(self._hooks[::-1], round)
         self.revisions.close()

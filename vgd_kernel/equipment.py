@@ -1,6 +1,6 @@
-"""The services that nodes may ask for: each protocol, and what implements it.
+"""Assembles the services that nodes can request, as a map from protocol to implementation.
 
-A feature adds its own by ``services(settings)`` in its ``run_services.py``.
+A feature adds its own with ``services(settings)`` in its ``run_services.py``.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ if TYPE_CHECKING:
 
 @cache
 def runtime_services() -> Mapping[type, Any]:
-    """Return what runs in this process may ask for: protocol to implementation."""
+    """Return the services for runs in this process, by protocol."""
     return make_services(read_settings(Path.cwd()))
 
 
@@ -97,7 +97,7 @@ def _snapshots() -> Variables:
 
 
 def _companions(settings: Settings) -> Sidecars:
-    """Return what starts Node.js for function nodes that name modules."""
+    """Return the service that starts Node.js for function nodes that import modules."""
     from vgd_kernel.services.nodejs.functions.companions import FunctionSidecarFactory
 
     flows, nodejs = settings.flows, settings.nodejs
@@ -111,7 +111,7 @@ def _companions(settings: Settings) -> Sidecars:
 
 
 def _sandboxes(settings: Settings) -> Sandboxes:
-    """Return what runs Python in confined workers."""
+    """Return the service that runs Python in sandboxed workers."""
     from vgd_kernel.services.confinement.service import ForkedSandboxes
 
     service = ForkedSandboxes(whole_environment(), bubblewrap=settings.sandbox.sandbox_bubblewrap)

@@ -24,7 +24,7 @@ class FeatureError(ImportError):
 
 
 class Feature(NamedTuple):
-    """What a feature declares about itself; ``make check`` holds its imports to this.
+    """A feature's declaration. ``make check`` verifies its imports against it.
 
     Attributes:
         requires: The features that it imports. They start before it and stop after it.

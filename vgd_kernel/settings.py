@@ -1,4 +1,4 @@
-"""All settings: the services' own models put together, read from ``vgd.toml`` and ``VGD_*``.
+"""Reads the settings of all services and features from ``vgd.toml`` and ``VGD_*``.
 
 A setting ``NAME`` of any service is the variable ``VGD_NAME`` and, in the table of its service,
 the key ``name`` of ``vgd.toml`` in the server's folder; the environment wins. A job reads the
@@ -53,7 +53,7 @@ PROCESS_VARIABLES = {
     "VGD_RUN_SINCE": "Start time of a job's run, as a Unix timestamp. Set by the job.",
     "VGD_DEVICE_NAME": "Name of the device, for a flow on a device group. Set by the deployment.",
 }
-"""Variables that are no settings of a server: they tell a process where it belongs."""
+"""Variables that are not settings, but give a process its server, job or device."""
 
 _SECRET_PREFIXES = (
     "JUPYTERHUB_", "JPY_", "JUPYTER_TOKEN", "VGD_SERVER_", "VGD_INFLUX_", "VGD_VAULT_RELAY",
@@ -131,13 +131,13 @@ class Settings(_FeatureSettings):
         return next((getattr(table, name) for _, table in self if name in vars(table)), None)
 
     def with_values(self, given: Mapping[str, Mapping[str, Any]]) -> Settings:
-        """Return settings with values from a command line in place of those that are not None.
+        """Return a copy with command-line overrides applied. None values are ignored.
 
         Args:
-            given: Table to name to value.
+            overrides: The values, by table and name.
 
         Raises:
-            PlatformError: A value is wrong; names it.
+            PlatformError: A value is invalid.
         """
         data = self.model_dump(exclude_unset=True)  # what is left at its default stays unset
         for table, values in given.items():
@@ -150,11 +150,11 @@ def read_settings(root: Path, environment: Mapping[str, str] | None = None) -> S
     """Return the settings of a server.
 
     Args:
-        root: Folder of the server, where ``vgd.toml`` may lie.
-        environment: Variables; those of the process when absent.
+        root: The server's folder, which may contain ``vgd.toml``.
+        environment: The variables. Defaults to those of the process.
 
     Raises:
-        PlatformError: The file or a value cannot be read; names it.
+        PlatformError: The file cannot be read, or a value is invalid.
     """
     environment = os.environ if environment is None else environment
     data = _read_file(root / FILE)
@@ -245,10 +245,10 @@ def _read_file(path: Path) -> dict[str, Any]:
 
 
 def state_folder(settings: Settings, root: Path) -> Path:
-    """Return the folder where a server keeps its state.
+    """Return a server's state folder.
 
-    It is the one that is set, else one of the user's, a different one for each server folder; see
-    `vgd_kernel.services.states` for folders that move.
+    Unless it is configured, each root folder gets a separate one in the user's state folder. See
+    `vgd_kernel.services.states` for root folders that move.
     """
     if settings.store.state_dir is not None:
         return settings.store.state_dir.expanduser().resolve()
@@ -297,7 +297,7 @@ def security_folder(settings: Settings) -> Path:
 
 
 def identity_folder(settings: Settings) -> Path:
-    """Return the folder that says who this machine is; it may not be there."""
+    """Return the folder for this machine's certificate and key. It may not exist."""
     folder = settings.cluster.identity
     return security_folder(settings) / "identity" if folder is None else folder.expanduser()
 
@@ -308,7 +308,7 @@ def user_state_folder() -> Path:
 
 
 def whole_environment() -> dict[str, str]:
-    """Return this process's environment variables, for processes of the platform's own."""
+    """Return all environment variables, including secrets, for the platform's own processes."""
     return dict(os.environ)
 
 

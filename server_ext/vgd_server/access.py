@@ -1,4 +1,4 @@
-"""Who may call a handler's method: Jupyter's authentication, its Authorizer, then the roles."""
+"""Authorization decorators for handlers: Jupyter's login, its Authorizer, then the roles."""
 
 from __future__ import annotations
 
@@ -26,31 +26,31 @@ from vgd_server.people import person_of
 MethodT = TypeVar("MethodT", bound=Callable[..., Any])
 
 RESOURCE = "vgd"
-"""What Authorizers know us by."""
+"""The resource name that is passed to Jupyter's Authorizer."""
 
 
 def allowed(permission: str, *, share: str = "") -> Callable[[MethodT], MethodT]:
-    """Let only users call a method who have a permission.
+    """Restrict a handler method to users who have a permission.
 
-    The server's Authorizer must grant the permission's action (``read``, ``write``, ``execute``)
-    on the resource ``vgd``, and one of the user's roles the permission itself. A method that finds
-    the platform in another process is answered by that one.
+    The server's Authorizer must grant the permission's action (``read``, ``write``, ``execute``) on
+    the resource ``vgd``, and one of the user's roles must grant the permission itself. If the
+    platform runs in another process, the request is forwarded there.
 
     Args:
         permission: One of `vgd_kernel.model.rights.PERMISSIONS`.
-        share: The kind of share that opens the method to a hub's guests, who are refused without
+        share: The kind of share that opens the method to a hub's guests, who are rejected without
             it; see `vgd_kernel.features.hub.guests`.
     """
     return _guarded(permission, share, web.authenticated)
 
 
 def allowed_socket(permission: str, *, share: str = "") -> Callable[[MethodT], MethodT]:
-    """Do the same for the opening of a WebSocket, which cannot be sent to a login page."""
+    """Like `allowed`, for opening a WebSocket, which cannot be redirected to a login page."""
     return _guarded(permission, share, ws_authenticated)
 
 
 async def permissions(handler: Any) -> list[str]:
-    """Return what the user of a request may do, in order of name."""
+    """Return the permissions of a request's user, sorted by name."""
     return [name for name in person_of(handler).permissions if await _is_authorized(handler, name)]
 
 
@@ -89,7 +89,7 @@ def _guarded(permission: str, share: str, authenticated: Any) -> Callable[[Metho
                     return await answer if inspect.isawaitable(answer) else answer
                 except ElsewhereError as elsewhere:
                     place = elsewhere.place
-                    self.is_forwarded = True  # the other one writes the audit log
+                    self.is_forwarded = True  # the other server writes the audit log
                     forwarder: Forwarder = self.settings["vgd_forwarder"]
                     if not elsewhere.is_leader:
                         return await forwarder.forward(self, place, who_asks(self, place))
@@ -105,7 +105,7 @@ def _guarded(permission: str, share: str, authenticated: Any) -> Callable[[Metho
 
 
 def refusal(permission: str, *, is_guest: bool = False) -> str:
-    """Return what somebody is told who lacks a permission."""
+    """Return the error message for a missing permission."""
     text = PERMISSIONS[permission].text
     whom = "the administrator of this server"
     if is_guest:

@@ -1,4 +1,4 @@
-"""The extension app: handlers out, the platform started and stopped with the server."""
+"""The Jupyter extension app: registers the handlers, and starts and stops the platform."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from vgd_server.people import HUB_SCOPE
 from vgd_server.routes import routes, server_routes
 
 SETTING = "vgd_platform"
-"""Key of the `PlatformKeeper` in the web application's settings."""
+"""The key of the `PlatformManager` in the web application's settings."""
 
 
 class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no types here
@@ -55,7 +55,7 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         super()._link_jupyter_server_extension(serverapp)
 
     def initialize_settings(self) -> None:
-        """Hand the handlers what they share."""
+        """Create the objects that the handlers share."""
         environment = whole_environment()
         drop_secret_variables()
         isolate_tls_errors()
@@ -78,11 +78,11 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
             app.io_loop.add_callback(getattr(app, "_post_start", start))
 
     def _log_with_the_server(self, settings: Callable[[], Settings]) -> None:
-        """Have the server's log get what the platform says: notices of jobs stand there."""
-        with contextlib.suppress(PlatformError):  # the start of the platform tells of it
+        """Send the platform's log, which includes job notifications, to the server's log."""
+        with contextlib.suppress(PlatformError):  # reported when the platform starts
             as_json = settings().telemetry.log_format == "json"
             log_deployments(on=as_json)
-            if as_json and not isinstance(self.serverapp, HeadlessApp):  # its owner writes the log
+            if as_json and not isinstance(self.serverapp, HeadlessApp):  # the parent logs
                 handler = json_handler()
                 handler.setLevel(self.serverapp.log_level)  # its logger lets everything through
                 self.serverapp.log.handlers = [handler]
@@ -99,7 +99,7 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
     def _read(self, environment: dict[str, str]) -> Settings:
         settings = read_settings(self.root, environment)
         if HUB_SCOPE in environment.get("JUPYTERHUB_OAUTH_CLIENT_ALLOWED_SCOPES", ""):
-            # this hub says who has which role, and so who has none
+            # This hub assigns all roles, so users without one get no default roles.
             return settings.with_values({"rights": {"default_roles": ()}})
         return settings
 
@@ -110,11 +110,11 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         self.handlers.extend(server_routes())
 
     async def _start_jupyter_server_extension(self, serverapp: Any) -> None:
-        """Take up deployments and jobs of before; a server without them loses no time."""
+        """Resume the stored deployments and jobs. Returns quickly if there are none."""
         await self.settings[SETTING].begin()
 
     def current_activity(self) -> bool:
-        """Tell Jupyter Server not to end itself as idle (``shutdown_no_activity_timeout``)."""
+        """Prevent an idle shutdown (``shutdown_no_activity_timeout``) while there is work."""
         return bool(self.settings[SETTING].has_work())
 
     async def stop_extension(self) -> None:

@@ -1,4 +1,4 @@
-"""What the handlers share: the platform, bodies, query arguments, errors as JSON."""
+"""The base class of the REST handlers: request parsing, platform access and JSON errors."""
 
 from __future__ import annotations
 
@@ -47,19 +47,17 @@ class NamesFields(Protocol):
 
 
 class BodyError(FlowError):
-    """A request body that is not what the route takes.
+    """A request body is invalid for its route.
 
     Attributes:
         problems: One object per wrong field: ``field`` and ``text``.
     """
 
     def __init__(self, text: str, problems: list[dict[str, str]]) -> None:
-        """Keep the text and the problems."""
         super().__init__(text)
         self.problems = problems
 
     def field_problems(self) -> list[dict[str, str]]:
-        """Return `problems`."""
         return self.problems
 
 
@@ -70,7 +68,7 @@ BodyT = TypeVar("BodyT", bound=Body)
 
 
 class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no types here
-    """Base of the REST handlers. Every method is decorated with its authorisation."""
+    """The base class of the REST handlers. Every method has an authorization decorator."""
 
     auth_resource = "vgd"
     is_forwarded = False
@@ -84,7 +82,7 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
             await keeper.await_leader(self.election_deadline_s)
         platform: Platform = await keeper.get()
         person = person_of(self)
-        # a space asks itself under its account's name, which may be that of a person without rights
+        # A space calls itself under its account name, which may match a user without permissions.
         is_person = person.space or not has_token(self.identity_provider, self)
         if is_person and not person.is_partial:
             platform.standing.note(person.username, person.permissions)
@@ -133,7 +131,7 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
     def query_number(
         self, name: str, default: float, *, most: float | None = None, unit: str = ""
     ) -> float:
-        """Return a number of the query, at least 0 and at most ``most``.
+        """Return a numeric query parameter, clamped between 0 and ``most``.
 
         With a ``unit`` it is a duration in that unit, and may also be written like ``1h30m``.
 
@@ -153,10 +151,10 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
         return number if most is None else min(number, most)
 
     def path_number(self, name: str, text: str) -> int:
-        """Return a whole number that stands in the path.
+        """Return an integer path parameter.
 
         Raises:
-            FlowError: It is none, so nothing is there.
+            FlowError: It is not an integer (404).
         """
         if not text.isdecimal():
             raise _PathError(f"Invalid {name} {text!r} in the path. It must be an integer.")
@@ -168,7 +166,7 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
         self.finish(json.dumps(data))
 
     def send_error(self, status_code: int = 500, **kwargs: Any) -> None:
-        """Give VGD's errors the status that says whose fault they are."""
+        """Use the HTTP status that a `VgdError` declares."""
         error = (kwargs.get("exc_info") or (None, None))[1]
         if isinstance(error, VgdError):
             status_code = error.http_status
@@ -182,14 +180,14 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
         self.finish(json.dumps(reply))
 
     def on_finish(self) -> None:
-        """Tell features of a request that changed something, or tried to."""
+        """Notify features of a request that changed something, or tried to."""
         super().on_finish()
         if (permission := self._changing_permission) and not self.is_forwarded:
             for after_change in hooks("after_change"):
                 after_change(self, permission)
 
     def log_exception(self, kind: Any, error: Any, trace: Any) -> None:
-        """Log stack traces of bugs only; VGD's errors are answers."""
+        """Log stack traces only for bugs, because a `VgdError` is an ordinary response."""
         if not isinstance(error, VgdError):
             super().log_exception(kind, error, trace)
 

@@ -66,7 +66,7 @@ class FileIntake:
         return taken
 
     async def close(self) -> None:
-        """Stop handing secrets on."""
+        """Stop copying secrets to the platform."""
         await self._tasks.close()
 
     def _file(self, path: str) -> Path:
@@ -147,7 +147,7 @@ def _is_last_chunk(model: dict[str, Any], path: str) -> bool:
 
 
 def _content(model: dict[str, Any], path: str) -> bytes | None:
-    """Return the content of a whole JSON file that is to be saved; None for anything else."""
+    """Return the content of a complete JSON file that is being saved, otherwise None."""
     text = model.get("content")
     if model.get("chunk") or not isinstance(text, str) or not path.lower().endswith(".json"):
         return None

@@ -1,4 +1,4 @@
-"""The flow files below a server's folder."""
+"""Lists the flow files below a server's root folder."""
 
 from __future__ import annotations
 
@@ -16,21 +16,21 @@ from tornado import web
 SUFFIXES = (".flow.json", "flows.json")
 
 MOST_FOLDERS = 50_000
-"""Folders of a disk that a listing looks into; they take some seconds."""
+"""The most folders that a listing scans on disk. That takes a few seconds."""
 
 MOST_ASKED = 300
-"""Folders that a listing asks another contents manager for; each may be a request to a cloud."""
+"""The most folders requested from another contents manager, which may call a cloud API."""
 
 SKIPPED = frozenset({"node_modules", "__pycache__", "site-packages", "venv"})
 
 Found = tuple[list[dict[str, Any]], int]
-"""Flow files, and in how many folders nobody looked."""
+"""The flow files, and the number of folders that were not scanned."""
 
 logger = logging.getLogger(__name__)
 
 
 def flows_on_disk(manager: FileContentsManager) -> Found:
-    """Return the flow files of a folder: a contents manager looks at each other file, too."""
+    """Scan the disk for flow files. A contents manager would also inspect all other files."""
     root = Path(manager.root_dir)
     files: list[dict[str, Any]] = []
     folders, looked = deque([""]), set[tuple[int, int]]()
@@ -39,7 +39,7 @@ def flows_on_disk(manager: FileContentsManager) -> Found:
         try:
             facts = (root / path).stat()
             if (facts.st_dev, facts.st_ino) in looked:
-                continue  # a link leads to it, maybe from within
+                continue  # already reached through a link, maybe a cycle
             looked.add((facts.st_dev, facts.st_ino))
             with os.scandir(root / path) as entries:
                 for entry in entries:
@@ -52,13 +52,13 @@ def flows_on_disk(manager: FileContentsManager) -> Found:
                         files.append({"path": below, "name": name, "modified": modified})
                     elif name not in SKIPPED and entry.is_dir():
                         folders.append(below)
-        except OSError as error:  # it went away, or is somebody else's
+        except OSError as error:  # deleted, or not readable
             logger.debug("%s is not listed: %s", path, error)
     return files, len(folders)
 
 
 async def flows_of(manager: ContentsManager) -> Found:
-    """Return the flow files of a contents manager that may keep them anywhere."""
+    """List the flow files through a contents manager with any storage backend."""
     files: list[dict[str, Any]] = []
     folders, looked = deque([""]), 0
     while folders and looked < MOST_ASKED:

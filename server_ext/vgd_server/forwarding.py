@@ -1,7 +1,7 @@
-"""Requests that another process answers: the one that holds the state, or a JupyterHub's service.
+"""Forwards requests to the process that holds the state, or to a JupyterHub's service.
 
-A handler asks for the platform before it changes anything. When that is elsewhere it gets an
-`ElsewhereError`, and the whole request is handed on, with who asks and what they may do.
+A handler gets the platform before it changes anything. If that runs elsewhere, the handler raises
+`ElsewhereError`, and the entire request is forwarded with the user's identity and permissions.
 """
 
 from __future__ import annotations
@@ -29,19 +29,19 @@ if TYPE_CHECKING:
 API = "vgd/api/"
 
 ANSWER_S = 60.0
-"""Longest time for an answer; long polls wait for half of it at most."""
+"""The response timeout. Long polls wait for at most half of it."""
 
 PASSED = ("Content-Type", "Content-Disposition", "Location")
-"""Headers of an answer that are handed back."""
+"""The response headers that are passed back to the client."""
 
 IN_SPACE = "in_space"
-"""Name in a query by which a user's server in a hub is asked for another space than their own."""
+"""The query parameter that addresses a request on a hub to another user's or group's space."""
 
 CHANGE = "X-VGD-Change"
-"""Header in which a space tells the hub's audit log what a request has changed, as JSON."""
+"""The header in which a space reports a request's changes to the hub's audit log, as JSON."""
 
 ROOT_HEADER = "X-VGD-Root"
-"""By this header a follower tells the leader where its own folder is; percent-encoded."""
+"""The header in which a follower sends its percent-encoded root folder to the leader."""
 
 ELECTION_WAIT_S = 20.0
 """How long a request waits for a new leader; clients give up after 30 s."""
@@ -49,29 +49,27 @@ ELECTION_WAIT_S = 20.0
 ELECTION_POLL_S = 0.2
 
 MOST_NOTED = 100
-"""Characters of an action that the audit log keeps."""
+"""The maximum length of an action in the audit log."""
 
 
 class ElsewhereError(Exception):
-    """The platform is run by another process.
+    """The platform runs in another process.
 
     Attributes:
-        place: Where. Without a token, the one that the user of a JupyterHub has is sent.
-        is_leader: It leads several servers, so it may be replaced, and has a folder of its own.
+        place: Its address. If it has no token, the JupyterHub user's token is sent.
+        is_leader: It leads several servers, so it may be replaced, and has its own root folder.
     """
 
     def __init__(self, place: ServerPlace, *, is_leader: bool = False) -> None:
-        """Keep the place."""
         super().__init__(place.url)
         self.place = place
         self.is_leader = is_leader
 
 
 class Forwarder:
-    """Sends requests on over connections that it keeps."""
+    """Forwards requests over a pool of connections, which is opened on first use."""
 
     def __init__(self) -> None:
-        """Prepare; the first request opens a connection."""
         self._session: aiohttp.ClientSession | None = None
 
     async def forward(
@@ -83,19 +81,19 @@ class Forwarder:
         url: URL | None = None,
         on_success: Callable[[bytes], Awaitable[None]] | None = None,
     ) -> None:
-        """Let another server answer a request.
+        """Forward a request to another server, and send its response to the client.
 
         Args:
             handler: The request (``tornado.web.RequestHandler``).
             place: The server.
-            headers: That tell it who asks.
-            url: What is asked for; by default the same as here.
+            headers: The headers that identify the user.
+            url: The target URL. Defaults to the same path on that server.
             on_success: Gets the body of a successful response before the client does.
 
         Raises:
-            PeerError: It does not answer.
+            PeerError: The server is not responding.
         """
-        import aiohttp  # most servers have nobody to hand anything on to
+        import aiohttp  # most servers never forward
 
         request = handler.request
         try:
@@ -212,7 +210,7 @@ class Forwarder:
         *,
         url: URL | None = None,
     ) -> aiohttp.ClientWebSocketResponse:
-        """Open the WebSocket of another server that a request asks for; see `forward`.
+        """Open the requested WebSocket on another server; see `forward`.
 
         Raises:
             PeerError: It does not answer, or refuses.
@@ -232,13 +230,12 @@ class Forwarder:
             raise _silent(place, error) from None
 
     async def close(self) -> None:
-        """Close the connections."""
         session, self._session = self._session, None
         if session is not None:
             await session.close()
 
     def session(self) -> aiohttp.ClientSession:
-        """Return the connections, for a request whose answer is a stream."""
+        """Return the shared HTTP session, also for requests with streaming responses."""
         import aiohttp
 
         if self._session is None:
@@ -248,12 +245,7 @@ class Forwarder:
 
 
 async def relay(source: aiohttp.ClientWebSocketResponse, socket: Any) -> None:
-    """Hand on every frame that comes over a WebSocket until one end closes, then close both.
-
-    Args:
-        source: Where frames come from.
-        socket: Where they go (``tornado.websocket.WebSocketHandler``).
-    """
+    """Copy frames from an upstream WebSocket to a Tornado one until either closes both."""
     from aiohttp import WSMsgType
 
     try:
@@ -268,7 +260,7 @@ async def relay(source: aiohttp.ClientWebSocketResponse, socket: Any) -> None:
 
 
 async def send_on(message: str | bytes, source: aiohttp.ClientWebSocketResponse) -> None:
-    """Hand on a frame in the other direction."""
+    """Send a client's frame upstream."""
     if isinstance(message, str):
         await source.send_str(message)
     else:
@@ -276,7 +268,7 @@ async def send_on(message: str | bytes, source: aiohttp.ClientWebSocketResponse)
 
 
 def target(place: ServerPlace, uri: str) -> URL:
-    """Return the address for a request there; what identified the user here is left out.
+    """Return a request's URL on another server, without the local credentials.
 
     >>> place = ServerPlace("http://127.0.0.1:1/a/", "")
     >>> str(target(place, "/user/ada/vgd/api/flows/x%20y?token=1&wait_s=2"))
@@ -288,20 +280,20 @@ def target(place: ServerPlace, uri: str) -> URL:
 
 
 def who_asks(handler: Any, place: ServerPlace) -> dict[str, str]:
-    """Return the headers that tell another server who asks."""
+    """Return the headers that identify the user to another server."""
     if place.token:
         return {"Authorization": f"token {place.token}", HEADER: person_of(handler).header()}
-    # a user of a JupyterHub is known there by a token of their own
+    # JupyterHub users authenticate there with their own token.
     token = handler.identity_provider.hub_auth.get_token(handler)
     return {"Authorization": f"token {token}", "X-Real-IP": str(handler.request.remote_ip)}
 
 
 def enter_named_space(handler: Any) -> None:
-    """Have a request handed on when its query names a space.
+    """Forward a request if its query names a space.
 
     Raises:
-        ElsewhereError: It does.
-        FlowError: It does, and this server is not in a hub.
+        ElsewhereError: It names one.
+        FlowError: It names one, and this server is not in a hub.
     """
     if space := handler.get_query_argument(IN_SPACE, ""):
         service = handler.settings["vgd_settings"]().rights.hub_service
@@ -315,7 +307,7 @@ def enter_named_space(handler: Any) -> None:
 
 
 def changing_action(message: str | bytes) -> str:
-    """Return what a frame of a canvas asks to be changed; empty when it only looks.
+    """Return the name of a canvas frame's action, or an empty string if it is read-only.
 
     >>> changing_action('{"kind": "command", "command": "stop"}')
     'stop'

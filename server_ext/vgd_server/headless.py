@@ -18,9 +18,9 @@ from vgd_kernel.system.host import use_utf8_streams
 
 
 def main() -> None:
-    """Be the server until the owner ends."""
+    """Run the server until the parent process exits."""
     use_utf8_streams()
-    gc.disable()  # until it listens: imports make little garbage, and looking for it takes a tenth
+    gc.disable()  # until it listens: imports create little garbage, and collecting costs 10%
     defer_iri_grammar()
     from vgd_server.headless_app import HeadlessApp, configure
 

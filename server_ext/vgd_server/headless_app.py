@@ -1,4 +1,4 @@
-"""A Jupyter server with our extension and nothing else, ended by whoever started it."""
+"""A minimal Jupyter server with only this extension, which exits with its parent process."""
 
 from __future__ import annotations
 
@@ -24,17 +24,17 @@ from vgd_kernel.system.selector import wait_for_end_of_input
 from vgd_server.local_users import LocalUsers
 
 REFUSED = 400
-"""HTTP status from which on a request has failed."""
+"""The lowest HTTP status that counts as a failed request."""
 
 _WITHOUT_METRICS = {"record_prometheus_metrics": False} if version_info >= (2, 16) else {}
 
 
 class OwnerLog(logging.Handler):
-    """Tells the owner what is logged; see `vgd_kernel.services.headless.HeadlessServer`."""
+    """Sends log records to the parent; see `vgd_kernel.services.headless.HeadlessServer`."""
 
     def filter(self, record: logging.LogRecord) -> bool:
-        """Leave out what Jupyter says of requests, and of itself while all is well."""
-        if record.funcName == log_request.__name__:  # who asked has the reason
+        """Drop Jupyter's request log, and its own messages below warning level."""
+        if record.funcName == log_request.__name__:  # the client gets the reason
             return False
         return record.levelno >= logging.WARNING or record.name.startswith("vgd_")
 
@@ -49,7 +49,7 @@ class HeadlessApp(ServerApp):  # type: ignore[misc]  # jupyter_server has no typ
     """A Jupyter server with our extension and nothing else; no configuration files are read."""
 
     private = False
-    """It keeps nothing beyond the life of its owner."""
+    """Whether its state is deleted when the parent process exits."""
 
     def server_info(self) -> dict[str, Any]:
         """Return what other processes of this user read when they look for a server."""
@@ -73,7 +73,7 @@ class HeadlessApp(ServerApp):  # type: ignore[misc]  # jupyter_server has no typ
             self.announce()
 
     def announce(self) -> None:
-        """Tell the owner that the server works, and end with the owner."""
+        """Send the URL to the parent process, and stop when that process exits."""
         gc.freeze()
         gc.enable()
         sys.stdout.write(json.dumps({"url": self.connection_url}) + "\n")
@@ -87,7 +87,7 @@ class HeadlessApp(ServerApp):  # type: ignore[misc]  # jupyter_server has no typ
 
 
 def log_refusal(handler: Any) -> None:
-    """Log a request that was refused or failed; the others cost a tenth of their time to log."""
+    """Log only failed requests. Logging the others would add a tenth to their time."""
     if handler.get_status() >= REFUSED:
         log_request(handler, **_WITHOUT_METRICS)
 

@@ -1,4 +1,4 @@
-"""How a feature takes part in the Jupyter server, other than by routes."""
+"""The hooks through which features extend the Jupyter server, apart from routes."""
 
 from __future__ import annotations
 

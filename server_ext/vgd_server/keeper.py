@@ -1,4 +1,4 @@
-"""The platform of a server: started here, or found in the process that runs it already."""
+"""`PlatformManager`: starts a server's platform, or finds the process that already runs it."""
 
 from __future__ import annotations
 
@@ -19,31 +19,25 @@ from vgd_kernel.settings import Settings, state_folder
 from vgd_server.forwarding import ElsewhereError
 
 ACTIVE_EVERY_S = 30.0
-"""How often a server is told that it is at work; idle ones are ended after minutes at the least."""
+"""The interval for reporting activity to Jupyter. Idle timeouts are minutes at least."""
 
 TRY_AGAIN_S = 2.0
-"""How often a server looks whether the process that holds its state folder has ended."""
+"""The interval for checking whether the process that holds the state folder has exited."""
 
 logger = logging.getLogger(__name__)
 
 
 class PlatformKeeper:
-    """Starts the platform of a server once, when it is first needed.
+    """Starts a server's platform on first use.
 
-    When another process holds the state folder, that one is asked; when it ends, this one takes
-    over, so that deployments and jobs go on. A feature's ``extension`` part may subclass it.
+    If another process holds the state folder, requests go there. When it exits, this one takes
+    over, so that deployments and jobs keep running. A feature's ``extension`` part may subclass it.
     """
 
     def __init__(
         self, serverapp: Any, environment: Mapping[str, str], settings: Callable[[], Settings]
     ) -> None:
-        """Prepare for a server app (``jupyter_server.serverapp.ServerApp``).
-
-        Args:
-            serverapp: The server.
-            environment: Variables of the server.
-            settings: Returns its settings; may raise a `PlatformError`, again at each call.
-        """
+        """``settings`` returns the server's settings, and may raise `PlatformError` each time."""
         self._serverapp = serverapp
         self._environment = environment
         self._settings = settings
@@ -85,12 +79,12 @@ class PlatformKeeper:
                 except StateInUseError:
                     self._wait_for_the_end()
                     holder = place_of_holder(self._folder)
-                    if holder is None or holder.url == self._place.url:  # left by one of before
+                    if holder is None or holder.url == self._place.url:  # a stale record
                         raise
                     raise ElsewhereError(holder) from None
 
     async def begin(self) -> None:
-        """Take up deployments and jobs of before, if nobody else has done so."""
+        """Resume the stored deployments and jobs, unless another process has done so."""
         self._telling = asyncio.get_running_loop().create_task(self._tell_activity())
         try:
             await self._open()
@@ -100,17 +94,17 @@ class PlatformKeeper:
             logger.warning("VisualGridDev: %s", error)
 
     def has_work(self) -> bool:
-        """Tell whether this process keeps deployments or jobs that somebody counts on."""
+        """Return whether this process has active deployments or jobs."""
         return self._platform is not None and self._platform.has_work()
 
     def note_activity(self) -> None:
-        """Tell the server that it is active, if it is at work."""
+        """Update the server's last-activity time if there is work."""
         if self.has_work():
             times = self._serverapp.web_app.settings["last_activity_times"]
             times["vgd"] = datetime.now(UTC)
 
     async def _tell_activity(self) -> None:
-        """Keep the server from being ended as idle while it is at work, by Jupyter or by a hub."""
+        """Keep Jupyter or a hub from culling the server as idle while there is work."""
         while True:
             await asyncio.to_thread(self.note_activity)
             await asyncio.sleep(ACTIVE_EVERY_S)
@@ -143,7 +137,7 @@ class PlatformKeeper:
 
     @property
     def _place(self) -> ServerPlace:
-        # the token of the single-user server of a JupyterHub stands here, too
+        # This is also the token of a JupyterHub's single-user server.
         return ServerPlace(
             self._serverapp.connection_url, self._serverapp.identity_provider.token or ""
         )
@@ -175,7 +169,7 @@ class PlatformKeeper:
     async def _take_over(self) -> None:
         """Start the platform as soon as the process that runs it has ended."""
         while not self._is_open:
-            await asyncio.sleep(TRY_AGAIN_S)  # a lock tells nobody that it is free
+            await asyncio.sleep(TRY_AGAIN_S)  # a file lock has to be polled
             with contextlib.suppress(ElsewhereError, PlatformError):
                 await self._open()
         logger.info("This server has taken over the deployments and jobs of %s", self._folder)

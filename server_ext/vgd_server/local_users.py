@@ -1,8 +1,7 @@
-"""Users with a name and a password, for servers without a JupyterHub.
+"""Username and password authentication for servers without a JupyterHub.
 
-They send them as RFC 7617 says (``Authorization: Basic ...``); the server's token goes on working
-and is that of whoever runs it. Names, hashes of passwords and roles stand in ``vgd.toml``, in
-``[[rights.users]]``.
+Clients use HTTP Basic authentication (RFC 7617). The server's token still works, and identifies the
+account that runs it. Names, password hashes and roles are in ``[[rights.users]]`` in ``vgd.toml``.
 """
 
 from __future__ import annotations
@@ -23,20 +22,19 @@ from vgd_server.people import has_token
 
 
 class LocalUsers(IdentityProvider):  # type: ignore[misc]  # jupyter_server has no types here
-    """Jupyter's identity provider with users of its own.
+    """A Jupyter identity provider with local user accounts.
 
-    Any Jupyter server takes it as its ``ServerApp.identity_provider_class``.
+    Any Jupyter server can use it as ``ServerApp.identity_provider_class``.
     """
 
     def __init__(self, **options: Any) -> None:
-        """Know nobody yet."""
         super().__init__(**options)
         self._salt = secrets.token_bytes(16)
-        self._known: set[bytes] = set()  # bcrypt takes its time, once
+        self._known: set[bytes] = set()  # verified logins, because bcrypt is slow
         self._owner = User(username=getpass.getuser())
 
     async def get_user(self, handler: Any) -> User | None:
-        """Return who sent a request, None when nobody known did."""
+        """Return the user who sent a request, or None if they are unknown."""
         said = _basic(handler.request.headers.get("Authorization", ""))
         if said is None:
             if has_token(self, handler):

@@ -1,14 +1,13 @@
-"""Follows every rename and move that the server's contents manager makes.
+"""Updates references when the server's contents manager renames or moves a file.
 
-The manager emits an event for each. This server then updates the notebook nodes in its flow files,
-and reports the move to the platform: in this process, or by ``POST /moves`` to the server that
-holds the state or to a hub's service, which also moves the shares.
+The manager emits an event for each move. This server then updates the notebook nodes in its flow
+files, and reports the move to the platform: in this process, or by ``POST /moves`` to the server
+that holds the state or to a hub's service, which also moves the shares.
 
-Listeners of Jupyter's event logger are tasks that nobody waits for, and the first one makes every
-entry of a folder listing pay for a schema validation. So events are taken from the manager's
-``emit``, and its ``update`` and ``delete`` return only when theirs has been handled: whoever gets
-the response to a rename can ask any server and find it followed. A report that cannot be delivered
-is retried, in order, for as long as this server runs.
+Listeners on Jupyter's event logger are not awaited, and adding one causes a schema validation for
+every entry of a folder listing. So the manager's ``emit`` is wrapped instead, and its ``update``
+and ``delete`` return only after their event is handled. Once a client has the response to a rename,
+all servers reflect it. Undelivered reports are retried in order while this server runs.
 """
 
 from __future__ import annotations
@@ -34,7 +33,7 @@ from vgd_server.flow_files import flows_on_disk
 from vgd_server.forwarding import ElsewhereError
 
 RETRY_S = 5.0
-"""Wait before a report is sent again."""
+"""The delay before a report is sent again."""
 
 WAIT_S = 20.0
 """Longest time that a request waits for a report; a hub may have to start the space first."""

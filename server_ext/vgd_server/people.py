@@ -1,4 +1,4 @@
-"""Who asks, and what they may do, by what Jupyter's identity provider and the settings know."""
+"""Resolves a request's user and permissions from Jupyter's identity provider and settings."""
 
 from __future__ import annotations
 
@@ -16,27 +16,27 @@ from vgd_kernel.model.rights import PERMISSIONS, granted
 from vgd_kernel.services.rights import RightsSettings
 
 HUB_SCOPE = "custom:vgd:"
-"""Begin of JupyterHub's scopes that name a role or a permission: ``custom:vgd:editor``."""
+"""The prefix of JupyterHub scopes that name a role or permission: ``custom:vgd:editor``."""
 
 HEADER = "X-VGD-Person"
-"""Header by which a server tells for whom it hands a request on."""
+"""The header that identifies the original user of a forwarded request."""
 
 _MADE_UP = re.compile("[0-9a-f]{32}")
 
 
 @dataclass(frozen=True, slots=True)
 class Person:
-    """Who asks.
+    """The user who sent a request.
 
     Attributes:
-        username: Unique name.
-        name: The name that people know them by.
-        permissions: What their roles give them, in order.
-        address: Where the request came from.
-        space: Name of the space that they are in; empty on a server of their own.
-        is_partial: The permissions hold for this request alone, and say nothing of their role:
-            they came by a cookie, or for something that is shared.
-        is_guest: They are in the space only for what is shared with them.
+        username: The unique name.
+        name: The display name.
+        permissions: The sorted permissions from their roles.
+        address: The client's IP address.
+        space: The space that they are in. Empty on a standalone server.
+        is_partial: The permissions apply only to this request and do not reflect their role,
+            because it used a cookie or accesses a share.
+        is_guest: They can access only what is shared with them in the space.
     """
 
     username: str
@@ -53,10 +53,10 @@ class Person:
 
 
 def person_of(handler: Any) -> Person:
-    """Return who sent a request (``jupyter_server.base.handlers.JupyterHandler``).
+    """Return the user of a request (``jupyter_server.base.handlers.JupyterHandler``).
 
-    Who has the server's token may speak for somebody else, with their permissions: so do servers
-    that hand requests on.
+    A client with the server's token, such as a forwarding server, can act on behalf of another
+    user, with that user's permissions.
     """
     user = handler.current_user
     settings: RightsSettings = handler.settings["vgd_settings"]().rights
@@ -74,16 +74,16 @@ def person_of(handler: Any) -> Person:
 
 
 def looking(permissions: Iterable[str]) -> list[str]:
-    """Return those of some permissions that change nothing."""
+    """Return only the read-only permissions."""
     return [name for name in permissions if PERMISSIONS[name].action == "read"]
 
 
 def may_change(handler: Any) -> bool:
-    """Tell whether a POST request with the same log-in as this one would be let through.
+    """Return whether a POST request with the same login would pass the XSRF check.
 
-    A browser sends its cookies along with WebSockets that any page of the same host opens, other
-    people's pages in a JupyterHub among them. So who comes by a cookie shows, as a POST request
-    does, that it is our own page: by the token against forged requests, ``_xsrf`` in the query.
+    A browser sends its cookies with WebSockets opened by any page of the same host, including other
+    users' pages in a JupyterHub. So a client that uses a cookie must prove that it is our own page,
+    as in a POST request, with the ``_xsrf`` token in the query.
     """
     if handler.token_authenticated or handler.settings.get("disable_check_xsrf", False):
         return True
@@ -98,9 +98,9 @@ def may_change(handler: Any) -> bool:
 
 
 def _username(user: Any) -> str:
-    """Return a name that tells a person: who has nothing but the token is the server's owner.
+    """Return a stable username. A client with only the token is the server's owner.
 
-    Jupyter gives them the digits of a UUID, others in every browser and for every program.
+    Jupyter gives such clients a random UUID, which differs for each browser and program.
     """
     name = str(user.username)
     is_made_up = _MADE_UP.fullmatch(name) and str(user.display_name).startswith("Anonymous ")
@@ -119,10 +119,10 @@ def has_token(provider: Any, handler: Any) -> bool:
 
 
 def roles_of(user: Any, settings: RightsSettings) -> tuple[str, ...]:
-    """Return the roles and single permissions of a user (``jupyter_server.auth.User``).
+    """Return the roles and individual permissions of a user (``jupyter_server.auth.User``).
 
-    They are what the scopes of a JupyterHub name, and what the settings say of their name and
-    groups. Who is named by neither has the default roles.
+    They come from JupyterHub scopes, and from the settings for the user's name and groups. A user
+    who has none gets the default roles.
     """
     found = list(settings.roles.get(user.username, ()))
     found += [role for u in settings.users if u.username == user.username for role in u.roles]
@@ -133,7 +133,7 @@ def roles_of(user: Any, settings: RightsSettings) -> tuple[str, ...]:
 
 
 def hub_roles(hub_user: dict[str, Any], settings: RightsSettings) -> list[str]:
-    """Return the roles that a JupyterHub gives somebody, by scopes and by groups."""
+    """Return the roles that a JupyterHub gives a user through scopes and groups."""
     scopes = [str(scope).removeprefix(HUB_SCOPE) for scope in hub_user.get("scopes", ())]
     groups = [settings.groups.get(group, ()) for group in hub_user.get("groups", ())]
     return [name for name in scopes if granted([name])] + [r for group in groups for r in group]

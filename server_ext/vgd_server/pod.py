@@ -1,7 +1,7 @@
-"""The platform as the one process of a pod: ``python -m vgd_server.pod``.
+"""Runs the platform as a Kubernetes pod's only process: ``python -m vgd_server.pod``.
 
-It is a headless server without an owner: Kubernetes starts it again and ends it by SIGTERM. Its
-token is ``VGD_SERVER_TOKEN``, which flows do not see.
+It is a headless server without a parent: Kubernetes restarts it and stops it with SIGTERM. Its
+token is ``VGD_SERVER_TOKEN``, which flows cannot see.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ PORT = 1881
 
 
 def ensure_authority() -> None:
-    """Do at the first start what ``vgd ca init`` does, and finish it after one that broke off."""
+    """Do what ``vgd ca init`` does on the first start, or finish an interrupted attempt."""
     from vgd_kernel.services.security.authority import Authority
     from vgd_kernel.services.security.identity import FILES, KEY
 
@@ -56,7 +56,7 @@ def serve(host: str, folder: Path, *, has_authority: bool) -> None:
 
     config = configure(Order(str(folder), host=host, port=PORT, token=token), state="")
     config.ServerApp.port_retries = 0
-    config.ServerApp.allow_remote_access = True  # it is asked by the name of its Service
+    config.ServerApp.allow_remote_access = True  # clients use the Service's name
     PodApp.launch_instance(argv=[], config=config)
 
 

@@ -1,4 +1,4 @@
-"""The command line ``vgd``: one file per subcommand, found by name."""
+"""The ``vgd`` command line: one module per subcommand, discovered by name."""
 
 TASKS = {
     "common": ("run", "check"),

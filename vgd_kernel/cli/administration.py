@@ -1,4 +1,4 @@
-"""``--hub`` of ``vgd audit``, ``vgd usage`` and ``vgd limit``: all spaces at once.
+"""The ``--hub`` option of ``vgd audit``, ``vgd usage`` and ``vgd limit``, for all spaces.
 
 In the hub's own folder these commands use the service's files, so they need no token and work
 while the hub is down. Elsewhere they ask the service.
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def add_hub(parser: argparse.ArgumentParser, *, default: object = False) -> None:
-    """Give a command or a verb the option."""
+    """Add ``--hub`` to a command or verb."""
     parser.add_argument(
         "--hub", action="store_true", default=default,
         help="all spaces on the JupyterHub (for administrators, or when run in the hub's folder)",
@@ -27,13 +27,13 @@ def add_hub(parser: argparse.ArgumentParser, *, default: object = False) -> None
 
 
 def local_spaces(arguments: argparse.Namespace) -> Path | None:
-    """Return the folder of all spaces, if the whole hub is meant and it runs in this folder."""
+    """Return the folder of all spaces, if ``--hub`` is given and the hub runs in this folder."""
     hubs = (part.local_hub(arguments) for part in parts("cli.hub_folder") if arguments.hub)
     return next((hub.spaces for hub in hubs if hub is not None), None)
 
 
 def client_of(arguments: argparse.Namespace) -> Client:
-    """Return a client of the whole hub, or of the server or space that is meant.
+    """Return a client for the hub with ``--hub``, otherwise for the selected server or space.
 
     Raises:
         ServerError: There is none.

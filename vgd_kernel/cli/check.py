@@ -25,7 +25,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Print every finding; 1 when one of them is an error (with ``--strict``: or a warning)."""
+    """Print all problems. Returns 1 for an error, or with ``--strict`` for a warning."""
     document = read_flow(arguments.file)
     registry = types_for(document, flow_file(arguments.file))
     problems = check_flow(document, registry)
@@ -47,7 +47,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _name_notes(document: FlowDocument, registry: Registry) -> Iterator[str]:
-    """Yield which type is used where a package has a type with the name of a built-in one."""
+    """Yield a note for each package type that has the same name as a built-in type."""
     for name in dict.fromkeys(entry["type"] for entry in document):
         if (cls := registry.overriding(name)) and name == cls.spec.type:
             yield (

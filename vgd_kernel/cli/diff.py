@@ -1,4 +1,4 @@
-"""``vgd diff A B``: what differs between two flow files."""
+"""``vgd diff A B``: show the differences between two flow files."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Print each entry that differs, with its fields; 1 when there is one."""
+    """Print each changed entry with its fields. Returns 1 if there are any."""
     found = differences(read_flow(arguments.before), read_flow(arguments.after))
     for difference in found:
         if arguments.json:

@@ -1,4 +1,4 @@
-"""``vgd doctor``: whether this installation works."""
+"""``vgd doctor``: check that this installation works."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _PARTS = ("settings", "run_services", "client", "flow_checks", "questions", "wor
 
 
 class Check(NamedTuple):
-    """One line of the report; what is optional and ``absent`` is no failure."""
+    """One line of the report. An ``absent`` optional package is not a failure."""
 
     status: Literal["ok", "absent", "warning", "failed"]
     name: str

@@ -1,4 +1,4 @@
-"""``vgd draw FILE``: a flow as SVG."""
+"""``vgd draw FILE``: render a flow as SVG."""
 
 from __future__ import annotations
 

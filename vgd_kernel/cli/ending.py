@@ -1,9 +1,8 @@
-"""Ends a process that ran flows, although code of a node does not end.
+"""Forces a process that ran flows to exit, even if a node's code never returns.
 
-When the flows are stopped and all is written, asyncio still waits for each task, also for one that
-swallows its cancellation, and Python for each thread, also for one in an endless loop. Then Python
-takes itself apart, which may never end either: a thread that was collecting garbage is gone in the
-middle of it, and objects may do anything when they are deleted. So that is left out.
+After the flows have stopped, asyncio still waits for tasks that swallow their cancellation, and
+Python waits for threads in endless loops. Interpreter finalization can hang too: a thread may be
+killed in the middle of a garbage collection, and finalizers can do anything. So it is skipped.
 """
 
 from __future__ import annotations
@@ -17,25 +16,20 @@ import sys
 import threading
 
 LEFT_S = 2.0
-"""Time for what still wants to end by itself."""
+"""The grace period for remaining tasks and threads."""
 
 _codes: list[int] = []
-"""Exit codes of this process, the last one counts; none: it ends as Python does."""
+"""The requested exit codes, of which the last wins. If empty, Python exits normally."""
 
 
 def end_for_certain(arguments: argparse.Namespace, code: int = 0) -> None:
-    """End the process after `LEFT_S` at the latest, unless it is that of somebody else.
-
-    Args:
-        arguments: Of the command; ``own_process`` tells whether it has the process for itself.
-        code: Exit code.
-    """
+    """Call `exit_soon`, unless the command is embedded in another program's process."""
     if getattr(arguments, "own_process", False):
         end_soon(code)
 
 
 def end_soon(code: int = 0) -> None:
-    """End this process after `LEFT_S` at the latest."""
+    """Exit this process after at most `GRACE_S`."""
     end_with(code)
     timer = threading.Timer(LEFT_S, _end, (code,))
     timer.daemon = True
@@ -43,7 +37,7 @@ def end_soon(code: int = 0) -> None:
 
 
 def end_with(code: int) -> None:
-    """Have this process end with an exit code as soon as its threads have ended."""
+    """Exit with a code as soon as this process's threads have finished."""
     _codes.append(code)
 
 
@@ -54,7 +48,7 @@ def _leave() -> None:
 
 
 def leave_tasks(runner: asyncio.Runner) -> None:
-    """Close a runner as `asyncio.run` does, but leave tasks behind that do not end in `LEFT_S`."""
+    """Close a runner like `asyncio.run`, but abandon tasks that outlast `GRACE_S`."""
     runner.run(_end_tasks())
     runner.get_loop().close()  # not the runner, as that waits for each task and thread
 

@@ -1,4 +1,4 @@
-"""Flow files on the command line: reading one with an error that names it."""
+"""Reads the flow file that a command-line argument names."""
 
 from __future__ import annotations
 

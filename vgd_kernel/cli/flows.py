@@ -1,4 +1,4 @@
-"""``vgd flows list|get|put``: the flow files of a server, or of a space of the team."""
+"""``vgd flows list|get|put``: list, download and upload the flow files of a server or space."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Do it."""
+    """Run the verb."""
     with server() as client:
         match arguments.verb:
             case "list":

@@ -1,13 +1,13 @@
-"""``vgd``: finds the subcommands and runs one.
+"""The ``vgd`` entry point: discovers the subcommands and runs one.
 
 Every module that defines ``NAME``, in this package or in a feature's ``cli`` package, is a
-subcommand: ``HELP`` is its one line,
-``PERMISSION`` what it needs on a server (a table by verb where it has verbs; empty when it asks
-none), ``add_arguments(parser)`` declares its arguments and ``run(arguments) -> int`` does the work.
-One that asks a server gets ``--space``, which `vgd_kernel.cli.remote.server` obeys.
-``TASKS`` in the ``__init__.py`` of such a package lists its commands by the key of their heading in
-``vgd --help`` (`HEADINGS`).
-Exit codes: 0 done, 1 done with findings, 2 refused (nothing was started or changed).
+subcommand. ``HELP`` is its summary, ``add_arguments(parser)`` declares its arguments and
+``run(arguments) -> int`` runs it. ``PERMISSION`` is the server permission that it needs: a dict by
+verb if it has verbs, or empty if it uses no server. Server commands get ``--space``, which
+`vgd_kernel.cli.remote.server` applies. ``TASKS`` in such a package's ``__init__.py`` groups its
+commands under the `HEADINGS` of ``vgd --help``.
+
+Exit codes: 0 success, 1 completed with problems, 2 rejected (nothing was started or changed).
 """
 
 from __future__ import annotations
@@ -85,11 +85,10 @@ class _Parser(argparse.ArgumentParser):
 
 
 def subcommands(wanted: str = "") -> list[ModuleType]:
-    """Return the modules of the subcommands, in order of name.
+    """Return the subcommand modules, sorted by name.
 
     Args:
-        wanted: Name of the one that will run, so that the others need not be imported; all of
-            them when the module of that name is none.
+        only: Import only the subcommand with this name, if it exists.
     """
     names = sorted(
         (module.name, package.__name__)
@@ -162,8 +161,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     except FeatureError as error:
         report(error, as_json="--json" in given)
         return 2
-    arguments.own_process = argv is None  # else somebody calls it within theirs
-    if isinstance(sys.stdout, io.TextIOWrapper):  # a name may have what the terminal has not
+    arguments.own_process = argv is None  # otherwise embedded in another program
+    if isinstance(sys.stdout, io.TextIOWrapper):  # the terminal may not support all characters
         sys.stdout.reconfigure(errors="backslashreplace")
     code = _carry_out(arguments)
     if arguments.own_process:

@@ -36,7 +36,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Write the merged flow; conflicts keep our side, are told, and make it 1."""
+    """Write the merged flow. Conflicts keep our side, are printed, and return 1."""
     files = (arguments.base, arguments.ours, arguments.theirs)
     merged = merge(*(read_flow(file) for file in files))
     entries = merged.entries

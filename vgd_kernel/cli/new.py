@@ -1,4 +1,4 @@
-"""``vgd new node-package NAME``: a package of node types to start from."""
+"""``vgd new node-package NAME``: scaffold a package of node types."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Write the package, and say how to go on."""
+    """Write the package, and print the next steps."""
     from vgd_kernel.services.authoring.scaffold import package_files, write_package
 
     texts = package_files(arguments.name, installed().classes, datetime.now(UTC).year)

@@ -1,4 +1,4 @@
-"""``vgd nodes``: the palette."""
+"""``vgd nodes``: list the installed node types, or show one."""
 
 from __future__ import annotations
 

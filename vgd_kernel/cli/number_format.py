@@ -9,7 +9,7 @@ from vgd_kernel.model.values.serialize import Numbers
 
 
 def add_number_format(parser: argparse.ArgumentParser) -> None:
-    """Declare the option."""
+    """Add ``--numbers``, which selects how ``--json`` prints NaN and infinities."""
     parser.add_argument(
         "--numbers",
         choices=("null", "marked"),

@@ -1,4 +1,4 @@
-"""``KEY=VALUE`` arguments."""
+"""Command-line options that several commands share: ``KEY=VALUE`` pairs and ``--numbers``."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from vgd_kernel.model.errors import FlowError
 
 
 def read_pair(text: str) -> tuple[str, str]:
-    """Return key and value of a ``key=value`` text.
+    """Parse a ``key=value`` string.
 
     Raises:
-        FlowError: The text is no pair.
+        FlowError: The string is not a pair.
     """
     key, equals, value = text.partition("=")
     if not key or not equals:
@@ -20,10 +20,10 @@ def read_pair(text: str) -> tuple[str, str]:
 
 
 def read_pairs(texts: list[str]) -> dict[str, str]:
-    """Return ``key=value`` texts, several in one separated by commas, as a dict.
+    """Parse ``key=value`` strings into a dict. Each may hold several comma-separated pairs.
 
     Raises:
-        FlowError: A text is no pair.
+        FlowError: An item is not a pair.
     """
     return dict(read_pair(part) for item in texts for part in item.split(",") if part)
 

@@ -1,4 +1,4 @@
-"""How far something is that takes long: a widget in a notebook, a line in a terminal."""
+"""A progress bar for slow operations: a widget in a notebook, a line in a terminal."""
 
 from __future__ import annotations
 
@@ -9,32 +9,26 @@ from typing import Any, Self
 from vgd_kernel.cli.terminal import visible
 
 SHOWN_AFTER_S = 1.0
-"""What ends sooner shows no bar, and does not import what draws it."""
+"""Faster operations show no bar, and do not import tqdm."""
 
 
 class Progress:
-    """A bar that appears when something takes long, and goes when it has ended.
+    """A progress bar that appears after a delay, and disappears when the work is done.
 
         with Progress("training", unit="cells") as show:
             show(3, of=12)
 
-    Nothing is shown where nobody looks (output into a file), or where tqdm is not installed.
+    Nothing is shown if the output is redirected, or if tqdm is not installed.
     """
 
     def __init__(self, text: str, *, unit: str, after_s: float = SHOWN_AFTER_S) -> None:
-        """Begin; nothing is shown yet.
-
-        Args:
-            text: What stands before the bar.
-            unit: What is counted, in plural.
-            after_s: How long it must take to be shown, in seconds.
-        """
+        """``text`` labels the bar, ``unit`` is plural, and ``after_s`` delays its display."""
         self._text, self._unit = visible(text), unit
         self._shown_s = time.monotonic() + after_s
         self._bar: Any = None
 
     def __call__(self, done: float, *, of: float | None = None, text: str = "") -> None:
-        """Show how much is done, of how much where that is known, and what is being done."""
+        """Update the amount done, the total if known, and the current step."""
         if self._bar is None:
             if time.monotonic() < self._shown_s:
                 return
@@ -53,7 +47,6 @@ class Progress:
         self._bar.update(done - self._bar.n)
 
     def __enter__(self) -> Self:
-        """Return itself."""
         return self
 
     def __exit__(
@@ -62,11 +55,11 @@ class Progress:
         error: BaseException | None,
         trace: TracebackType | None,
     ) -> None:
-        """Take the bar away; one that an error or a person stopped stays."""
-        if self._bar is None or self._bar is False:  # tqdm's bar without an end has no truth
+        """Remove the bar, unless an error or an interrupt stopped the work."""
+        if self._bar is None or self._bar is False:  # bool() raises for a bar without a total
             return
-        if kind is None and self._bar.total:  # the last steps were not told: a notebook would
-            self._bar.n = self._bar.total  # keep the bar, in red
+        if kind is None and self._bar.total:  # a notebook would leave an incomplete
+            self._bar.n = self._bar.total  # bar on screen, in red
         self._bar.close()
 
 
@@ -77,5 +70,5 @@ def _bar(**options: Any) -> Any:
     except ImportError:  # comes with papermill, which an edge worker does not have
         return False
     in_notebook = auto.notebook_tqdm.__module__ == "tqdm.notebook"
-    # None: only on a terminal; a kernel's output is none
+    # None shows it only on a terminal, which a kernel's output is not
     return auto.tqdm(**options, leave=False, disable=False if in_notebook else None)

@@ -37,7 +37,7 @@ EPILOG = (
 )
 
 SHOWN_LINES = 25
-"""Of the end of what a step printed before it failed."""
+"""The number of trailing output lines that are shown for a failed step."""
 NO_TESTS = 5
 """Exit code of pytest."""
 
@@ -61,7 +61,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Print every finding; 1 when one of them keeps the package back."""
+    """Print all problems. Returns 1 if one of them blocks publishing."""
     folder = arguments.folder.resolve()
     if not (folder / "pyproject.toml").is_file():
         raise FlowError(

@@ -22,7 +22,7 @@ from vgd_kernel.services.authoring.review import Finding, review_files, review_m
 
 
 def review(unpacked: Path) -> Iterator[Finding]:
-    """Yield all findings on a wheel, and on the docs and examples in the working directory."""
+    """Yield the problems of a wheel, and of the docs and examples in the working directory."""
     (package,) = distributions(path=[str(unpacked)])
     yield from review_metadata(package)
     yield from review_files(package, unpacked)

@@ -1,4 +1,4 @@
-"""What the commands share that talk to a server: the connection, and rows on the screen."""
+"""Helpers for commands that call a server: the client, common options and table output."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _space: ContextVar[str] = ContextVar("space", default="")
 
 @contextmanager
 def talking_to(place: Callable[[], ServerPlace]) -> Iterator[None]:
-    """Have `server` go to a place that is asked for when a command needs one."""
+    """Make `server` connect to an address that is resolved when a command needs it."""
     token = _place.set(place)
     try:
         yield
@@ -34,7 +34,7 @@ def talking_to(place: Callable[[], ServerPlace]) -> Iterator[None]:
 
 @contextmanager
 def in_space(name: str) -> Iterator[None]:
-    """Have `server` go to a space of the hub; an empty name changes nothing."""
+    """Make `server` connect to a hub space. An empty name has no effect."""
     token = _space.set(name)
     try:
         yield
@@ -43,7 +43,7 @@ def in_space(name: str) -> Iterator[None]:
 
 
 def take_space(command: argparse.ArgumentParser) -> None:
-    """Give a command ``--space``, before its verbs and behind them, unless it has its own."""
+    """Add ``--space`` to a command and its verbs, unless they already define it."""
     command.set_defaults(space="")
     verbs = (a for a in command._actions if isinstance(a, argparse._SubParsersAction))
     for parser in (command, *(verb for action in verbs for verb in action.choices.values())):
@@ -73,7 +73,7 @@ def server() -> Client:
 
 
 def take_json(verbs: Iterable[argparse.ArgumentParser]) -> None:
-    """Let ``--json`` stand behind a verb, too."""
+    """Also accept ``--json`` after a verb."""
     for verb in verbs:
         verb.add_argument(
             "--json", action="store_true", default=argparse.SUPPRESS,
@@ -82,10 +82,10 @@ def take_json(verbs: Iterable[argparse.ArgumentParser]) -> None:
 
 
 def space(name: str) -> Client:
-    """Return a client of a space of the JupyterHub whose user we are.
+    """Return a client for a space on this user's JupyterHub.
 
     Raises:
-        ServerError: We are in none, or its service does not keep spaces.
+        ServerError: This is not a JupyterHub, or its service has no spaces.
     """
     from vgd_kernel.services.client import Client
 
@@ -93,10 +93,10 @@ def space(name: str) -> Client:
 
 
 def save(file: Path, content: bytes, *, replace: bool = True) -> None:
-    """Write what a server gave into a file.
+    """Write downloaded content to a file.
 
     Raises:
-        FlowError: It cannot be written, or is there and is not to be replaced.
+        FlowError: The file cannot be written, or exists and must not be replaced.
     """
     try:
         with file.open("wb" if replace else "xb") as opened:

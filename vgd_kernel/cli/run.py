@@ -79,10 +79,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the flow; 0, or 1 when a node failed: no catch node took its error.
+    """Run the flow. Returns 1 if a node had an uncaught error, otherwise 0.
 
-    So does a node that was left out, a source that could not start, and a message that cannot be
-    written as JSON. The rest of the flow runs in any case.
+    A skipped node, a source that could not start and a message that cannot be written as JSON also
+    return 1. The rest of the flow runs in any case.
     """
     document = read_flow(arguments.file)
     problems = check_flow(document, types_for(document, flow_file(arguments.file), may_run=True))
@@ -133,7 +133,6 @@ class Printer:
     """
 
     def __init__(self, *, as_json: bool, numbers: Numbers = "null") -> None:
-        """Print JSON lines, or text for people."""
         self.failed = False
         self._as_json = as_json
         self._numbers = numbers
@@ -168,12 +167,12 @@ class Printer:
         self._repeats.clear()
 
     def fail(self, text: str) -> None:
-        """Print why the command does not do all that it was asked for."""
+        """Print an error, and mark the command as failed."""
         self.failed = True
         say(f"vgd: error: {redact(text)}", error=True)
 
     def conclude(self, faults: Sequence[Fault]) -> None:
-        """Print which nodes did not run; why one was left out has been printed at the start."""
+        """Print the nodes that did not run. The reasons for skipping were printed earlier."""
         for fault in faults:
             if fault.kind != "left-out":
                 self.fail(str(fault))

@@ -1,4 +1,4 @@
-"""``vgd sandbox``: how well this machine confines code, and what a deployment or job may reach."""
+"""``vgd sandbox``: show this machine's sandbox level, and view or change a flow's grants."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ def grants_of(arguments: argparse.Namespace) -> dict[str, Any]:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Carry out the verb."""
+    """Run the verb."""
     if arguments.verb == "status":
         if getattr(arguments, "space", ""):
             raise FlowError("The status applies only to this machine. Remove --space.")

@@ -31,7 +31,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Do it, and print what there is then."""
+    """Run the verb, and print the resulting secret names."""
     with server() as client:
         match arguments.verb:
             case "set":

@@ -1,4 +1,4 @@
-"""``vgd state list|take``: what folders have stored, and whose is gone."""
+"""``vgd state list|take``: list stored server state, and reassign it after a folder moved."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Print the list, or take one of it."""
+    """Run the verb, and print the resulting list."""
     from vgd_kernel.services.states.moving import look_around, take
     from vgd_kernel.settings import read_settings, revisions_file, state_folder
 

@@ -1,7 +1,7 @@
-r"""The one place that prints what people have named: a terminal obeys control characters.
+r"""Prints untrusted text safely, by escaping terminal control characters.
 
-A name with ``ESC`` in it could recolour or clear a screen, one with a line break add a row that is
-none. They are shown as Python writes them: ``\x1b``. What is printed as JSON escapes itself.
+A name with ``ESC`` could recolor or clear the screen, and one with a line break could fake a table
+row. Such characters are shown as Python escapes: ``\x1b``. JSON output does its own escaping.
 """
 
 from __future__ import annotations
@@ -10,13 +10,13 @@ import re
 import sys
 
 _CONTROLS = re.compile("[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
-"""What a terminal may obey: C0, DEL, C1, and what turns the direction of writing."""
+"""The characters that a terminal may interpret: C0, DEL, C1 and bidirectional controls."""
 
 _CONTROLS_IN_LINES = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
 
 
 def visible(text: str, *, lines: bool = False) -> str:
-    r"""Return a text with its control characters as people can read them.
+    r"""Return a string with its control characters escaped.
 
     Args:
         text: The text.
@@ -30,5 +30,5 @@ def visible(text: str, *, lines: bool = False) -> str:
 
 
 def say(text: object, *, error: bool = False) -> None:
-    """Print a text of some lines, to standard error where it is no result."""
+    """Print escaped multiline text, to standard error if ``error`` is set."""
     print(visible(str(text), lines=True), file=sys.stderr if error else sys.stdout, flush=True)

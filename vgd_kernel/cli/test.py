@@ -1,4 +1,4 @@
-"""``vgd test FILE...``: play the test cases of flows."""
+"""``vgd test FILE...``: run the test cases of flows."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Play the cases and print a line for each; 1 when one fails."""
+    """Run the cases and print a line for each. Returns 1 if one fails."""
     return asyncio.run(_run(arguments))
 
 
@@ -62,7 +62,7 @@ async def _run(arguments: argparse.Namespace) -> int:
 
 
 def _end(arguments: argparse.Namespace, played: Mapping[str, CaseResults]) -> int:
-    """Write the report and the sum, and return the exit code."""
+    """Write the report and the summary, and return the exit code."""
     if arguments.junit:
         Path(arguments.junit).write_bytes(junit(played))
     together = CaseResults(result for results in played.values() for result in results)

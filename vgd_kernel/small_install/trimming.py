@@ -10,7 +10,7 @@ _PACKAGES = (
     "aiohttp", "dask", "distributed", "httptools", "jsonschema", "pandas", "psutil", "referencing",
     "regex", "selectolax", "tornado", "zmq",
 )  # fmt: skip
-"""Those that are known to work without their tests and C sources."""
+"""The packages that are known to work without their tests and C sources."""
 
 _ELF64_LITTLE_ENDIAN = b"\x7fELF\x02\x01"
 _HEADER = struct.Struct("<32xQQ6xHHHH2x")

@@ -44,7 +44,7 @@ class CaseResult:
         }
 
     def __str__(self) -> str:
-        """Return a line for the case, and one for everything that differed."""
+        """Return a line for the case, and one for each failure."""
         mark = "✓" if self.passed else "✗"
         return "\n    ".join((f"{mark} {self.name}", *self.failures))
 
@@ -55,7 +55,6 @@ class CaseResults(tuple[CaseResult, ...]):
     __slots__ = ()
 
     def __new__(cls, results: Iterable[CaseResult] = ()) -> CaseResults:
-        """Keep results in order."""
         return super().__new__(cls, results)
 
     @property

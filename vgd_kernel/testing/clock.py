@@ -1,4 +1,4 @@
-"""A clock that only moves when a test says so."""
+"""A virtual clock that advances only when a test moves it."""
 
 from __future__ import annotations
 
@@ -23,7 +23,6 @@ class VirtualAlarm:
     def __init__(
         self, call: Callable[..., Any], args: tuple[Any, ...] = (), *, repeats: bool = False
     ) -> None:
-        """Take what is due."""
         self.call = call
         self.args = args
         self.cancelled = False

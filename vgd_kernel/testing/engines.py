@@ -1,4 +1,4 @@
-"""The services that tests have without asking: JavaScript, and the snapshots of variables."""
+"""The default services for tests: JavaScript, Node.js and variable snapshots."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A context without an engine: what a node does is written down, time is virtual."""
+"""`FakeContext`: tests a node without an engine, by recording its actions in virtual time."""
 
 from __future__ import annotations
 
@@ -44,15 +44,15 @@ class FakeContext(CooperationMixin):
     """A `Context` for tests of one node's handler.
 
     Attributes:
-        sent: Messages per output port, in order.
-        errors: What was reported: the error and the message (None when there was none).
+        sent: The sent messages per output port, in order.
+        errors: The reported errors, each with its message or None.
         events: Statuses, log records, debug messages and displays, in order.
-        completed: Messages that were reported as done.
-        resources: What the node asks of a worker.
-        steps_before: The steps of a workflow that lead to the node.
-        senders: Id and name of the nodes that are wired to it.
-        kept: What `keep` returns: pieces of a node that ran before.
-        clock: The node's time; `advance` moves it.
+        completed: The messages that were reported as done.
+        resources: The worker resources that the node requires.
+        steps_before: The workflow steps that lead to the node.
+        senders: The ID and name of each node that is wired to it.
+        kept: The items from a previous run, which `keep` returns.
+        clock: The node's virtual clock; `advance` moves it.
     """
 
     def __init__(
@@ -67,17 +67,17 @@ class FakeContext(CooperationMixin):
         config_nodes: Mapping[str, Any] | None = None,
         seed: int = 0,
     ) -> None:
-        """Make a context.
+        """Create a context.
 
         Args:
-            outputs: Number of output ports, each with one wire.
-            id: Id of the node.
-            node_type: Type of the node.
-            name: Name of the node.
-            environment: What `env` gives.
-            services: What `service` gives.
-            config_nodes: What `config_node` gives.
-            seed: Seed of ids and random numbers.
+            outputs: The number of output ports, each with one wire.
+            id: The node ID.
+            node_type: The node type.
+            name: The node name.
+            environment: The values for `env`.
+            services: The implementations for `service`.
+            config_nodes: The nodes for `config_node`.
+            seed: The seed for IDs and random numbers.
         """
         self.id = id
         self.node_type = node_type
@@ -120,11 +120,11 @@ class FakeContext(CooperationMixin):
 
     @property
     def commons(self) -> SharedRunState:
-        """What the node shares and offers; put into its ``shared`` what others share."""
+        """The shared run state. Add the values from other nodes to its ``shared``."""
         return self._commons
 
     def advance(self, seconds: float) -> None:
-        """Move the clock; every timer on the way rings at its time."""
+        """Advance the clock, firing each timer at its time."""
         until_s = self.clock.now() + seconds
         while self.clock.ring_next(until_s):
             pass
@@ -144,19 +144,19 @@ class FakeContext(CooperationMixin):
             self.send(msg)
 
     def done(self, msg: Message) -> None:
-        """Write down a completed message."""
+        """Record a completed message."""
         self.completed.append(msg)
 
     def done_all(self, msgs: Iterable[Message]) -> None:
-        """Write down completed messages."""
+        """Record completed messages."""
         self.completed.extend(msgs)
 
     def error(self, error: str | BaseException, msg: Message | None = None) -> None:
-        """Write down an error."""
+        """Record an error."""
         self.errors.append((error, msg))
 
     def log(self, text: str, *, level: LogLevel = "info", msg: Message | None = None) -> None:
-        """Write down a log record."""
+        """Record a log entry."""
         msgid = str(msg.get("_msgid", "")) if msg else ""
         self.events.append(LogRecord(level, self.id, text, msgid, self.time()))
 
@@ -168,33 +168,33 @@ class FakeContext(CooperationMixin):
         *,
         details: Mapping[str, Any] | None = None,
     ) -> None:
-        """Write down a status."""
+        """Record a status."""
         self.events.append(StatusChanged(self.id, fill, shape, text, self.time(), details or {}))
 
     def debug(self, msg: Message, value: Any, property: str) -> None:
-        """Write down a debug message."""
+        """Record a debug message."""
         shown = clone_value(value)
         self.events.append(
             DebugMessage(self.id, self.name, clone(msg), shown, property, self.time())
         )
 
     def display(self, bundle: dict[str, Any]) -> None:
-        """Write down a display."""
+        """Record a display."""
         self.events.append(Displayed(self.id, bundle, self.time()))
 
     def count_sent(self, port: int, more: int) -> None:
-        """Take note of nothing: `only_receiver` is never there."""
+        """Do nothing, because `only_receiver` is always None."""
 
     def behind(self, handler: Callable[[Message], Any]) -> int:
-        """Nothing waits here."""
+        """Return 0, because no messages are queued."""
         return 0
 
     def following(self, handler: Callable[[Message], Any], most: int) -> list[Message]:
-        """No message stands in a row here."""
+        """Return an empty list, because no messages are queued."""
         return []
 
     def upcoming(self, handler: Callable[[Message], Any], most: int) -> list[Message]:
-        """No message is queued here."""
+        """Return an empty list, because no messages are queued."""
         return []
 
     def next(self, call: Callable[..., None], *args: Any) -> None:
@@ -206,11 +206,11 @@ class FakeContext(CooperationMixin):
         self.clock.call_at(self.now(), call, *args)
 
     def after(self, delay_s: float, call: Callable[..., None], *args: Any) -> Timer:
-        """Call once, when `advance` comes there."""
+        """Call once, when `advance` reaches the delay."""
         return self.clock.call_at(self.now() + delay_s, call, *args)
 
     def every(self, interval_s: float, call: Callable[..., None], *args: Any) -> Timer:
-        """Call again and again, as far as `advance` goes."""
+        """Call repeatedly as `advance` moves the clock."""
         timer = _Repeated()
 
         def ring() -> None:
@@ -221,7 +221,7 @@ class FakeContext(CooperationMixin):
         return timer
 
     def at(self, when: Callable[[float], float], call: Callable[..., None]) -> Timer:
-        """Call at wall-clock times, as far as `advance` goes."""
+        """Call at wall-clock times as `advance` moves the clock."""
         timer = _Repeated()
 
         def arm() -> None:
@@ -240,12 +240,12 @@ class FakeContext(CooperationMixin):
         self._tasks.append(asyncio.get_running_loop().create_task(work))
 
     def on_close(self, call: Callable[[], Awaitable[None] | None]) -> None:
-        """Keep a call for `close`."""
+        """Register a callback for `close`."""
         self._closers.append(call)
 
     @property
     def has_room(self) -> bool:
-        """Whether the flow can take more messages; `set_room` says so."""
+        """Whether the flow can take more messages; see `set_room`."""
         return self._room.is_set()
 
     async def room(self) -> None:
@@ -253,11 +253,11 @@ class FakeContext(CooperationMixin):
         await self._room.wait()
 
     def on_room(self, call: Callable[[bool], None]) -> None:
-        """Keep a call for `set_room`."""
+        """Register a callback for `set_room`."""
         self._room_listeners.append(call)
 
     def set_room(self, room: bool) -> None:
-        """Make the flow full, or not; the node hears it as in a run."""
+        """Apply or release backpressure, and notify the node as in a run."""
         (self._room.set if room else self._room.clear)()
         for call in self._room_listeners:
             call(room)
@@ -277,7 +277,7 @@ class FakeContext(CooperationMixin):
         """Do nothing: the node is never restarted."""
 
     def press(self) -> Callable[[], None]:
-        """Make the flow full until what this returns is called."""
+        """Apply backpressure until the returned function is called."""
         self.set_room(False)
         return lambda: self.set_room(True)
 
@@ -315,12 +315,12 @@ class FakeContext(CooperationMixin):
         return self._environment
 
     def keep(self, held: Callable[[], Iterable[Any]]) -> list[Any]:
-        """Note what gives the pieces that the node holds; return those of before."""
+        """Register the function that lists the node's held items, and return `kept`."""
         self._held = held
         return list(self.kept)
 
     def held(self) -> list[Any]:
-        """Return copies of the pieces that the node holds now, as they would be kept."""
+        """Return copies of the items that the node holds now, as they would be stored."""
         return [clone_value(piece) for piece in self._held()]
 
     def context(self, scope: Scope) -> ContextStore:
@@ -343,7 +343,7 @@ class FakeContext(CooperationMixin):
         raise UnknownNodeError(f"target link-in node '{target}' not found")
 
     def on_link_return(self, call: Callable[[str, Message], None]) -> None:
-        """Keep what takes messages that come back; `link_return` calls it."""
+        """Register the callback for `link_return`."""
         self._link_return = call
 
     def link_return(self, caller: str, call: str, msg: Message) -> bool:
@@ -369,17 +369,16 @@ class FakeContext(CooperationMixin):
 
 
 class _Repeated:
-    """A timer that goes on until it is cancelled."""
+    """A timer that repeats until it is canceled."""
 
     alarm: VirtualAlarm
 
     def cancel(self) -> None:
-        """Forget the next call."""
         self.alarm.cancel()
 
 
 def _drop(msg: Message) -> None:
-    """Take a message that has nowhere to go."""
+    """Discard a message."""
 
 
 def _recording_port(messages: list[Message]) -> Port:

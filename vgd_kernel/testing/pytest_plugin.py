@@ -22,7 +22,7 @@ SUFFIX = ".flow.json"
 
 
 def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> FlowFile | None:
-    """Take flow files."""
+    """Collect flow files."""
     if not file_path.name.endswith(SUFFIX):
         return None
     made: FlowFile = FlowFile.from_parent(parent, path=file_path)
@@ -51,21 +51,16 @@ class FlowItem(pytest.Item):
     """One case."""
 
     def __init__(self, *, document: FlowDocument, case: FlowCase, **kwargs: Any) -> None:
-        """Keep the flow and the case."""
         super().__init__(**kwargs)
         self._document = document
         self._case = case
 
     def runtest(self) -> None:
-        """Play the case.
-
-        Raises:
-            Failed: Something differs.
-        """
+        """Run the case, and fail the test with its differences."""
         result = asyncio.run(run_case(self._document, self._case, file=self.path))
         if not result.passed:
             pytest.fail("\n".join(result.failures), pytrace=False)
 
     def reportinfo(self) -> tuple[Path, None, str]:
-        """Return where the test stands, for reports."""
+        """Return the test's location, for reports."""
         return self.path, None, f"{self.path.name}: {self.name}"

@@ -1,4 +1,4 @@
-"""Gives the inputs of a recording to a flow again, in virtual time."""
+"""Replays the inputs of a recording against a flow, in virtual time."""
 
 from __future__ import annotations
 
@@ -19,19 +19,19 @@ async def replay(
     registry: Registry | None = None,
     options: RunOptions | None = None,
 ) -> Recording:
-    """Run a flow with the inputs of a recording, at their times, and return what happens now.
+    """Run a flow with the inputs of a recording at their times, and return a new recording.
 
-    Nodes whose messages were recorded as inputs (inject, mqtt in) are not started: what they sent
-    is handed to the nodes that got it. Time is virtual, so delays take none.
+    Source nodes (inject, mqtt in) are not started. Their recorded messages are delivered to the
+    original receivers instead. Time is virtual, so delays complete instantly.
 
     Args:
-        recording: Whose inputs are given.
-        document: The flow that was recorded, or a changed one.
-        registry: The node types; all that are installed when absent.
-        options: How to run it; its clock is replaced.
+        recording: The recording whose inputs are replayed.
+        document: The recorded flow, or a modified one.
+        registry: The node types. Defaults to the installed ones.
+        options: The run options. The clock is replaced.
 
     Raises:
-        UnknownNodeError: A node that got an input is not there any more.
+        UnknownNodeError: A node that received an input no longer exists.
     """
     inputs = recording.inputs()
     sources = {each.source for each in inputs if each.source}
@@ -55,13 +55,9 @@ async def replay(
 
 
 def differences(before: Recording, now: Recording) -> dict[str, tuple[str, ...]]:
-    """Return what differs between two recordings, by node: what each received, without times.
+    """Return the differences in what each node received, ignoring timing.
 
-    What sources were given (presses) is left out: a replay hands on what they sent.
-
-    Args:
-        before: What is expected.
-        now: What happened.
+    Inputs to source nodes (button presses) are ignored, because a replay bypasses those nodes.
     """
     found = {}
     sources = {each.source for each in (*before, *now) if each.origin == "source"}

@@ -1,4 +1,4 @@
-"""Test cases of a flow, played on the real engine in virtual time."""
+"""Runs a flow's test cases on the real engine in virtual time, and reports their results."""
 
 from __future__ import annotations
 
@@ -28,17 +28,17 @@ NOT_HERE = frozenset(
         "type-mismatch", "unknown-type",
     }
 )  # fmt: skip
-"""Findings that a case may live with: a package that is not installed, a wire that ends nowhere."""
+"""The problems that a case tolerates, such as a missing package or a dangling wire."""
 
 GRACE_S = 0.25
-"""Longest real wait for work (a thread, a request) before the next timer rings: the work may be
-one that waits for that very timer, which nothing can tell from outside."""
+"""The longest real wait for a thread or request before the next timer fires. The work may be
+waiting for that timer, which cannot be detected."""
 
 LONGEST_S = 86_400.0
-"""Virtual seconds after which a case without ``within_s`` ends although something is due."""
+"""The virtual time after which a case without ``within_s`` stops despite pending timers."""
 
 CASE_TIMEOUT_S = 30.0
-"""Longest real time of one case."""
+"""The default timeout per case, in real seconds."""
 
 
 async def run_cases(
@@ -113,7 +113,7 @@ async def run_case(
 
 
 class _Playing:
-    """One case while it is played."""
+    """The state of one running case."""
 
     def __init__(self, case: FlowCase, clock: VirtualClock) -> None:
         self.case = case
@@ -124,7 +124,7 @@ class _Playing:
     async def play(
         self, document: FlowDocument, registry: Registry, folder: RunFolder
     ) -> list[str]:
-        """Play the case and return what differed."""
+        """Run the case and return its failures."""
         case = self.case
         given = [find_node(document, given.node) for given in case.given]
         expected = [find_node(document, expected.node) for expected in case.expect]
@@ -202,10 +202,10 @@ class _Playing:
 
 
 def _refuse_unfinished(run: Run, document: FlowDocument, named: set[str]) -> None:
-    """Refuse a case that names nodes beside unfinished ones: nothing arrives there for that reason.
+    """Reject a case whose tabs have invalid nodes, which would keep messages from arriving.
 
     Raises:
-        FlowInvalidError: Names what is not finished on the tabs of these nodes.
+        FlowInvalidError: Lists the errors on those tabs.
     """
     tabs = {document.entry(id).get("z") for id in named if id in document}
     unfinished = tuple(

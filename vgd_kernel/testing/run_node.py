@@ -1,4 +1,4 @@
-"""One node on the real engine, alone: messages in, messages out."""
+"""Runs one node in isolation on the real engine, and collects its outputs."""
 
 from __future__ import annotations
 

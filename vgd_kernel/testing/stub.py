@@ -12,7 +12,7 @@ from vgd_kernel.model.message import clone
 from vgd_kernel.model.values.serialize import from_jsonable
 
 _KEPT = ("id", "z", "g", "name", "wires")
-"""Keys of an entry that its stand-in takes over."""
+"""The entry keys that a stub inherits."""
 
 
 class Stub(Node):
@@ -29,7 +29,6 @@ class Stub(Node):
     answers: list[Message] = Field(default_factory=list)
 
     def start(self, ctx: Context) -> Receive:
-        """Return the handler."""
         send = ctx.send
         answers: list[Message] = [from_jsonable(answer) for answer in self.answers]
         count = 0
@@ -45,12 +44,7 @@ class Stub(Node):
 
 
 def with_stubs(document: FlowDocument, stubs: Mapping[str, Iterable[Message]]) -> FlowDocument:
-    """Return a copy of a flow with stand-ins for some of its nodes.
-
-    Args:
-        document: The flow; stays as it is.
-        stubs: Id of a node to the answers of its stand-in.
-    """
+    """Return a copy of a flow with nodes replaced by stubs, given their responses by ID."""
     entries: list[dict[str, Any]] = document.entries()
     for index, entry in enumerate(entries):
         if entry["id"] in stubs:

@@ -1,7 +1,7 @@
-"""``sbom.py ROOT SITE_PACKAGES PACKAGE_LOCK``: the bill of materials of an image, in CycloneDX 1.6.
+"""``sbom.py ROOT SITE_PACKAGES PACKAGE_LOCK``: prints an image's SBOM in CycloneDX 1.6.
 
-It lists Debian's packages, Python's, and those of npm that the wheel may have bundled. A scanner
-would miss the last: they stand in no manifest inside the image.
+It lists the Debian and Python packages, and the npm packages that the wheel may have bundled. A
+scanner would miss the latter, because no manifest inside the image names them.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ SANDBOX_LIBRARIES = (
     "js-yaml", "jsonata", "moment", "moment-timezone", "node-inspect-extracted", "sax", "sucrase",
     "whatwg-url",
 )  # fmt: skip
-"""What ``labextension/libraries`` bundles for V8; to npm these are for development."""
+"""The packages that ``labextension/libraries`` bundles for V8. They are dev dependencies."""
 
 
 def component(kind: str, name: str, version: str, licence: str = "", query: str = "") -> Component:
@@ -33,7 +33,7 @@ def component(kind: str, name: str, version: str, licence: str = "", query: str 
 
 
 def debian_packages(root: Path) -> Iterator[Component]:
-    """Yield what was unpacked into a root."""
+    """Yield the Debian packages that are installed in a root file system."""
     release = (root / "etc/debian_version").read_text("utf-8").strip()
     for stanza in (root / "var/lib/dpkg/status").read_text("utf-8").strip().split("\n\n"):
         fields = message_from_string(stanza)
@@ -42,7 +42,7 @@ def debian_packages(root: Path) -> Iterator[Component]:
 
 
 def python_packages(folder: str) -> Iterator[Component]:
-    """Yield what is installed in a folder."""
+    """Yield the Python packages that are installed in a folder."""
     for package in distributions(path=[folder]):
         fields = package.metadata
         licence = fields.get("License-Expression") or fields.get("License") or ""
@@ -51,7 +51,7 @@ def python_packages(folder: str) -> Iterator[Component]:
 
 
 def npm_packages(lock: Path) -> Iterator[Component]:
-    """Yield what the front end and the sandbox depend on, and all that these depend on."""
+    """Yield the transitive dependencies of the front end and the sandbox."""
     entries = json.loads(lock.read_text("utf-8"))["packages"]
     paths = {path for path, entry in entries.items() if path and not entry.get("dev")}
     waiting = [f"node_modules/{name}" for name in SANDBOX_LIBRARIES]
@@ -74,7 +74,7 @@ def _resolve(name: str, importer: str, entries: dict[str, Any]) -> str:
 
 
 def bill(root: str, site_packages: str, lock: str) -> dict[str, Any]:
-    """Return the bill; it has no time and no serial number, so equal images have equal bills."""
+    """Return the SBOM. It has no timestamp or serial number, so it is reproducible."""
     packages = (
         *debian_packages(Path(root)), *python_packages(site_packages), *npm_packages(Path(lock)),
     )  # fmt: skip

@@ -1,4 +1,4 @@
-"""Revisions of flow files: kept with a message, by hand; numbered from 1 for each file."""
+"""REST routes for the manually committed revisions of flow files, numbered from 1 per file."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from vgd_server.people import person_of
 
 
 class CommitBody(Body):
-    """A flow to be kept."""
+    """A flow to commit."""
 
     path: str = Field(min_length=1)
     message: str = Field(default="", max_length=2000)
@@ -33,11 +33,10 @@ class MoveBody(Body):
 
 class _Handler(VGDHandler):
     async def revisions(self) -> RevisionStore:
-        """Return the store of revisions."""
         return (await self.platform()).revisions
 
     def key(self, path: str) -> str:
-        """Return what a file of the contents manager is known by: its absolute path."""
+        """Return the revision key of a file in the contents manager: its absolute path."""
         name = path.split(":", 1)[-1].strip("/")  # without the drive of live co-editing, `RTC:`
         root = getattr(self.contents_manager, "root_dir", None)
         return str(Path(root, name).resolve()) if root else f"contents:{name}"
@@ -70,7 +69,7 @@ class FlowRevisionsHandler(_Handler):
 
     @allowed("flows:change")
     async def post(self) -> None:
-        """Keep a flow as the next revision of a file."""
+        """Store a flow as the next revision of a file."""
         body = self.body(CommitBody)
         store = await self.revisions()
 

@@ -1,4 +1,4 @@
-"""Flow files, through Jupyter's contents manager: its root, its rules, its checkpoints."""
+"""REST routes that list, check, read and write flow files through the contents manager."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from vgd_server.handlers.palette import folder_types
 
 
 class RevisionConflictError(FlowError):
-    """A file was saved by somebody else since it was loaded."""
+    """Another user has saved the file since it was loaded."""
 
     http_status = 409
 
@@ -87,7 +87,7 @@ class FlowHandler(VGDHandler):
 
     @allowed("flows:change", share="flow")
     async def put(self, path: str) -> None:
-        """Save a flow, unless somebody else has saved another one meanwhile."""
+        """Save a flow, unless the file has changed since the given revision."""
         body = self.body(FlowBody)
         if not path.endswith(".json"):
             raise BodyError(
@@ -115,7 +115,7 @@ class FlowHandler(VGDHandler):
         try:
             current = (await self._load(path)).revision()
         except FlowError:
-            return  # what lies there is no flow: there is nothing of value to lose
+            return  # the existing file is not a flow, so nothing of value is lost
         if revision != current:
             raise RevisionConflictError(
                 f"{path} is at revision {current}, but the request expected "

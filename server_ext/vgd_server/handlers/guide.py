@@ -1,4 +1,4 @@
-"""The guide that the installed package brings along."""
+"""The REST route that serves the guide notebooks bundled with the package."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ class GuideHandler(VGDHandler):
 
     @allowed("flows:read")
     async def get(self) -> None:
-        """Return its notebooks and what they need; JupyterLab saves them among a person's files."""
+        """Return the notebooks and their data files, for JupyterLab to save for the user."""
         self.answer({"files": await asyncio.to_thread(_contents)})
 
 

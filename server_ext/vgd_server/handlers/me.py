@@ -1,4 +1,4 @@
-"""Who asks, and what they may do."""
+"""The REST route for the current user's identity and permissions."""
 
 from __future__ import annotations
 

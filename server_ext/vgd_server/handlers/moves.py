@@ -1,4 +1,4 @@
-"""Files and folders that were renamed, moved or deleted; see `vgd_server.moves`."""
+"""The REST route that reports renamed, moved and deleted files; see `vgd_server.moves`."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class MovesHandler(VGDHandler):
 
     @allowed("flows:change")
     async def post(self) -> None:
-        """Update what names a file or folder that has moved."""
+        """Update the references to a file or folder that has moved."""
         body = self.body(MoveBody)
         platform = await self.platform()
         root = platform.root
@@ -51,7 +51,7 @@ class MovesHandler(VGDHandler):
         """Refuse a move that did not happen on this disk, as on another server of a group."""
         if new is not None and not await asyncio.to_thread(os.path.lexists, new):
             raise FlowError(f"{path} still exists. Move it first.")
-        # with both files there, this cannot be told from choosing what jobs and deployments run
+        # If both files exist, this amounts to choosing what jobs and deployments run.
         for permission in ("jobs:change", "deployments:change"):
             if not await has_permission(self, permission):
                 raise web.HTTPError(403, refusal(permission))

@@ -1,4 +1,4 @@
-"""The node types that are installed."""
+"""The REST route that lists the installed node types."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Secrets of nodes: which there are, never their values.
+"""REST routes that list, set and delete node secrets. Values are never returned.
 
-They are kept here, for the runs of this user's notebooks, and where the deployments run.
+Secrets are stored both here, for this user's notebook runs, and where the deployments run.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from vgd_server.base import Body, VGDHandler
 
 
 class SecretsBody(Body):
-    """Secrets by name; an empty text removes one, those that are not named stay."""
+    """Secrets by name. An empty string removes one, and omitted secrets are unchanged."""
 
     values: dict[str, str] = Field(min_length=1)
 
@@ -37,12 +37,12 @@ class NodeSecretsHandler(VGDHandler):
 
     @allowed("secrets:change")
     async def put(self, id: str) -> None:
-        """Keep secrets of a node."""
+        """Store secrets for a node."""
         await self._set(id, self.body(SecretsBody).values)
 
     @allowed("secrets:change")
     async def delete(self, id: str) -> None:
-        """Forget all secrets of a node, say of one that is deleted."""
+        """Delete all secrets of a node, for example after the node was deleted."""
         await self._set(id, None)
 
     async def _set(self, id: str, values: dict[str, str] | None) -> None:

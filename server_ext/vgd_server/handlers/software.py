@@ -1,4 +1,4 @@
-"""The versions with which deployments and jobs run."""
+"""The REST route for the package versions that deployments and jobs run with."""
 
 from __future__ import annotations
 

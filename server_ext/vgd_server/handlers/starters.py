@@ -1,4 +1,4 @@
-"""The starter flows."""
+"""REST routes for the starter flow templates."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ class StartersHandler(VGDHandler):
 
     @allowed("flows:read")
     async def get(self) -> None:
-        """Return the card of each."""
+        """Return a summary card for each starter."""
         from vgd_kernel.services.starters import starters
 
         cards = await asyncio.to_thread(
@@ -30,7 +30,7 @@ class StarterHandler(VGDHandler):
 
     @allowed("flows:read")
     async def get(self, name: str) -> None:
-        """Return its flow and its files; who asks saves them, with their own rights."""
+        """Return a starter's flow and files. The client saves them with its own permissions."""
         from vgd_kernel.services.starters import starters
 
         starter = (await asyncio.to_thread(starters)).get(name)

@@ -1,4 +1,4 @@
-"""Conformance with Node-RED: plays recorded cases on the engine and judges what arrives.
+"""Node-RED conformance tests: replays recorded cases on the engine and compares results.
 
 python -m vgd_kernel.testing.nodered CASES_DIR [--raw RAW_DIR] [--json] [--types-built-only]
 """

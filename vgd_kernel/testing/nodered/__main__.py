@@ -20,7 +20,7 @@ from vgd_kernel.testing.nodered.steady import SteadyLoop
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """What came of one case.
+    """The result of one case.
 
     Attributes:
         name: The case.
@@ -58,10 +58,10 @@ async def verdict(
 def run_cases(
     cases: Sequence[Case], *, built_only: bool, raw: Path | None, together: int
 ) -> list[Verdict]:
-    """Run cases, some at a time: most of their time is waiting.
+    """Run cases concurrently, because they mostly wait.
 
-    Commands that sleep keep real time, which runs ahead of the loop's while that waits for other
-    cases: a case that fails beside others is played once more, alone, and that counts.
+    Commands that sleep use real time, which runs ahead of the loop's time while that waits for
+    other cases. So a case that fails is run again alone, and that result counts.
     """
     with asyncio.Runner(loop_factory=SteadyLoop) as runner:
         return runner.run(_run_cases(cases, built_only=built_only, raw=raw, together=together))

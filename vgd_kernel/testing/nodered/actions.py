@@ -1,4 +1,4 @@
-"""What a case does over the network: HTTP, TCP, TLS, UDP, WebSocket; each returns its result."""
+"""The network actions of conformance cases: HTTP, TCP, TLS, UDP and WebSocket."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ Action = Callable[[Mapping[str, Any], str], Awaitable[dict[str, Any]]]
 
 HOST = "127.0.0.1"
 GAP_S = 0.03
-"""Pause between two pieces that are sent."""
+"""The pause between two chunks that are sent."""
 
 
 def _data(piece: Any) -> bytes:
@@ -72,7 +72,7 @@ def _head(method: str, step: Mapping[str, Any], port: str, body: bytes | None) -
 
 
 class _Received:
-    """What a connection sent until its end, as `http.client` reads it."""
+    """Wraps received bytes as a socket, for `http.client` to parse."""
 
     def __init__(self, data: bytes) -> None:
         self._data = data
@@ -100,7 +100,7 @@ async def tcp(step: Mapping[str, Any], port: str) -> dict[str, Any]:
         if writer.can_write_eof():
             writer.write_eof()
         else:
-            writer.close()  # TLS here has no half of a connection
+            writer.close()  # this TLS transport cannot half-close
     await asyncio.wait((reading,), timeout=step.get("read_ms", 150) / 1000)
     closed = reading.done()
     reading.cancel()
@@ -117,7 +117,7 @@ async def _collect(reader: asyncio.StreamReader, received: list[bytes]) -> None:
 
 async def end_connections(writers: Iterable[asyncio.StreamWriter]) -> None:
     """End the connections of a server that was closed just now."""
-    await asyncio.sleep(GAP_S)  # who came at the last moment is among them by then
+    await asyncio.sleep(GAP_S)  # let last-moment connections register
     for writer in writers:
         writer.transport.abort()
     await asyncio.sleep(0)
@@ -207,4 +207,4 @@ NETWORK_ACTIONS: dict[str, Action] = {
     "udp-listen": udp,
     "ws": ws,
 }
-"""Name in a case to what carries it out."""
+"""The implementation of each action name in a case."""

@@ -1,4 +1,4 @@
-"""Conformance cases as files: read them, and say what a case needs."""
+"""Loads conformance case files, and checks whether their requirements are implemented."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def _unknown_types(flow: Iterable[Mapping[str, Any]], registry: Registry) -> lis
 
 
 def refuses(flow: Iterable[Mapping[str, Any]], registry: Registry) -> bool:
-    """Tell whether Node-RED starts nothing of a flow: a type or a package of npm is not there."""
+    """Return whether Node-RED would start nothing, as a type or an npm package is missing."""
     entries = list(flow)
     return bool(_unknown_types(entries, registry)) or any(
         _lacks(str(library.get("module")))
@@ -67,7 +67,7 @@ def _lacks(module: str) -> bool:
 
 
 def missing(case: Mapping[str, Any], registry: Registry) -> str:
-    """Return what a case needs that is not built here; empty when nothing."""
+    """Return the first requirement of a case that is not implemented, or an empty string."""
     if case.get("expected_started") is not False:
         for name in _unknown_types(case["flow"], registry):
             return f"type {name} is not implemented"

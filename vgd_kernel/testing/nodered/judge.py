@@ -1,4 +1,4 @@
-"""Judges the record of a case: what arrived against what Node-RED sent.
+"""Compares the record of a conformance case with Node-RED's recorded output.
 
 A record is a dict with ``vars``, ``started``, ``got``, ``results``, ``statuses``, ``logs``,
 ``debugs`` and, when the case asks for them, ``context``, ``files`` and ``proxied``.
@@ -18,7 +18,7 @@ _EXPECTED = (
 
 
 def judge(case: Mapping[str, Any], record: Mapping[str, Any]) -> str:
-    """Return why a record is not what the case expects; empty when it is."""
+    """Return the first difference between a record and the case's expectation, if any."""
     found = _normalise(case, record)
     if case.get("compare") == "count":
         for sink, (low, high) in case["count_range"].items():

@@ -9,20 +9,19 @@ _AT_WORK = (b"R", b"D", b"T")
 """States of proc_pid_stat(5): running or waiting for a core, waiting for a disk, stopped."""
 
 _GUARDS = ("vgd-watchdog", "vgd-javascript")
-"""Threads that wake up many times a second, and for which nobody waits."""
+"""Threads that wake up many times a second, and that no case waits for."""
 
 
 class Neighbours:
-    """Reads ``/proc``; where there is none, nobody is ever at work."""
+    """Detects busy threads and child processes in ``/proc``. Without it, none are busy."""
 
     def __init__(self) -> None:
-        """Know no process but this one."""
         self._own = {str(os.getpid())}
         self._seen: set[str] = set()
         self._working = ""
 
     def are_at_work(self) -> bool:
-        """Tell whether a thread other than the caller's has something to do."""
+        """Return whether any thread other than the caller's is busy."""
         if not (self._working and _is_at_work(self._working)):
             self._working = next(filter(_is_at_work, self._threads()), "")
         return bool(self._working)
@@ -53,7 +52,7 @@ def _is_at_work(thread: str) -> bool:
 
 
 def _stat(path: str) -> list[bytes]:
-    """Return state, parent and the rest; empty ones of what has ended."""
+    """Return the state, the parent and the rest. They are empty if the task has exited."""
     try:
         with open(f"/proc/{path}/stat", "rb", buffering=0) as file:  # noqa: PTH123 - half the time
             return file.read(256).rpartition(b")")[2].split(None, 2) or [b"", b""]

@@ -33,23 +33,22 @@ from vgd_kernel.testing.nodered.records import debug_record, log_record, status_
 from vgd_kernel.testing.nodered.values import decode, encode
 
 GLOBALS = {"seeded": "from-settings"}
-"""Global context that every case finds."""
+"""The initial global context of every case."""
 
 PROCESS = whole_environment()
 """Environment of this process before any case changed it."""
 
 USER_AGENT = "got (https://github.com/sindresorhus/got)"
-"""What the recorder's requests call themselves."""
+"""The user agent of the recorder's requests."""
 
 WAIT_MS = 120
-"""Pause before judging when a case names none."""
+"""The default pause before the result is checked."""
 
 
 class Player:
-    """One case in play."""
+    """Runs one case whose placeholders have been filled in."""
 
     def __init__(self, case: Case, registry: Registry, folder: Path, http_port: str) -> None:
-        """Take a case whose placeholders are filled."""
         self._case = case
         self._http_port = http_port
         settings = NetworkSettings(
@@ -71,7 +70,7 @@ class Player:
         }  # fmt: skip
 
     async def play(self) -> None:
-        """Deploy, carry out the steps in time, wait, read what the case wants to know."""
+        """Deploy the flow, run the steps on schedule, wait, and collect the results."""
         case = self._case
         os.environ.update(case.get("env", {}))  # commands see it
         for file in case.get("files", []):
@@ -150,7 +149,7 @@ class Player:
             self.record["debugs"].append(debug_record(event, plan.entry, path))
 
     def _containers(self, id: str) -> list[str]:
-        """Return the tab and the subflow instances that a container stands in, itself included."""
+        """Return the tab and the subflow instances around a container, including itself."""
         plan = self._run.plan_of(id) if self._run is not None else None
         if plan is None:
             return [id]
@@ -171,7 +170,8 @@ class Player:
             case "debug-state":
                 return {"status": switch_node(self._run, step["node"], step["state"])}
             case "write":
-                await asyncio.sleep(GAP_S)  # at a round time a watch looks, and may find half of it
+                # a watch polls at round times, and may see a partial file
+                await asyncio.sleep(GAP_S)
                 self._write(step)
             case "unlink":
                 (self._folder / step["path"]).unlink()

@@ -1,4 +1,4 @@
-"""The pool of ports for tests. It is shared by all processes of a user that run side by side."""
+"""Allocates free TCP ports for tests, across all of a user's concurrent processes."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from collections import deque
 from vgd_kernel.system.files import lock_byte, own_temporary_file, without_links
 
 PORTS = range(10_000, 28_000)
-"""Below those of gateways, and of outgoing connections and servers that ask for any port."""
+"""Below the gateway ports and the ephemeral range."""
 
 _ATTEMPTS = 1000
 _firsts = itertools.cycle(random.sample(PORTS, len(PORTS)))
@@ -23,7 +23,7 @@ _handed_out: deque[int] = deque(maxlen=len(PORTS) // 4)
 
 
 def free_port(count: int = 1) -> int:
-    """Return a port that is free and stays so: no system gives those of `PORTS` away by itself.
+    """Reserve a free port. The operating system never assigns those in `PORTS` by itself.
 
     Args:
         count: How many consecutive ports are reserved; the first one is returned.

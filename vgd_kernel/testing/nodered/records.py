@@ -15,7 +15,7 @@ _UNSTEADY = frozenset({"_session", "ip", "port"})
 
 
 def status_record(event: StatusChanged) -> dict[str, Any]:
-    """Return a status as Node-RED's event has it: what was not set is absent."""
+    """Return a status in Node-RED's event format, without unset fields."""
     status = {"fill": event.fill, "shape": event.shape, "text": event.text}
     shown = {key: value for key, value in status.items() if value}
     kept = {key: value for key, value in event.details.items() if key not in _UNSTEADY}
@@ -28,13 +28,7 @@ def log_record(event: LogRecord) -> dict[str, Any]:
 
 
 def debug_record(event: DebugMessage, entry: Mapping[str, Any], path: str) -> dict[str, Any]:
-    """Return an entry of the debug panel: the value as text, and its format.
-
-    Args:
-        event: The event.
-        entry: The debug node in its flow.
-        path: Ids of the tab and the subflow instances that it stands in.
-    """
+    """Return a debug panel entry. ``path`` has the IDs of the enclosing tab and instances."""
     record: dict[str, Any] = {"id": event.node, "path": path, **encode_value(event.value)}
     if "name" in entry:
         record["name"] = event.name

@@ -1,10 +1,9 @@
-"""An event loop whose time stands still while it works, for cases that count milliseconds.
+"""An event loop whose clock pauses while work is running, for timing-sensitive cases.
 
-A case says that a message comes 20 ms after another one, and that a timer rings in between. On a
-busy machine both are late, and what came of the first is still on its way when the second is due.
-Here time passes only while the loop waits, and never longer than it wanted to: what is due earlier
-has had all its consequences before what is due later, however slow the machine is. Nor does
-it pass while a thread or a process of the cases has work to do, if the system tells (Linux).
+A case may require that a message follows another after 20 ms, with a timer firing in between. On a
+busy machine, the first message could still be in flight when the second is due. Here time passes
+only while the loop waits, and never by more than it asked for, so earlier events finish before
+later ones on any machine. On Linux, it also pauses while other threads or child processes are busy.
 """
 
 from __future__ import annotations
@@ -16,27 +15,22 @@ from time import monotonic, thread_time
 from vgd_kernel.testing.nodered.neighbours import Neighbours
 
 BUSY_S = 2.0
-"""After so much CPU time without a pause time passes while it works: else a circle had no end."""
+"""After this much uninterrupted CPU time the clock runs anyway, so that cycles end."""
 
 LOOK_S = 0.01
-"""Most time that passes between two looks at threads and processes; one takes up to 1 ms."""
+"""The most loop time between two checks of threads and processes. One takes up to 1 ms."""
 
 STAND_S = 0.02
-"""Real time between two looks while they work."""
+"""The real time between two checks while they are busy."""
 
 PATIENCE_S = 20.0
-"""Time passes again when threads and processes have had no pause for so long: one may never end."""
+"""The clock resumes after they have been busy this long, because one may never finish."""
 
 
 class _Waits(selectors.DefaultSelector):
-    """Sums up how long a loop waited.
-
-    Attributes:
-        passed_s: Seconds in all.
-    """
+    """A selector that adds up the time that the loop has waited, in ``passed_s``."""
 
     def __init__(self) -> None:
-        """Begin at 0 s."""
         super().__init__()
         self.passed_s = 0.0
         self._seen_cpu_s = self._rested_cpu_s = thread_time()
@@ -45,7 +39,7 @@ class _Waits(selectors.DefaultSelector):
         self._stood_s = 0.0
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
-        """Wait as the loop wants to, or less."""
+        """Wait for at most the requested time."""
         cpu_s = thread_time()
         if cpu_s - self._rested_cpu_s > BUSY_S:
             self.passed_s += cpu_s - self._seen_cpu_s
@@ -75,10 +69,9 @@ class _Waits(selectors.DefaultSelector):
 
 
 class SteadyLoop(asyncio.SelectorEventLoop):
-    """The loop; processes and threads that sleep do so in real time beside it."""
+    """An event loop with a pausing clock. Other threads and processes sleep in real time."""
 
     def __init__(self) -> None:
-        """Begin at 0 s."""
         self._waits = _Waits()
         super().__init__(self._waits)
 

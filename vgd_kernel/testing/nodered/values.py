@@ -1,4 +1,4 @@
-"""Values of conformance cases: the encoding of what JSON does not have.
+"""Encodes values and run events in the JSON format of the conformance records.
 
 Buffer ``{"$t": "buffer", "hex"}``, Date ``{"$t": "date", "v"}``, NaN and infinities
 ``{"$t": "number", "v"}``, requests ``{"$t": "req"}``; generated ids ``{"$id"}``.
