@@ -1,4 +1,4 @@
-"""The trigger node: sends a message, and another one after a time."""
+"""The trigger node: sends a message, and a second one after a delay."""
 
 from __future__ import annotations
 
@@ -132,7 +132,7 @@ class Trigger(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what is empty; values without a type take the one that they look like."""
+        """Drop empty fields, and infer the types of the untyped values of older flows."""
         entry = {key: value for key, value in raw.items() if value or key == "duration"}
         entry["extend"] = raw.get("extend") in (True, "true")
         for name, default in (("op1", "1"), ("op2", "0")):
@@ -149,7 +149,6 @@ class Trigger(Node):
         return self
 
     def start(self, ctx: Context) -> Receive:
-        """Compile the values."""
         first = _value(self.op1, self.op1type, "1", ctx)
         second = _value(self.op2, self.op2type, "0", ctx)
         topic_of = compile_input(self.topic, "msg", ctx)
@@ -178,7 +177,7 @@ class Trigger(Node):
 
 
 def _value(value: str, kind: str, default: str, ctx: Context) -> Evaluate:
-    """Return what gives a value; the default of a date is the moment."""
+    """Compile a value. A date that still has the field's default means the current time."""
     if kind == "str" and "{{" in value:
         try:
             return compile_template(value, lambda name: UNDEFINED)
@@ -189,25 +188,22 @@ def _value(value: str, kind: str, default: str, ctx: Context) -> Evaluate:
     return compile_input(value, kind, ctx)
 
 
-# How a trigger node acts on messages: one timer per topic.
-
-
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """What a trigger node is set to.
+    """The compiled settings of a trigger node.
 
     Attributes:
-        first: Kind of the first value; ``pay`` the payload as it is, ``nul`` nothing.
-        first_value: Gives the first value.
-        second: Kind of the second value; ``payl`` the latest message, ``pay`` the payload that
-            started the time, ``nul`` nothing.
-        second_value: Gives the second value.
-        duration_s: The time; 0: until a reset.
-        loop: Send the first value again after each time, until a reset.
-        extend: A message starts the time anew.
-        overrides: ``msg.delay`` (milliseconds) sets the time.
-        reset: A payload with this text resets; empty: none does.
-        topic: Gives the topic of a message.
+        first: Type of the first value. ``pay`` is the unchanged payload, and ``nul`` is nothing.
+        first_value: Returns the first value.
+        second: Type of the second value. ``payl`` is the latest message, ``pay`` the payload that
+            started the timer, and ``nul`` nothing.
+        second_value: Returns the second value.
+        duration_s: The delay. 0 waits for a reset.
+        loop: Resend the first value after each delay, until a reset.
+        extend: A new message restarts the timer.
+        overrides: ``msg.delay`` (milliseconds) overrides the delay.
+        reset: The payload that resets the timer. Empty disables this.
+        topic: Returns a message's topic.
     """
 
     first: str
@@ -227,16 +223,16 @@ Ends = Literal["end", "extended", "repeat", "reset"]
 
 @dataclass(slots=True)
 class _Running:
-    """A topic whose time runs.
+    """The active timer of one topic.
 
     Attributes:
-        timer: What ends it; None: only a reset does.
+        timer: The timer, or None while waiting for a reset.
         value: The second value.
-        latest: The last message of the topic.
-        ends: How it goes on when the time is over; ``reset``: not at all.
-        msg: The message that the time began with.
-        due: Epoch seconds of the end of the time.
-        every_s: Seconds between two repetitions.
+        latest: The topic's latest message.
+        ends: The action when the timer fires. ``reset`` means that it never fires.
+        msg: The message that started the timer.
+        due: When the timer fires, in epoch seconds.
+        every_s: Seconds between repetitions.
     """
 
     timer: Timer | None
@@ -249,10 +245,9 @@ class _Running:
 
 
 class Topics:
-    """The topics whose time runs."""
+    """A trigger node's active timers, one per topic."""
 
     def __init__(self, plan: Plan, ctx: Context) -> None:
-        """Start with none."""
         self._plan = plan
         self._ctx = ctx
         self._running: dict[str, _Running] = {}
@@ -278,7 +273,6 @@ class Topics:
             yield piece if running.value is UNDEFINED else {**piece, "value": running.value}
 
     def _arm(self, topic: str, running: _Running, wait_s: float) -> None:
-        """Start the time of a topic."""
         ctx, wait_s = self._ctx, max(0.0, wait_s)
         match running.ends:
             case "end":
@@ -292,12 +286,11 @@ class Topics:
                     running.timer = quietly_after(ctx, wait_s, lambda: self._again(topic, running))
 
     def _again(self, topic: str, running: _Running) -> None:
-        """Repeat for the first time after a restart, and from then on."""
+        """Send the first repetition after a restart, and resume the regular interval."""
         self._arm(topic, running, running.every_s)
         self._repeat(running.msg)
 
     def receive(self, msg: Message) -> None:
-        """Take a message."""
         plan = self._plan
         topic = plan.topic(msg)
         running = self._running.get(topic)
@@ -329,7 +322,7 @@ class Topics:
         )
 
     def _begin(self, topic: str, msg: Message, duration_s: float) -> None:
-        """Send the first value and start the time."""
+        """Send the first value and start the timer."""
         plan, ctx = self._plan, self._ctx
         latest = clone(msg) if plan.second == "payl" else msg
         value: Any = UNDEFINED
@@ -366,7 +359,7 @@ class Topics:
         self._ctx.send(clone(msg))
 
     def _end(self, topic: str, msg: Message) -> None:
-        """Send the second value: the time is over."""
+        """Send the second value when the timer fires."""
         running = self._running.pop(topic)
         if self._plan.second == "payl":
             self._second(running.latest)
@@ -376,7 +369,7 @@ class Topics:
         self._show()
 
     def _extend(self, topic: str, running: _Running, msg: Message, duration_s: float) -> None:
-        """Start the time anew; the second value then goes with this message."""
+        """Restart the timer. The second value will be sent with this message."""
         if running.timer is not None:
             running.timer.cancel()
         if self._plan.second == "payl":

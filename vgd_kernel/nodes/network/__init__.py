@@ -1,1 +1,1 @@
-"""Nodes that speak with the network."""
+"""Nodes for HTTP, WebSockets, MQTT, TCP and UDP."""

@@ -17,14 +17,14 @@ _ESCAPED = re.compile(r"\\(.)")
 _BARE = frozenset({"qop", "nc", "algorithm", "userhash"})
 
 
-# SHA-512/256 begins with other values than SHA-512, so it is no part of that (FIPS 180-4, 5.3.6.2).
-# The example in 3.9.2 was made with such a part: erratum 4897.
+# SHA-512/256 has different initial values, so it is not a truncated SHA-512 (FIPS 180-4, 5.3.6.2).
+# The RFC's example in 3.9.2 wrongly used truncation: erratum 4897.
 _HASHES = {
     name: own
     for name, own in (("md5", "md5"), ("sha-256", "sha256"), ("sha-512-256", "sha512_256"))
     if own in hashlib.algorithms_available
 }
-"""The hashes that this machine has by their names in challenges, the weakest first."""
+"""The available hash algorithms by their name in a challenge, weakest first."""
 
 
 def challenges_of(header: str) -> list[dict[str, str]]:
@@ -47,7 +47,7 @@ def challenges_of(header: str) -> list[dict[str, str]]:
 
 
 def _strongest(header: str) -> tuple[dict[str, str], str]:
-    """Return the challenge with the best hash that is known, and the name of that."""
+    """Return the challenge with the strongest supported hash, and that hash's name."""
     order = list(_HASHES)
     offered = [
         (given, given.get("algorithm", "md5").lower().removesuffix("-sess"))
@@ -73,19 +73,19 @@ def digest_header(
     nonce: str = "",
     body: bytes = b"",
 ) -> str:
-    """Return the ``Authorization`` header that answers the strongest challenge that is known.
+    """Return the ``Authorization`` header for the strongest supported challenge.
 
     Args:
         challenge: The ``WWW-Authenticate`` header.
-        user: Name.
-        password: Secret.
-        method: Of the request.
-        path: Of the request, with its query.
-        nonce: The client's own; a fresh one when empty.
-        body: Of the request: a server may want it to be signed, too (``auth-int``).
+        user: The username.
+        password: The password.
+        method: The request method.
+        path: The request path, with its query.
+        nonce: The client nonce. It is generated if empty.
+        body: The request body, which is signed for ``auth-int``.
 
     Raises:
-        FlowError: The challenge lacks what it must have, or no hash of it is known.
+        FlowError: The challenge is incomplete, or none of its hashes is supported.
     """
     given, kind = _strongest(challenge)
     for name in ("nonce", "realm"):

@@ -1,4 +1,4 @@
-"""Rows of header lists in nodes, and the mark by which unchanged headers are known."""
+"""HTTP header settings of nodes, and the checksum that identifies unchanged response headers."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from vgd_kernel.model.node import hidden_field, typed_field
 from vgd_kernel.model.values.typed_inputs import compile_input
 
 MARK = "x-node-red-request-node"
-"""Header that tells a later node that the headers are those of an answer, unchanged."""
+"""Checksum header that lets a later node recognize unmodified response headers."""
 
 
 class Header(Item):
@@ -49,13 +49,13 @@ def _read(type: str, value: str, ctx: Context, msg: Message) -> Any:
 
 
 def mark_of(headers: MutableMapping[str, Any]) -> str:
-    """Return the mark of headers."""
+    """Return the checksum of headers."""
     ordered = {name: headers[name] for name in sorted(headers)}
     return hashlib.sha256(to_json_text(ordered).encode()).hexdigest()[:8]
 
 
 def drop_unchanged(msg: Message) -> None:
-    """Remove the headers that an http request node left, unless somebody changed them."""
+    """Remove the response headers that an http request node set, unless they were modified."""
     headers = msg.get("headers")
     if isinstance(headers, dict) and MARK in headers:
         mark = headers.pop(MARK)
@@ -64,7 +64,7 @@ def drop_unchanged(msg: Message) -> None:
 
 
 def update(headers: dict[str, Any], name: str, value: Any) -> None:
-    """Set a header whatever its case; an empty value removes it."""
+    """Set a header case-insensitively. An empty value removes it."""
     for known in [key for key in headers if key.lower() == name.lower()]:
         del headers[known]
     if truthy(value):

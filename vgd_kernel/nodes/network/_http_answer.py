@@ -1,6 +1,7 @@
-"""The answer that an http response node sends: headers, cookies and body as Express makes them.
+"""Builds HTTP responses as Express does, for the http response node and ``msg.res``.
 
-Source: Express 4, ``res.send``, ``res.jsonp``, ``res.cookie``; the packages cookie and etag.
+Source: Express 4, ``lib/response.js``; the packages cookie, etag, negotiator, encodeurl and
+content-disposition.
 """
 
 from __future__ import annotations
@@ -30,21 +31,19 @@ _EPOCH = datetime.datetime.fromtimestamp(0, datetime.UTC)
 
 
 class Answer:
-    """An answer in the making."""
+    """Builds the status, headers, cookies and body of an HTTP response."""
 
     def __init__(self, request: Mapping[str, Any]) -> None:
-        """Begin an answer to a request."""
         self._request = request
         self._headers: dict[str, tuple[str, Any]] = {}
         self.status = 200
         self.body = b""
 
     def get(self, name: str) -> Any:
-        """Return a header that is set, None when it is not."""
         return self._headers.get(name.lower(), ("", None))[1]
 
     def set(self, name: str, value: Any) -> None:
-        """Set a header; a content type of text gets its character set."""
+        """Set a header. A textual content type gets a charset."""
         values = [to_text(item) for item in value] if isinstance(value, list) else to_text(value)
         if (
             name.lower() == "content-type"
@@ -56,7 +55,6 @@ class Answer:
         self._headers[name.lower()] = (name, values)
 
     def cookie(self, name: str, value: Any, options: Mapping[str, Any]) -> None:
-        """Add a cookie."""
         text = "j:" + to_json_text(value) if isinstance(value, (dict, list)) else to_text(value)
         known = self.get("set-cookie") or []
         known = known if isinstance(known, list) else [known]
@@ -65,12 +63,11 @@ class Answer:
         )  # fmt: skip
 
     def clear_cookie(self, name: str, options: Mapping[str, Any]) -> None:
-        """Make the client forget a cookie."""
         kept = {key: value for key, value in options.items() if key not in ("maxAge", "value")}
         self.cookie(name, "", {**kept, "expires": _EPOCH})
 
     def write(self, payload: Any) -> None:
-        """Set the body by the kind of the payload."""
+        """Set the body and the content type according to the payload's type."""
         if isinstance(payload, (bytes, bytearray)):
             self._send(bytes(payload), "application/octet-stream")
         elif isinstance(payload, str):
@@ -110,7 +107,7 @@ class Answer:
         known = self.get("content-type")
         if known is None:
             self._headers["content-type"] = ("Content-Type", kind)
-        elif "charset=" in kind:  # a text is sent as UTF-8, whatever was said
+        elif "charset=" in kind:  # strings are always sent as UTF-8
             bare = _CHARSET.sub("", to_text(known))
             self._headers["content-type"] = ("Content-Type", f"{bare}; charset=utf-8")
         self.body = body

@@ -1,4 +1,4 @@
-"""The request that an http request node makes of a message: URL, headers, cookies, body."""
+"""Builds the URL, headers, cookies, body and proxy of an http request node's request."""
 
 from __future__ import annotations
 
@@ -32,10 +32,10 @@ def clean_url(url: str, *, secure: bool) -> str:
 
 
 def check_url(url: str) -> None:
-    """Check that a URL is one.
+    """Validate a URL.
 
     Raises:
-        ThrownError: It has no host, or a host or port that none can have.
+        ThrownError: The host is missing, or the host or port is invalid.
     """
     try:
         parts = urlsplit(url)
@@ -87,7 +87,7 @@ def _component(text: str) -> str:
     """Return ``encodeURIComponent(text)``.
 
     Raises:
-        ThrownError: Half a character stands in it.
+        ThrownError: The text contains a lone surrogate.
     """
     try:
         return quote(text, safe=_SAFE)
@@ -169,7 +169,7 @@ def _quoted(text: str) -> str:
 
 
 def take_cookies(headers: dict[str, Any], msg: Message) -> dict[str, str]:
-    """Return the cookies to send: those of a cookie header (which goes) and of ``msg.cookies``."""
+    """Remove the Cookie header, and return its cookies merged with ``msg.cookies``."""
     found: dict[str, str] = {}
     for name in [key for key in headers if key.lower() == "cookie"]:
         line = headers.pop(name)
@@ -203,10 +203,8 @@ def response_cookies(lines: Any) -> dict[str, dict[str, str]]:
     return found
 
 
-# Which proxy a URL goes through: that of a config node, or those of the environment.
-#
-# The environment's names are those of curl: ``http_proxy``, ``https_proxy``, ``all_proxy`` and
-# ``no_proxy``, small letters first.
+# Proxy selection. The environment variables are curl's: ``http_proxy``, ``https_proxy``,
+# ``all_proxy`` and ``no_proxy``. Lowercase names take precedence.
 
 
 def proxy_of(url: str, ctx: Context) -> str:
@@ -224,7 +222,7 @@ def proxy_of(url: str, ctx: Context) -> str:
 
 
 def is_direct(url: str, hosts: Iterable[str]) -> bool:
-    """Tell whether a URL is asked directly.
+    """Return whether a URL bypasses the proxy.
 
     >>> is_direct("http://a.example.com:81/", [".example.com:80"]), is_direct("http://x/", ["*"])
     (False, True)

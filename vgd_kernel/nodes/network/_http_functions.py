@@ -25,11 +25,11 @@ _KINDS = {"bin": "application/octet-stream", "js": "application/javascript", "te
 _KINDS |= {"xml": "application/xml", "yaml": "text/yaml"}
 _PHRASES = {413: "Payload Too Large", 414: "URI Too Long", 416: "Range Not Satisfiable"}
 _READS = frozenset({"get", "getHeader", "hasHeader", "status", "state"})
-"""What may be called after the answer."""
+"""Methods that can be called after the response is sent."""
 
 
 def media_type(name: str) -> str:
-    """Return the media type of the end of a file's name; such a type stays as it is."""
+    """Return the media type for a file name or extension. A media type is returned unchanged."""
     if "/" in name:
         return name
     end = name.rpartition(".")[2].lower()
@@ -37,7 +37,7 @@ def media_type(name: str) -> str:
 
 
 def accepted(header: Any, kinds: Sequence[str]) -> str | None:
-    """Return the kind that a client likes best, by its Accept header; None when it likes none.
+    """Return the type that an Accept header prefers, or None if it accepts none of them.
 
     >>> accepted("text/*;q=0.5, application/json", ["html", "json"]), accepted("image/png", ["txt"])
     ('json', None)
@@ -79,33 +79,32 @@ def _exactness(wanted: str, type: str, subtype: str) -> int:
 
 
 def phrase(status: Any) -> str:
-    """Return the text of a status code, the code itself when it has none."""
+    """Return the reason phrase of a status code, or the code itself if it has none."""
     if status in _PHRASES:
         return _PHRASES[status]
     return HTTPStatus(status).phrase if status in set(HTTPStatus) else to_text(status)
 
 
 class Draft(Answer):
-    """An answer as function nodes make it, call by call."""
+    """Implements the Express methods that function nodes call on ``msg.res``."""
 
     def __init__(self, response: HttpResponse) -> None:
-        """Begin the answer to a request."""
         super().__init__(response.request)
         self._response = response
         self._written = b""
 
     def call(self, name: str, given: Sequence[Any]) -> Any:
-        """Carry out a function.
+        """Call a method by its Express name.
 
         Raises:
-            ThrownError: It is none, or the request was answered before.
+            ThrownError: The method is not supported, or the response was already sent.
         """
         function = _FUNCTIONS.get(name)
         if function is None:
             text = f"msg.res.{name} is not supported. Use an http response node instead"
             raise ThrownError(text, kind="TypeError")
         if self._response.is_answered and name not in _READS:
-            self._response.answer(0, (), b"")  # says so
+            self._response.answer(0, (), b"")  # raises the error
         return function(self, *given)
 
     def _end(self) -> None:
@@ -113,7 +112,7 @@ class Draft(Answer):
         self._response.answer(self.status, self.headers(), body)
 
     def send(self, *given: Any) -> None:
-        """Answer with a value: text as HTML, bytes, anything else as JSON."""
+        """Send a string as HTML, bytes unchanged, and anything else as JSON."""
         body: Any = given[0] if given else UNDEFINED
         if len(given) > 1:
             turned = is_number(given[1]) and not is_number(body)
@@ -134,26 +133,25 @@ class Draft(Answer):
         self._end()
 
     def json(self, value: Any = UNDEFINED) -> None:
-        """Answer with JSON."""
         text = "" if value is UNDEFINED else to_json_text(value)
         self._send(text.encode(), "application/json; charset=utf-8")
         self._finish()
         self._end()
 
     def jsonp(self, value: Any = None) -> None:
-        """Answer with JSON, as a call when the query names a function."""
+        """Send JSON, wrapped in a call if the query names a callback."""
         self._jsonp(value)
         self._finish()
         self._end()
 
     def end(self, body: Any = None, *_: Any) -> None:
-        """Answer with bytes, without a content type."""
+        """Send the buffered bytes without a content type."""
         self._keep(body)
         self.body = self._written
         self._end()
 
     def add(self, body: Any, *_: Any) -> None:
-        """Keep a piece until the end of the answer."""
+        """Buffer a chunk until the response ends."""
         self._keep(body)
         if not self.get("content-length"):
             self.put("Transfer-Encoding", "chunked")
@@ -177,7 +175,6 @@ class Draft(Answer):
         self._headers[name.lower()] = (name, to_text(value))
 
     def remove(self, name: str) -> None:
-        """Take a header away."""
         self._headers.pop(name.lower(), None)
 
     def set_all(self, name: Any, value: Any = None) -> None:
@@ -186,11 +183,10 @@ class Draft(Answer):
             self.set(str(key), item)
 
     def set_status(self, status: Any) -> None:
-        """Set the status code."""
         self.status = int(status)
 
     def send_status(self, status: Any) -> None:
-        """Answer with a status code and its text."""
+        """Send a status code with its reason phrase as the body."""
         self.status = int(status)
         self.kind("txt")
         self.send(phrase(status))
@@ -207,27 +203,23 @@ class Draft(Answer):
         self.set(name, [*before, *more] if before or isinstance(value, list) else value)
 
     def set_cookie(self, name: str, value: Any, options: Any = None) -> None:
-        """Set a cookie."""
         self.cookie(name, value, options or {})
 
     def forget_cookie(self, name: str, options: Any = None) -> None:
-        """Make the client forget a cookie."""
         self.clear_cookie(name, options or {})
 
     def location(self, url: Any) -> None:
-        """Say where something else is."""
         if url == "back":
             url = self._request.get("headers", {}).get("referer", "/")
         self.set("Location", quote(to_text(url), safe=_URL))
 
     def links(self, links: Mapping[str, Any]) -> None:
-        """Name pages that belong to this one."""
+        """Add entries to the Link header."""
         known = self.get("link")
         named = [f'<{to_text(url)}>; rel="{name}"' for name, url in links.items()]
         self.set("Link", ", ".join([known, *named] if known else named))
 
     def vary(self, name: Any) -> None:
-        """Say by which header of the request the answer differs."""
         known = [item for item in (self.get("vary") or "").split(", ") if item]
         names = name if isinstance(name, list) else [name]
         lowered = {item.lower() for item in known}
@@ -247,7 +239,7 @@ class Draft(Answer):
         ))  # fmt: skip
 
     def choose(self, kinds: Sequence[str]) -> str | None:
-        """Return the kind that the client likes best, and set it as the content type."""
+        """Negotiate the content type, set it and return it."""
         found = accepted(self._request.get("headers", {}).get("accept"), kinds) if kinds else None
         self.vary("Accept")
         if found is not None:
@@ -255,7 +247,6 @@ class Draft(Answer):
         return found
 
     def redirect(self, *given: Any) -> None:
-        """Send the client elsewhere."""
         status, url = 302, given[0]
         if len(given) > 1:
             status, url = given[:2] if is_number(given[0]) else (given[1], given[0])
@@ -289,13 +280,13 @@ _FUNCTIONS: dict[str, Callable[..., Any]] = {
 
 
 def call(response: Any, name: str, given: Sequence[Any], is_wrapped: bool) -> dict[str, Any]:
-    """Carry out a function of ``msg.res`` and tell its value, or the error that it throws.
+    """Call a method of ``msg.res``, and return its value or the error that it throws.
 
     Args:
-        response: The open request.
-        name: Of the function.
+        response: The pending response.
+        name: The method's name.
         given: Its arguments.
-        is_wrapped: It was called at ``msg.res`` itself, of which Node-RED warns.
+        is_wrapped: It was called directly on ``msg.res``, which Node-RED warns about.
     """
     if not isinstance(response, HttpResponse):
         return {"error": {"message": "the request was answered, or its client is gone"}}

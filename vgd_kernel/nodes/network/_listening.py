@@ -1,4 +1,4 @@
-"""Opening a port that may be taken: the node tries again until it is free."""
+"""Binds a node's listening port, and retries while the port is in use."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from collections.abc import Callable
 from vgd_kernel.model import Context
 
 RETRY_S = 2.0
-"""Pause between two attempts; an attempt is one system call."""
+"""Delay between attempts. Each costs one system call."""
 
 
 def keep_binding(ctx: Context, port: int, bind: Callable[[], str | None]) -> OSError | None:
-    """Call ``bind`` now, and again until it does not raise; return the error of the first try.
+    """Call ``bind`` now, and retry until it succeeds. Return the error of the first attempt.
 
-    ``bind`` may return why the node does not work although it has the port.
+    ``bind`` may return a fault to report even though the port is bound.
     """
 
     def attempt() -> OSError | None:

@@ -49,19 +49,19 @@ PUBLISHER = "mqtt out"
 """Type of the nodes whose flows pause when the broker is slow."""
 
 BIRTH_S = 0.001
-"""When the birth message follows a connection: others that connect just then hear it, too."""
+"""Delay before the birth message, so that clients connecting at the same time receive it."""
 
 CLOSE_MESSAGE_LIMIT_S = 1.0
-"""Longest wait for the broker's word that it has the close message; a stop must not hang."""
+"""Timeout for the acknowledgment of the close message, so that stopping cannot hang."""
 
 MOST_IDENTIFIER = 268_435_455
 """The highest subscription identifier of MQTT 5 (3.8.2.1.2)."""
 
 _TOPICS_KEY = f"{DURABLE_PREFIX}mqtt-topics"
-"""In the state: the topics that a persistent session is subscribed to."""
+"""State key for the topics that a persistent session is subscribed to."""
 
 _RESTARTING = ""
-"""Among the nodes that cannot take messages: one that a deploy is restarting."""
+"""Placeholder among the blocked nodes for a node that a deployment is restarting."""
 
 _CONNECTED: _Shown = ("green", "dot", "node-red:common.status.connected")
 _CONNECTING: _Shown = ("yellow", "ring", "node-red:common.status.connecting")
@@ -72,8 +72,8 @@ _OVERRIDES = (
     "protocolVersion", "keepalive", "cleansession", "autoUnsubscribe", "username", "password",
 )  # fmt: skip
 FOR_EVER_S = 0xFFFFFFFF
-"""Session expiry of MQTT 5 that means what *clean session* off means in 3.1.1: the broker keeps the
-session (3.1.2.11.2). Without it the session ends with the connection, and nothing is kept."""
+"""The MQTT 5 session expiry that never expires (3.1.2.11.2), like *clean session* off in 3.1.1.
+Without an expiry, the session ends with the connection."""
 
 _SHORT_NAMES = {
     "respTopic": "responseTopic", "correl": "correlationData", "expiry": "messageExpiryInterval",
@@ -92,10 +92,10 @@ class _Wanted:
 
 
 class Broker:
-    """Implements `model.net.mqtt.MqttListener`; made by the broker node, used by the others."""
+    """A broker node's shared connection. Implements `model.net.mqtt.MqttListener`."""
 
     def __init__(self, ctx: Context, values: dict[str, Any]) -> None:
-        """Take the broker node's context and its values, named as in the flow file."""
+        """``values`` are the broker node's settings, named as in the flow file."""
         self._ctx = ctx
         self._values = values
         self.version: int = version_of(values)
@@ -136,13 +136,13 @@ class Broker:
 
     @property
     def can_connect(self) -> bool:
-        """There is no connection and no try."""
+        """Whether it is neither connected nor connecting."""
         return self._client is None
 
     # users
 
     def register(self, ctx: Context) -> None:
-        """Take a node that uses the broker; the first one makes it connect."""
+        """Register a node that uses the broker. The first one opens the connection."""
         ctx.status(*_DISCONNECTED)
         self._users[ctx.id] = ctx
         ctx.on_close(lambda: self._leave(ctx))
@@ -169,7 +169,7 @@ class Broker:
                 ctx.report_ready()
 
     def hold(self, node: str, *, room: bool) -> None:
-        """Note whether the flow of a node can take more; while one cannot nothing is read."""
+        """Record whether a node's flow has room. Reading pauses while any flow is full."""
         before = bool(self._full)
         (self._full.discard if room else self._full.add)(node)
         if bool(self._full) is not before and self._client is not None:
@@ -222,7 +222,7 @@ class Broker:
                 self._ctx.state[_TOPICS_KEY] = list(self._topics)
 
     def _look(self) -> None:
-        """Show the state once more when all nodes have started: before it can be another one."""
+        """Refresh the status once all nodes have started, before the connection state changes."""
         if self._first_look is not None:
             self._first_look.cancel()
             self._first_look = None
@@ -241,7 +241,7 @@ class Broker:
     def connect(
         self, given: Mapping[str, Any] | None = None, done: Callable[[], None] | None = None
     ) -> None:
-        """Begin to connect, with changes of the options; ``done`` is called once connected."""
+        """Start connecting, with optional overrides. ``done`` is called once connected."""
         if given:
             override(self._values, given)
             self.version = version_of(self._values)
@@ -263,7 +263,7 @@ class Broker:
         self._show(_CONNECTING)
 
     async def disconnect(self) -> None:
-        """End the connection, with the close message before it."""
+        """Publish the close message and disconnect."""
         client = self._client
         if client is None:
             return
@@ -287,11 +287,10 @@ class Broker:
         return (f"{name}@" if name else "") + address(self._values)
 
     def connecting(self) -> None:
-        """Show a further try."""
         self._show(_CONNECTING)
 
     def _announce(self) -> None:
-        """Subscribe to everything, and say that we are there."""
+        """Send all subscriptions and the birth message."""
         for wanted in self._wanted.values():
             self._send_subscription(wanted.subscription)
         birth = message_of(self._values, "birth")
@@ -303,7 +302,6 @@ class Broker:
             self.publish(message, lambda error: None)
 
     def connected(self, properties: Mapping[str, Any]) -> None:
-        """Take the broker's properties and go on."""
         self._look()
         self.is_connected = True
         self._asked.clear()
@@ -327,7 +325,6 @@ class Broker:
             call()
 
     def disconnected(self, reason: str) -> None:
-        """Show that the connection was lost."""
         if self.is_connected:
             self.is_connected = False
             self._ctx.log(f"Disconnected from broker: {self._name()} ({reason})")
@@ -336,7 +333,6 @@ class Broker:
             self._report()
 
     def failed(self, reason: str) -> None:
-        """Log a try that failed."""
         self._ctx.log(f"Connection failed to broker: {self._name()} ({reason})")
         self._failure = f"cannot connect to {self._name()}: {reason}"
         self._report()
@@ -346,7 +342,7 @@ class Broker:
     def subscribe(
         self, subscription: MqttSubscription, node: str, take: Take, refused: Refused
     ) -> None:
-        """Subscribe for a node; again after each connection, and so is it told of a refusal."""
+        """Subscribe for a node. This is repeated on each connection, and so is any refusal."""
         topic = subscription.topic
         number = self._identifiers.setdefault(topic, len(self._identifiers) + 1)
         if self.is_durable:  # queued messages carry the identifiers of an earlier revision
@@ -367,7 +363,7 @@ class Broker:
             self._client.subscribe(plain, partial(self._subscribed, subscription.topic))
 
     def _subscribed(self, topic: str, error: BaseException | None) -> None:
-        """Tell the nodes that want a topic when the broker does not give it."""
+        """Record the broker's response, and notify the topic's nodes of a refusal."""
         self._answers[topic] = "" if error is None else str(error)
         self._report()
         if error is not None:
@@ -376,7 +372,7 @@ class Broker:
                     wanted.refused(error)
 
     def unsubscribe(self, topic: str, node: str) -> None:
-        """End a subscription of a node; the broker hears of the last one of a topic."""
+        """Remove a node's subscription, and unsubscribe if it was the topic's last one."""
         self._wanted.pop((topic, node), None)
         others = any(known == topic for known, _ in self._wanted)
         self._asked.pop(topic, None)
@@ -387,7 +383,7 @@ class Broker:
             self._note_topic(topic, is_subscribed=False)
 
     def received(self, message: MqttMessage) -> None:
-        """Hand a message to the nodes that want it."""
+        """Dispatch a message to the subscribed nodes."""
         self.delivery_id = ""
         if message.qos and self._deliveries is not None and self.is_durable:
             self.delivery_id = self._ids.of(message)
@@ -412,11 +408,11 @@ class Broker:
             self._client.publish(message, done)
 
 
-# What an MQTT broker node connects with, from its config and from ``msg.broker``.
+# Connection options, from the node's settings and ``msg.broker``.
 
 
 def override(values: dict[str, Any], given: Mapping[str, Any]) -> None:
-    """Take what ``msg.broker`` changes into a broker's values."""
+    """Apply the overrides in ``msg.broker`` to a broker's settings."""
     for name in _OVERRIDES:
         if name in given:
             values[name] = given[name]
@@ -488,7 +484,7 @@ def address(values: Mapping[str, Any]) -> str:
 
 
 def options_of(values: Mapping[str, Any], ctx: Context) -> MqttOptions:
-    """Return how to connect.
+    """Return the connection options.
 
     Raises:
         FlowError: The TLS configuration cannot be used.
@@ -550,7 +546,7 @@ def _tls(values: Mapping[str, Any], scheme: str, config: Any) -> ssl.SSLContext 
 
 
 def act(ctx: Context, broker: Broker, msg: Message, allowed: Sequence[str]) -> bool:
-    """Connect or disconnect as a message says; return False when the action is another one.
+    """Handle the connect and disconnect actions. Return False for other allowed actions.
 
     An action that is not allowed is an error of the message.
     """

@@ -26,12 +26,11 @@ class DeliveryIds:
     """Numbers the messages of one session; its position is in the broker node's state."""
 
     def __init__(self, state: MutableMapping[str, Any]) -> None:
-        """Continue from the stored position."""
         self._state = state
         self._last: int = state[KEY]["position"] if KEY in state else 0
 
     def connect(self, new_id: Callable[[], str], *, is_resumed: bool) -> bool:
-        """Take note of a connection; tell whether a new session begins."""
+        """Record a connection. Return whether it starts a new session."""
         if is_resumed and KEY in self._state:
             return False
         self._state[KEY], self._last = {"name": new_id(), "position": 0}, 0

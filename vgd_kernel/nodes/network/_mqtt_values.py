@@ -1,4 +1,4 @@
-"""Values between messages and MQTT: payloads, properties, topics."""
+"""Converts payloads, properties and topics between flow messages and MQTT."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def to_payload(value: Any) -> bytes:
 
 
 def user_properties(values: Any) -> dict[str, str]:
-    """Return user properties: texts, other values as JSON. A text is read as JSON itself."""
+    """Return user properties, with non-string values as JSON. A string is parsed first."""
     if isinstance(values, str):
         if not _OBJECT.match(values):
             return {}
@@ -74,7 +74,7 @@ def user_properties(values: Any) -> dict[str, str]:
 def put_number(
     found: MutableMapping[str, Any], name: str, value: Any, low: float = 0, high: float = 2**32 - 1
 ) -> None:
-    """Set a whole number when the value is one within limits."""
+    """Store the value as an integer if it is a number within the limits."""
     number = parse_float(value) if value not in (None, UNDEFINED) else float("nan")
     if low <= number <= high:
         found[name] = int(number)
@@ -103,19 +103,19 @@ def properties_of(values: Mapping[str, Any]) -> dict[str, Any]:
 
 
 _JSON_START = re.compile(r'[ \t\r\n]*(?:[{\["0-9-]|true|false|null)')
-"""What a JSON text begins with; most payloads are not JSON, and trying costs ten times as much."""
+"""Matches the start of JSON. Most payloads are not JSON, and parsing costs ten times as much."""
 
 
 def read_payload(message: MqttMessage, kind: str, *, version: int) -> Any:
-    """Return the payload of a message in the form that a node asks for.
+    """Decode a message's payload into the requested type.
 
     Args:
-        message: What came.
+        message: The received message.
         kind: ``auto-detect``, ``auto``, ``utf8``, ``buffer``, ``base64`` or ``json``.
-        version: Protocol level; with 5 the content type of the message counts.
+        version: The protocol level. With 5, the message's content type is honored.
 
     Raises:
-        FlowError: It is not the JSON that it should be.
+        FlowError: JSON was expected, and the payload is not valid JSON.
     """
     data = message.payload
     if kind == "buffer":

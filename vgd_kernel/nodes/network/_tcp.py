@@ -1,4 +1,4 @@
-"""TCP and TLS connections of nodes: one connection, and a listening port."""
+"""TCP and TLS for nodes: a connection, a listening server and a reconnecting client."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ from vgd_kernel.nodes.network._tls import Tls
 from vgd_kernel.system.sockets import keep_alive
 
 QUICK_S = 0.02
-"""Wait before connecting again when the other side closed in good order; Node-RED's."""
+"""Reconnect delay after a clean close, the same as in Node-RED."""
 
 KEEP_ALIVE_S = 120
-"""Silence before the system asks whether the other side is still there; Node-RED's."""
+"""Idle time before TCP keepalive probes, the same as in Node-RED."""
 
 BACKLOG = 511
-"""Connections that wait to be accepted; Node.js has the same."""
+"""The listen backlog, the same as in Node.js."""
 
 
 def ignore(*args: object) -> None:
-    """Do nothing with what a connection tells."""
+    """A no-op callback."""
 
 
 _pools: WeakKeyDictionary[ContextStore, dict[str, Connection]] = WeakKeyDictionary()
@@ -38,12 +38,12 @@ def pool_of(ctx: Context) -> dict[str, Connection]:
 
 
 class Connection(asyncio.Protocol):
-    """One connection; calls back on what happens.
+    """A TCP connection that reports its events through callbacks.
 
     Attributes:
-        id: Session id.
-        peer: Address and port of the other side.
-        closed: Done when it is over.
+        id: The session ID.
+        peer: The peer's address and port.
+        closed: Resolves when the connection is closed.
     """
 
     def __init__(
@@ -57,7 +57,7 @@ class Connection(asyncio.Protocol):
         timeout_s: float | None = None,
         timed_out: Callable[[Connection], None] | None = None,
     ) -> None:
-        """Take who is called; ``ended`` only when the other side closes in good order."""
+        """``ended`` is called only when the peer closes the connection cleanly."""
         self.id = id
         self.peer: tuple[str, int] = ("", 0)
         self.closed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
@@ -68,7 +68,6 @@ class Connection(asyncio.Protocol):
         self._transport: asyncio.Transport | None = None
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Begin."""
         assert isinstance(transport, asyncio.Transport)
         self._transport = transport
         peer = transport.get_extra_info("peername") or ("", 0)
@@ -80,16 +79,13 @@ class Connection(asyncio.Protocol):
         self._opened(self)
 
     def data_received(self, data: bytes) -> None:
-        """Hand data on."""
         self._listen_for_silence()
         self._data(self, data)
 
     def eof_received(self) -> None:
-        """Tell that the other side ended; the connection then closes by itself."""
         self._ended(self)
 
     def connection_lost(self, error: Exception | None) -> None:
-        """Tell that it is over."""
         self._transport = None
         if self._silence is not None:
             self._silence.cancel()
@@ -111,39 +107,38 @@ class Connection(asyncio.Protocol):
         self.finish()
 
     def write(self, data: bytes) -> None:
-        """Send; does nothing when it is over."""
+        """Send data. This does nothing if the connection is closed."""
         if self._transport is not None:
             self._listen_for_silence()
             self._transport.write(data)
 
     def read(self, *, on: bool) -> None:
-        """Read on, or leave what comes to the system, which makes the other side wait."""
+        """Resume or pause reading. Pausing applies backpressure to the peer."""
         if self._transport is not None:
             (self._transport.resume_reading if on else self._transport.pause_reading)()
 
     def end(self) -> None:
-        """Tell the other side that this was all; over when it ends, too."""
+        """Half-close the connection. It closes fully when the peer does the same."""
         if self._transport is not None and self._transport.can_write_eof():
             self._transport.write_eof()
         else:
             self.finish()
 
     def finish(self) -> None:
-        """Close when all is sent."""
+        """Close after sending the buffered data."""
         if self._transport is not None:
             self._transport.close()
 
     def abort(self) -> None:
-        """Close at once."""
         if self._transport is not None:
             self._transport.abort()
 
 
 async def open_connection(made: Connection, host: str, port: int, tls: Tls | None) -> None:
-    """Connect.
+    """Connect to a host.
 
     Raises:
-        OSError: Nobody answers, or TLS fails.
+        OSError: The connection or the TLS handshake failed.
     """
     await asyncio.get_running_loop().create_connection(
         lambda: made,
@@ -171,7 +166,6 @@ class Server:
         data: Callable[[Connection, bytes], None] = ignore,
         ended: Callable[[Connection], None] = ignore,
     ) -> None:
-        """Take the node and who is called."""
         self.connections: dict[str, Connection] = {}
         self._ctx, self._port = ctx, port
         self._opened_to, self._closed_to = opened, closed
@@ -180,9 +174,10 @@ class Server:
         ctx.on_room(self._room_changed)
 
     def listen(self, tls: ssl.SSLContext | None) -> None:
-        """Listen on all addresses until the node closes; a port in use is an error of the node.
+        """Listen on all addresses until the node stops.
 
-        The port is bound at once, so that a client that is early waits, or else when it is free.
+        The port is bound immediately, so that early clients wait in the backlog. If it is in use,
+        the node reports an error and retries.
         """
         if error := keep_binding(self._ctx, self._port, lambda: self._bind(tls)):
             reason = error.strerror or str(error)
@@ -240,11 +235,7 @@ class Server:
 
 
 def bound_everywhere(port: int) -> socket.socket:
-    """Return a socket that listens on all addresses of the machine.
-
-    Raises:
-        OSError: The port cannot be had.
-    """
+    """Return a socket that listens on all addresses. Raises OSError if the port is taken."""
     dual = socket.has_dualstack_ipv6()
     return socket.create_server(
         ("", port),

@@ -13,11 +13,11 @@ from vgd_kernel.nodes.network._tls import Tls
 
 
 class TcpClient:
-    """The client of one node.
+    """A node's TCP client, which reconnects whenever its connection closes.
 
     Attributes:
-        connection: The open one, None while there is none.
-        quick: The next connection is tried at once: this one ended in good order.
+        connection: The open connection, if any.
+        quick: Reconnect without the usual delay, because the connection closed cleanly.
     """
 
     def __init__(
@@ -33,9 +33,9 @@ class TcpClient:
         pooled: bool = False,
         is_source: bool = False,
     ) -> None:
-        """Begin to connect; ``pooled`` connections can be answered by session id.
+        """Start connecting. tcp out nodes can reply on ``pooled`` connections by session ID.
 
-        A source has a fault while it cannot connect; a connection that the peer ends is none.
+        A source reports a fault while it cannot connect, but not when the peer closes.
         """
         guard_of(ctx.service).check_host(host, port)
         self._ctx, self._is_source = ctx, is_source

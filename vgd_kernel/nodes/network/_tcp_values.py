@@ -19,7 +19,7 @@ TCP_LABELS = (Label("tcp:{host}:{port}"), Label("tcp:{port}"))
 
 
 def port_of(text: str) -> int:
-    """Return a port from what stands in a field, 0 when it is none."""
+    """Parse a port field. Return 0 if it is not a valid port."""
     value = number(text)
     return int(value) if 0 < value < 65536 else 0
 
@@ -45,7 +45,7 @@ def to_text_bytes(payload: Any, *, base64: bool) -> bytes:
 
 
 def datagram(payload: Any, *, base64: bool) -> bytes:
-    """Return a payload as a datagram; what is no Base64 text is no text either."""
+    """Return a payload as a datagram. With ``base64``, non-strings go through ``Buffer.from``."""
     if base64 and not isinstance(payload, str):
         return buffer_from(payload)
     return to_text_bytes(payload, base64=base64)

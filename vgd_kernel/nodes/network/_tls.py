@@ -1,4 +1,4 @@
-"""TLS contexts from what a tls-config node holds."""
+"""Builds SSL contexts from the settings of a tls-config node."""
 
 from __future__ import annotations
 
@@ -18,15 +18,15 @@ from vgd_kernel.model.net.tls import relax_x509_checks
 
 @dataclass(frozen=True, slots=True)
 class Material:
-    """Certificates and keys, PEM.
+    """Certificates and keys in PEM format.
 
     Attributes:
-        certificate: Own certificate, with its chain.
+        certificate: The certificate to present, with its chain.
         key: Its private key.
-        authorities: Certificates to trust instead of the system's.
-        passphrase: Of the key.
-        verify: A client checks the server's certificate.
-        protocol: ALPN protocol, empty: none.
+        authorities: CA certificates to trust instead of the system's.
+        passphrase: The key's passphrase.
+        verify: Whether a client verifies the server's certificate.
+        protocol: The ALPN protocol, if any.
     """
 
     certificate: bytes = b""
@@ -114,7 +114,7 @@ def from_pkcs12(data: bytes, passphrase: str, *, verify: bool, protocol: str) ->
 
 @dataclass(frozen=True, slots=True)
 class Tls:
-    """How a client secures a connection: context, and the name that the certificate shall have."""
+    """A client's SSL context, and the server name that the certificate must match."""
 
     context: ssl.SSLContext
     name: str

@@ -1,4 +1,4 @@
-"""UDP sockets of nodes; those of one run on one port are one socket, as in Node-RED."""
+"""UDP sockets for nodes. As in Node-RED, the nodes of a run share one socket per port."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from vgd_kernel.model import Context
 from vgd_kernel.model.context import ContextStore
 
 MULTICAST_HOPS = 128
-"""Hops that multicast datagrams may take; Node-RED has the same."""
+"""The multicast TTL, the same as in Node-RED."""
 
 Take = Callable[[bytes, tuple[str, int]], None]
 
@@ -23,7 +23,6 @@ class UdpSocket(asyncio.DatagramProtocol):
     """One socket, shared by the nodes of a run that name its port."""
 
     def __init__(self, *, version6: bool) -> None:
-        """Make a socket that is bound to nothing yet."""
         family = socket.AF_INET6 if version6 else socket.AF_INET
         self._version6 = version6
         self._socket = socket.socket(family, socket.SOCK_DGRAM)
@@ -33,28 +32,22 @@ class UdpSocket(asyncio.DatagramProtocol):
         self.takers: list[Take] = []
 
     def bind(self, port: int, host: str = "") -> int:
-        """Bind to a port of one address or of all, 0 for any free one; return it.
-
-        Raises:
-            OSError: The port cannot be had.
-        """
+        """Bind and return the port; 0 picks a free one. Raises OSError if it is unavailable."""
         every = "::" if self._version6 else "0.0.0.0"  # noqa: S104 - Node-RED's
         self._socket.bind((host or every, port))
         bound: int = self._socket.getsockname()[1]
         return bound
 
     async def receive(self) -> None:
-        """Begin to receive."""
         loop = asyncio.get_running_loop()
         self._transport, _ = await loop.create_datagram_endpoint(lambda: self, sock=self._socket)
 
     def datagram_received(self, data: bytes, addr: tuple[Any, ...]) -> None:
-        """Hand a datagram to all nodes of the port."""
         for take in self.takers:
             take(data, (addr[0], addr[1]))
 
     def broadcast(self) -> None:
-        """Allow broadcasts, do not hear our own multicasts."""
+        """Allow broadcasts, and disable multicast loopback."""
         self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
         if self._version6:
             self._socket.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_LOOP, 0)
@@ -88,7 +81,6 @@ class UdpSocket(asyncio.DatagramProtocol):
         self._socket.sendto(data, (address, port))
 
     def close(self) -> None:
-        """Close it; harmless when it is closed."""
         if self._transport is not None:
             self._transport.close()
         else:
@@ -109,7 +101,7 @@ def error_name(error: OSError) -> str:
 
 
 def join_group(ctx: Context, opened: UdpSocket, group: str, interface: str) -> str:
-    """Join a multicast group; what is wrong is an error of the node, and is returned."""
+    """Join a multicast group. On failure, report a node error and return its text."""
     try:
         opened.join(group, interface)
     except OSError as error:

@@ -27,16 +27,10 @@ WHOLE_MESSAGE_HINT = hint(
 
 
 class Sockets:
-    """Open sockets, who sends what comes, and who shows how many there are."""
+    """The open WebSockets of a listener or client, and the nodes that use them."""
 
     def __init__(self, ctx: Context, *, whole: bool, is_server: bool) -> None:
-        """Take the config node.
-
-        Args:
-            ctx: Of the config node.
-            whole: What comes and goes is the whole message as JSON, not only its payload.
-            is_server: The sockets were opened by others.
-        """
+        """With ``whole``, frames contain the entire message as JSON, not only its payload."""
         self.whole = whole
         self._ctx = ctx
         self._is_server = is_server
@@ -51,10 +45,10 @@ class Sockets:
     # users
 
     def join(self, ctx: Context, *, sends: bool) -> None:
-        """Take a node that shows the state, and sends what comes.
+        """Register a node that shows the status and, with ``sends``, outputs incoming messages.
 
-        As in Node-RED a client connects for the first node that sends what comes, and before for
-        each node that does not: it has two connections when its output node was made first.
+        As in Node-RED, a client connects for each node up to the first websocket in node. It
+        therefore has two connections if its websocket out node was created first.
         """
         self._shows.append(ctx)
         ctx.on_close(ctx.status)
@@ -83,7 +77,7 @@ class Sockets:
     # sockets
 
     async def handle(self, opened: MessageSocket) -> None:
-        """Send what comes from a socket, until it closes."""
+        """Output a socket's messages until it closes."""
         id = self._ctx.new_id()
         self._open[id] = opened
         self._show("connect", id)
@@ -91,13 +85,13 @@ class Sockets:
             async for data in opened:
                 self._received(id, data)
                 for ctx in self._senders:
-                    await ctx.room()  # the socket is not read meanwhile: the other side feels it
+                    await ctx.room()  # backpressure: the socket is not read meanwhile
         finally:
             self._open.pop(id, None)
             self._show("disconnect", id)
 
     def keep_open(self, open_socket: Open, reconnect_s: float) -> None:
-        """Open a socket when a node joins that needs one, and again when one closes."""
+        """Connect when a node needs a socket, and reconnect when one closes."""
 
         async def run() -> None:
             self._connects = True
@@ -120,7 +114,7 @@ class Sockets:
                     await opened.close()
             self._closings = closing = self._closings + 1
             await asyncio.sleep(reconnect_s)
-            if closing == self._closings:  # of several that closed one is opened again
+            if closing == self._closings:  # if several closed, reopen only one
                 connect()
 
         def connect() -> None:
@@ -130,7 +124,7 @@ class Sockets:
 
     def _received(self, id: str, data: str | bytes) -> None:
         value = self._message(data) if self.whole else {"payload": data}
-        if isinstance(value, list):  # sent as it is: what is in it are no messages
+        if isinstance(value, list):  # emitted unchanged, although its items are not messages
             for ctx in self._senders:
                 ctx.emit([value])
             return
@@ -151,9 +145,9 @@ class Sockets:
     # sending
 
     def broadcast(self, data: str | bytes) -> None:
-        """Send to all, or by a client's latest connection.
+        """Send to all clients of a listener, or on a client's latest connection.
 
-        As in Node-RED only a client that is just connecting says that it cannot.
+        As in Node-RED, a failure is logged only while a client is connecting.
         """
         if self._connects:
             self._ctx.log(_NOT_OPEN, level="warn")
@@ -164,11 +158,10 @@ class Sockets:
             self._latest.send(data)
 
     def reply(self, id: str, data: str | bytes) -> None:
-        """Send to one who connected to us; others are passed over, as in Node-RED."""
+        """Send to one client of a listener. Other sessions are ignored, as in Node-RED."""
         opened = self._open.get(id) if self._is_server else None
         if opened is not None:
             opened.send(data)
 
     async def close(self) -> None:
-        """Close all sockets."""
         await asyncio.gather(*(opened.close() for opened in list(self._open.values())))

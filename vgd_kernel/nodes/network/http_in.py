@@ -1,4 +1,4 @@
-"""The http in node: makes a message of each request to a URL."""
+"""The http in node: creates a message for each HTTP request to a URL."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from vgd_kernel.model.node import hidden_field
 from vgd_kernel.model.runtime.platform_context import platform
 
 _PATTERN = re.compile(r"[:*?+()\[\]{}]")
-"""What stands for other texts in a path; Node-RED parses all bodies that come to such paths."""
+"""Matches wildcards in a path. Node-RED always parses the bodies sent to such paths."""
 
 
 class HttpIn(Node):
@@ -83,11 +83,10 @@ class HttpIn(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Write the method in small letters; older entries may lack it."""
+        """Lowercase the method, which older flows may omit."""
         return {**raw, "method": str(raw.get("method") or "get").lower()}
 
     def start(self, ctx: Context) -> None:
-        """Listen."""
         if not self.url:
             ctx.log("missing path", level="warn")
             ctx.report_fault("it has no URL. Enter the path to listen on.")

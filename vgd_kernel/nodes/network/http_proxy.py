@@ -1,4 +1,4 @@
-"""The http proxy node: which proxy http request nodes use."""
+"""The http proxy node: proxy settings for http request nodes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The http request node: asks an HTTP server and sends its answer on."""
+"""The http request node: sends an HTTP request and outputs the response."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ _OVERRIDE = (
 _AFTER_HOST = re.compile("[/?#]")
 
 LONGEST_MS = 2**31 - 1
-"""Longest time that Node.js can wait."""
+"""The maximum timeout in Node.js."""
 
 
 class HttpRequestNode(NodeWithCredentials):
@@ -169,7 +169,7 @@ class HttpRequestNode(NodeWithCredentials):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Rewrite what older entries hold otherwise."""
+        """Convert the settings of older flows."""
         entry = {key: value for key, value in raw.items() if value is not None}
         method = str(entry.get("method") or "GET")
         entry["method"] = method if method == "use" else method.upper()
@@ -185,7 +185,7 @@ class HttpRequestNode(NodeWithCredentials):
         return Reach(hosts=hosts_named(self.url))
 
     def start(self, ctx: Context) -> Receive:
-        """Ask in a task per message; connections are kept until the node stops."""
+        """Run each request as a task. Connections are reused until the node stops."""
         session = http_session(ctx.service)
         ctx.on_close(session.close)
         times = ctx.service(NetworkTimes)
@@ -196,9 +196,6 @@ class HttpRequestNode(NodeWithCredentials):
             await requester.handle(msg)
 
         return receive
-
-
-# What an http request node does with a message.
 
 
 class Requester:
@@ -212,7 +209,6 @@ class Requester:
         session: HttpSession,
         timeout_s: float,
     ) -> None:
-        """Compile the URL and find the config nodes."""
         self._config = config
         self._credentials = credentials
         self._ctx = ctx
@@ -227,9 +223,9 @@ class Requester:
         self._circuits = Circuits(ctx)
 
     async def handle(self, msg: Message) -> None:
-        """Ask, and send the answer or the error on.
+        """Send the request, and output the response or the error.
 
-        As in Node-RED what is refused before it is asked counts as open for good, and then the
+        As in Node-RED, a request that is rejected before it is sent counts as open forever, so the
         status is never cleared.
         """
         self._open += 1
@@ -249,7 +245,7 @@ class Requester:
         self._open -= 1
 
     def _call(self, msg: Message) -> HttpCall | None:
-        """Return the request of a message, None when a warning or an error was all."""
+        """Build a message's request. Return None after reporting a warning or an error."""
         config, ctx = self._config, self._ctx
         url = config.url or _called(msg, "url", "indexOf")
         if msg.get("url") and config.url and config.url != msg["url"]:
@@ -319,7 +315,7 @@ class Requester:
         return headers
 
     def _authorise(self, url: str, headers: dict[str, Any]) -> None:
-        """Set the header of known credentials."""
+        """Set the Authorization header for basic and bearer authentication."""
         kind = self._config.authType or "basic"
         user, password = self._user(url)
         if kind == "bearer" and self._credentials:
@@ -353,7 +349,7 @@ class Requester:
         return self._timeout_s
 
     def _unchecked(self, msg: Message) -> ssl.SSLContext | None:
-        """Return a context that checks nothing when the message asks for it."""
+        """Return a context without certificate verification, if the message asks for one."""
         given = msg.get("rejectUnauthorized", True)
         if isinstance(given, str) and given.lower() in ("true", "false"):
             given = given.lower() == "true"
@@ -373,7 +369,7 @@ class Requester:
         return "" if is_direct(url, self._proxy.noproxy) else str(self._proxy.address())
 
     async def _attempt(self, call: HttpCall) -> HttpAnswer:
-        """Ask through the circuit of the URL's host, to which any status is an answer."""
+        """Send through the host's circuit breaker, for which any status counts as success."""
         scheme, _, rest = call.url.partition("://")
         host = _AFTER_HOST.split(rest, maxsplit=1)[0].rpartition("@")[2]
         with self._circuits.attempt(f"{scheme}://{host}") as attempt:
@@ -437,7 +433,7 @@ class Requester:
             ctx.error("no response from server", msg)
             ctx.status("red", "ring", "common.notification.errors.no-response")
         else:
-            error.cause = _cause(error)  # type: ignore[attr-defined]  # only what failed has one
+            error.cause = _cause(error)  # type: ignore[attr-defined] # set only on failures
             ctx.error(error, msg)
             ctx.status("red", "ring", error.code)
         msg["payload"] = f"{error.name}: {error} : {call.url}"
@@ -447,14 +443,14 @@ class Requester:
 
 
 def _cause(error: RequestError) -> dict[str, Any]:
-    """Return the error of the system that a request failed of; none for too many redirects."""
+    """Return the system error behind a failed request. Too many redirects have none."""
     if error.name != "RequestError":
         return {}
     return ErrorValue(str(error), code=error.code)
 
 
 def _called(msg: Message, key: str, function: str) -> str:
-    """Return a text of a message; JavaScript calls its functions, which other values lack."""
+    """Return a string property, or raise the TypeError that Node-RED raises for other types."""
     value = msg.get(key) or ""
     if not isinstance(value, str):
         raise ThrownError(f"{key}.{function} is not a function", kind="TypeError")

@@ -1,4 +1,4 @@
-"""The http response node: answers a request that an http in node took."""
+"""The http response node: responds to a request from an http in node."""
 
 from __future__ import annotations
 
@@ -28,10 +28,7 @@ from vgd_kernel.nodes.network._headers import drop_unchanged
 from vgd_kernel.nodes.network._http_answer import Answer, set_cookies
 
 LAST_ANSWER_S = 5.0
-"""How long a flow has after an error to answer by its catch nodes, before the client gets a 500.
-
-Node-RED leaves the client waiting.
-"""
+"""Time for catch nodes to respond after an error, before a 500. Node-RED never responds."""
 
 HEADERS = {
     "Content-Type": "text/event-stream; charset=utf-8",
@@ -83,7 +80,6 @@ class HttpResponseNode(Node):
         return {**raw, "headers": raw.get("headers") or {}}
 
     def start(self, ctx: Context) -> Receive:
-        """Read the status code once."""
         own_status, streams = _status(self.statusCode), EventStreams(ctx)
 
         def answer(msg: Message, response: HttpResponse) -> None:
@@ -132,7 +128,7 @@ class HttpResponseNode(Node):
 
 
 def _answer_at_last(response: HttpResponse) -> None:
-    """Answer a request whose answer could not be made; a catch node may have led to another one."""
+    """Send a 500 after a failed response, unless a catch node has led to another response."""
     if not response.is_answered:
         kind = ("Content-Type", "text/plain; charset=utf-8")
         response.answer(500, (kind,), b"Internal Server Error: the flow's answer cannot be sent")
@@ -154,17 +150,16 @@ def _first_called(msg: Message, *, own: bool) -> str:
     return "status" if type_name(payload) == "object" else "get"
 
 
-# Pieces of an answer as server-sent events (WHATWG HTML, 9.2).
+# Streamed responses as server-sent events (WHATWG HTML, 9.2).
 #
-# The data of every event is JSON, so a line break in a text cannot end it. Text pieces are unnamed
-# events, which ``EventSource.onmessage`` gets; all others are named by their kind.
+# Event data is always JSON, so a line break cannot end an event. Text chunks are unnamed events,
+# which ``EventSource.onmessage`` receives. Other chunks are named after their kind.
 
 
 class EventStreams:
     """The open streams of one http response node."""
 
     def __init__(self, ctx: Context) -> None:
-        """End them with an error event when the node stops."""
         self._ctx = ctx
         self._open: set[StreamedBody] = set()
         ctx.on_close(self._close)
@@ -172,7 +167,7 @@ class EventStreams:
     def begin(
         self, msg: Message, response: HttpResponse, status: int, headers: Sequence[tuple[str, str]]
     ) -> None:
-        """Send the head; when the client leaves, the work on its message is given up."""
+        """Send the headers. If the client disconnects, its message is canceled."""
         own = {name.lower() for name in HEADERS} | {"content-length"}
         others = [pair for pair in headers if pair[0].lower() not in own]
         body, msgid = StreamedBody(), str(msg.get("_msgid", ""))
@@ -187,7 +182,7 @@ class EventStreams:
             self._open.add(body)
 
     def write(self, body: StreamedBody, piece: Piece | None, payload: Any) -> None:
-        """Send a piece; a message that is none, such as that of a catch node, ends the stream."""
+        """Send a chunk. Any other message, such as one from a catch node, ends the stream."""
         is_last = piece is None or piece.is_last
         body.write(event(piece.kind if piece else END, payload), is_last=is_last)
         if is_last:

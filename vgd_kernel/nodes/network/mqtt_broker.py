@@ -18,7 +18,7 @@ _VERSION_5 = {"protocolVersion": ["5"]}
 
 
 def _message_form(moment: str, label: str) -> Form:
-    """Return the hints of one of the messages that a broker connection sends by itself."""
+    """Return the form hints for the birth, close or will message."""
     section = f"Message {label}"
     no_yes = {"false": "no", "true": "yes"}
     return {

@@ -111,18 +111,16 @@ class MqttIn(Node):
 
     @classmethod
     def upgrade(cls, raw: Any) -> dict[str, Any]:
-        """Fill what older entries lack: their output is text."""
+        """Fill in the defaults of older flows, whose output is a string."""
         entry = dict(raw)
         entry["datatype"] = entry.get("datatype") or "utf8"
         entry["inputs"] = 1 if entry.get("inputs") in (1, "1") else 0
         return entry
 
     def is_source(self) -> bool:
-        """Tell that messages come from the broker."""
         return True
 
     def start(self, ctx: Context) -> Receive | None:
-        """Join the broker and subscribe."""
         if not self.inputs and not can_subscribe(self.topic):
             ctx.log("Invalid topic specified", level="warn")
             ctx.report_fault(f"{self.topic!r} is not a valid topic filter")
@@ -152,7 +150,7 @@ class MqttIn(Node):
         return receive
 
     def _taker(self, ctx: Context, broker: Broker, kind: str) -> Any:
-        """Return what makes messages of what comes, in one form."""
+        """Return a callback that converts MQTT messages to flow messages of one payload type."""
         send, form = ctx.send, kind or self.datatype
 
         def take(message: MqttMessage) -> None:
@@ -162,7 +160,7 @@ class MqttIn(Node):
             try:
                 msg["payload"] = read_payload(message, form, version=version)
             except FlowError as error:
-                if form != "json":  # the content type said so: it was read as text before
+                if form != "json":  # parsed by content type, so it is text
                     msg["payload"] = message.payload.decode("utf-8", "replace")
                 ctx.error(error, msg)
                 return
@@ -177,9 +175,6 @@ class MqttIn(Node):
                 broker.hold(ctx.id, room=False)
 
         return take
-
-
-# Subscriptions that come by messages, of one mqtt in node.
 
 
 def subscription_of(topic: str, given: Mapping[str, Any]) -> MqttSubscription:
@@ -199,11 +194,11 @@ def _number(value: Any, default: int) -> int:
 
 
 def refusal_of(ctx: Context, msg: Message | None = None) -> Refused:
-    """Return what tells that the broker refused a subscription, in the name of a node.
+    """Return a callback that reports a refused subscription.
 
     Args:
-        ctx: Of the node; it shows the refusal until the next connection.
-        msg: The one that asked for the subscription, for the catch nodes.
+        ctx: The node, which shows the refusal until the next connection.
+        msg: The message that requested the subscription, for catch nodes.
     """
 
     def refused(error: BaseException) -> None:
@@ -214,7 +209,7 @@ def refusal_of(ctx: Context, msg: Message | None = None) -> Refused:
 
 
 class Subscriptions:
-    """The subscriptions of one node that messages made."""
+    """The dynamic subscriptions of an mqtt in node."""
 
     def __init__(
         self,
@@ -224,7 +219,6 @@ class Subscriptions:
         *,
         are_kept: bool,
     ) -> None:
-        """Take the node, its broker, and what makes the function that takes messages."""
         self._ctx = ctx
         self._broker = broker
         self._taker = taker
@@ -255,7 +249,7 @@ class Subscriptions:
         self._ctx.done(msg)
 
     def _wanted(self, msg: Message) -> list[dict[str, Any]] | None:
-        """Return the subscriptions that a message names, None when that is an error."""
+        """Return the subscriptions in a message, or None after reporting an error."""
         topic = msg.get("topic", UNDEFINED)
         if msg["action"] == "unsubscribe" and topic is True:
             return list(self._known.values())
@@ -282,7 +276,7 @@ class Subscriptions:
         if parse_float(item.get("qos", wanted.qos)) in (0, 1, 2):
             item["qos"] = wanted.qos
         else:
-            del item["qos"]  # as in Node-RED: what is no quality is none, and counts as 0
+            del item["qos"]  # as in Node-RED, an invalid QoS is dropped and means 0
             wanted = replace(wanted, qos=0)
         if self._broker.version == 5:
             item["rh"], item["rap"] = wanted.retain_handling, wanted.retain_as_published

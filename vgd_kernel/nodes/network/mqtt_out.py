@@ -38,7 +38,7 @@ _OWN = {
 
 
 _QOS = {0: 0, 1: 1, 2: 2, "0": 0, "1": 1, "2": 2}
-"""What stands for a QoS nearly always."""
+"""Fast lookup for the usual QoS values."""
 
 
 class MqttOut(Node):
@@ -94,7 +94,6 @@ class MqttOut(Node):
     broker: Text = config_field("mqtt-broker", title="Broker", required=True)
 
     def start(self, ctx: Context) -> Receive | None:
-        """Join the broker."""
         config = ctx.config_node(self.broker)
         if config is None:
             ctx.error("missing broker configuration")
@@ -137,7 +136,7 @@ class MqttOut(Node):
         broker.publish(message, done)
 
     def _message(self, broker: Broker, msg: Message) -> MqttMessage | None:
-        """Return what to publish, None when the topic is no topic; completes the message."""
+        """Fill in the message and return the MQTT message, or None if the topic is invalid."""
         if self.topic:
             msg["topic"] = self.topic
         asked = self.qos or msg.get("qos") or 0

@@ -88,7 +88,7 @@ class TcpIn(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries lack."""
+        """Fill in the defaults of older flows."""
         entry = {"topic": None, **raw}
         server = entry.get("server", "server")
         entry["server"] = "server" if server is True or server == "server" else "client"
@@ -187,7 +187,7 @@ class TcpIn(Node):
 
 
 class Pieces:
-    """Cuts what one connection brings into payloads."""
+    """Splits a connection's byte stream into payloads."""
 
     def __init__(
         self,
@@ -199,7 +199,7 @@ class Pieces:
         keep_delimiter: bool,
         lines_of_base64: bool,
     ) -> None:
-        """Take the node's choices; ``send`` gets a payload, and whether it is the rest."""
+        """``send`` gets each payload, and whether it is the remainder at the end of the stream."""
         self._send = send
         self._kind = kind
         self._single = single
@@ -210,7 +210,6 @@ class Pieces:
         self._text = ""
 
     def feed(self, data: bytes) -> None:
-        """Take bytes."""
         if self._kind == "buffer":
             if self._single:
                 self._bytes += data
@@ -233,7 +232,7 @@ class Pieces:
 
     def end(self) -> bool:
         """Send the rest; False when there is none."""
-        cut = self._decoder.decode(b"", final=True)  # a character that did not end
+        cut = self._decoder.decode(b"", final=True)  # an incomplete character
         rest: Any = bytes(self._bytes) if self._kind == "buffer" else self._text + cut
         self._bytes.clear()
         self._text = ""

@@ -104,7 +104,7 @@ class TcpRequest(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries lack."""
+        """Fill in the defaults of older flows."""
         entry = {**raw, "out": raw.get("out") or "time", "ret": raw.get("ret") or "buffer"}
         entry["splitc"] = " " if raw.get("splitc") == " " else raw.get("splitc", "0")
         return entry
@@ -114,7 +114,6 @@ class TcpRequest(Node):
         return Reach(hosts=hosts_named(f"//{self.server}:{self.port}"))
 
     def start(self, ctx: Context) -> Receive:
-        """Resolve when an answer is complete."""
         choices = Choices(
             mode="immed" if self._never() else self.out,
             limit=self._limit(),
@@ -156,19 +155,16 @@ class TcpRequest(Node):
         return ord(self.splitc[0]) if self.splitc else -1
 
 
-# The connections of one tcp request node, by host and port.
-
-
 @dataclass(frozen=True, slots=True)
 class Choices:
-    """When an answer is complete, and what it becomes.
+    """Settings for detecting the end of a response and converting it.
 
     Attributes:
         mode: ``time``, ``char``, ``count``, ``sit`` or ``immed``.
-        limit: Milliseconds, byte or number of bytes.
-        as_text: The payload is a text, not a buffer.
-        delimiter: Cuts the texts of ``sit``.
-        tail: Put behind each of these.
+        limit: Milliseconds, the terminating byte, or a byte count.
+        as_text: Output a string instead of a buffer.
+        delimiter: Splits the text in ``sit`` mode.
+        tail: Appended to each part.
     """
 
     mode: str
@@ -191,10 +187,9 @@ class _Client:
 
 
 class Requests:
-    """Sends messages and makes messages of the answers."""
+    """A tcp request node's connections, by host and port."""
 
     def __init__(self, ctx: Context, choices: Choices, tls: Tls | None) -> None:
-        """Take the node and its choices."""
         self._ctx = ctx
         self._choices = choices
         self._tls = tls

@@ -105,7 +105,7 @@ class TlsConfig(NodeWithCredentials):
         return inputs_named(self.p12) if self.certType == "pfx" else inputs_named(*files)
 
     def start(self, ctx: Context) -> None:
-        """Read the files; what is wrong is an error of this node, and its users go without."""
+        """Load the certificates. On failure, report an error and continue without them."""
         plain = Material(verify=self.verifyservercert, protocol=self.alpnprotocol.strip())
         try:
             self._material = self._read(ctx)

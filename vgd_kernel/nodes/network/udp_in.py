@@ -61,7 +61,7 @@ class UdpIn(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries lack."""
+        """Fill in the defaults of older flows."""
         entry = dict(raw)
         entry["ipv"] = entry.get("ipv") or "udp4"
         entry["multicast"] = "true" if entry.get("multicast") in (True, "true") else "false"
@@ -110,7 +110,7 @@ class UdpIn(Node):
 
         def take(data: bytes, peer: tuple[str, int]) -> None:
             if not ctx.has_room:
-                return  # a datagram that nobody reads is lost
+                return  # drop the datagram while the flow is full
             payload: Any = data
             if kind == "utf8":
                 payload = data.decode("utf-8", "replace")

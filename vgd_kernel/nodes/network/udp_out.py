@@ -71,14 +71,14 @@ class UdpOut(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries lack."""
+        """Fill in the defaults of older flows."""
         entry = {**raw, "ipv": raw.get("ipv") or "udp4"}
         known = entry.get("multicast")
         entry["multicast"] = known if known in ("broad", "multi") else "false"
         return entry
 
     def start(self, ctx: Context) -> Receive:
-        """Open the socket with the first message; all udp in nodes are there by then."""
+        """Open the socket on the first message, when all udp in nodes have started."""
         found: list[UdpSocket] = []
 
         def receive(msg: Message) -> None:

@@ -59,7 +59,7 @@ class WebsocketClient(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries lack."""
+        """Fill in the defaults of older flows."""
         return {**raw, "headers": raw.get("headers") or []}
 
     @property

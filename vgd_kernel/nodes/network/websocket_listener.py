@@ -50,7 +50,6 @@ class WebsocketListener(Node):
         return self._sockets
 
     def start(self, ctx: Context) -> None:
-        """Listen."""
         sockets = self._sockets = Sockets(ctx, whole=self.wholemsg == "true", is_server=True)
         server = ctx.service(HttpServer)  # type: ignore[type-abstract]  # by protocol
         path = "/" + self.path.removeprefix("/")

@@ -1,1 +1,1 @@
-"""Nodes that read and write the forms of text in which data travels."""
+"""Nodes that parse and serialize CSV, HTML, JSON, XML and YAML."""

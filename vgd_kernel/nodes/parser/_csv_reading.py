@@ -1,4 +1,4 @@
-"""Reading CSV as it comes in messages: whole, in pieces of a sequence, in rows or in lists."""
+"""CSV parsers (RFC 4180 and Node-RED's legacy mode) for entire texts or sequences of lines."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.js.values import parse_float, to_number, whole
 
 MARK = "\ufeff"
-"""What Excel and others begin a file with: it says how the bytes are to be read."""
+"""The byte order mark, which Excel and other programs write at the start of a file."""
 
 _LINE_BREAK = re.compile(r"[\r\n]")
 
@@ -27,54 +27,44 @@ _NUMBER = re.compile(
 )
 
 Cell = str | None
-"""The text of a cell; None when nothing stands there, not even quotes."""
+"""A cell's text, or None if the cell is empty and unquoted."""
 
 _NO_NUMBER = re.compile(r" *(\+|-0[0-9]|0[0-9])")
 _LINE_END = re.compile(r"\r\n|\r|\n")
 
 
 class Reader(Protocol):
-    """Reads texts, one after the other.
+    """Parses consecutive CSV texts.
 
     Attributes:
-        names: The column names that hold now.
+        names: The current column names.
     """
 
     names: list[Cell]
 
     def begin(self, text: str, skipped: int) -> int:
-        """Return where the lines begin that are counted.
-
-        Args:
-            text: One line or many.
-            skipped: How many lines of the stream have come before it.
-        """
+        """Return the offset from which lines count. ``skipped`` lines precede this text."""
 
     def read(self, text: str, *, skipped: int, first: bool) -> Rows | None:
-        """Return the rows of a text, None when all of it was skipped.
+        """Return the rows of a text, or None if all of it was skipped.
 
         Args:
-            text: One line or many.
-            skipped: How many lines of the stream have come before it.
-            first: It may begin with lines to skip and a header.
+            text: One or more lines.
+            skipped: The number of earlier lines in the stream.
+            first: Whether the text may start with lines to skip and a header.
         """
 
 
 class RfcReader:
-    """Reads texts by RFC 4180; the names of a header line stay for the texts after it."""
+    """An RFC 4180 parser. The names from a header line also apply to later texts."""
 
     def __init__(self, options: CsvOptions, ctx: Context) -> None:
-        """Take the column names of the config.
-
-        Raises:
-            ExpressionError: They are no line of CSV.
-        """
+        """Raises ExpressionError if the configured column names are not a valid CSV line."""
         self._options = options
         self._ctx = ctx
         self.names: list[Cell] = read_names(options.template)
 
     def begin(self, text: str, skipped: int) -> int:
-        """Return where the lines begin that are not left out."""
         start = 0
         for _ in range(self._options.skip - skipped):
             found = _LINE_BREAK.search(text, start)
@@ -82,7 +72,6 @@ class RfcReader:
         return start
 
     def read(self, text: str, *, skipped: int, first: bool) -> Rows | None:
-        """Return the rows of a text, None when all of it was skipped."""
         start = self.begin(text, skipped)
         if start >= len(text) and self._options.skip > skipped:
             return None
@@ -99,21 +88,14 @@ class RfcReader:
 
 
 class CsvInput:
-    """Turns messages with CSV text into messages with objects.
+    """Converts messages with CSV text into messages with objects.
 
     Attributes:
-        kept: Rows of a sequence of lines that has not ended.
+        kept: The rows of an unfinished sequence of lines.
     """
 
     def __init__(self, ctx: Context, options: CsvOptions, reader: Reader, *, one: bool) -> None:
-        """Start with nothing kept.
-
-        Args:
-            ctx: The node.
-            options: How to read.
-            reader: Reads the texts.
-            one: Send a message per row; else one with a list of all rows.
-        """
+        """With ``one``, send a message per row instead of one list of all rows."""
         self._ctx = ctx
         self._options = options
         self._reader = reader
@@ -121,7 +103,7 @@ class CsvInput:
         self.kept: list[dict[str, Any]] = []
 
     def receive(self, msg: Message) -> bool:
-        """Read the text of a message and send what is in it; False: all of it was skipped."""
+        """Parse a message and send its rows. Return False if all of it was skipped."""
         text: str = msg["payload"]
         parts = msg["parts"] if isinstance(msg.get("parts"), Mapping) else None
         index = parts.get("index", 0) if parts else 0
@@ -175,7 +157,7 @@ class CsvInput:
 
 
 def _numbered(msg: Message, found: Rows) -> Iterator[Message]:
-    """Yield a message per row; made when its turn comes, for a file may have millions."""
+    """Yield a message per row, lazily, because a file may have millions."""
     shape = clone({**msg, "payload": None})
     total = len(found.rows)
     for number, row in enumerate(found.rows):
@@ -184,9 +166,6 @@ def _numbered(msg: Message, found: Rows) -> Iterator[Message]:
             "columns": found.columns,
             "parts": {"id": msg.get("_msgid"), "index": number, "count": total},
         }
-
-
-# What a csv node is set to, and what its readers give.
 
 
 @dataclass(frozen=True, slots=True)
@@ -216,14 +195,14 @@ class CsvOptions:
 
 @dataclass(frozen=True, slots=True)
 class Rows:
-    """What was read.
+    """The result of parsing a text.
 
     Attributes:
-        rows: One object per line that is not empty.
-        columns: The column names as a line.
+        rows: One object per non-empty line.
+        columns: The column names as a CSV line.
         damaged: A quote was not closed, so the rows are probably wrong.
-        kept: What is kept of a text that is one line of a sequence; of old, as in Node-RED, what
-            ends with a line break is not.
+        kept: The rows to buffer if the text is one line of a sequence. As in Node-RED, legacy mode
+            omits rows that end with a line break.
     """
 
     rows: list[dict[str, Any]]
@@ -255,19 +234,18 @@ def split_names(text: str, separator: str) -> list[str]:
 JAVASCRIPT_SPACE = "\t\n\v\f\r \u00a0\u1680\u2028\u2029\u202f\u205f\u3000\ufeff" + "".join(
     map(chr, range(0x2000, 0x200B))
 )
-"""What ``trim`` takes off; other than Python's, the byte order mark is among it."""
+"""The characters that JavaScript's ``trim`` removes. Unlike Python, it includes the BOM."""
 
 
 class LegacyNames:
-    """The names that hold now; what is read and what is written share them.
+    """The current column names, shared by the legacy reader and writer.
 
     Attributes:
-        current: The names; empty ones leave their column out.
-        made: No names are known, so that columns are called ``col1`` and so on.
+        current: The names. A column with an empty name is omitted.
+        generated: No names were set, so columns are called ``col1`` and so on.
     """
 
     def __init__(self, template: str) -> None:
-        """Take the names of the config, separated by commas."""
         self._template = template
         self._separator = ","
         self.current: list[str] = []
@@ -275,7 +253,7 @@ class LegacyNames:
         self.reset()
 
     def take(self, line: str, separator: str) -> None:
-        """Take the names of a line; the separator holds for the config's names too from now on."""
+        """Use the names in a line. Its separator also applies to the configured names later."""
         self._separator = separator
         self.current = split_names(line, separator)
         self.made = self.current == [""]
@@ -296,20 +274,16 @@ class LegacyNames:
         return ",".join(f'"{name}"' if "," in name else name for name in self.current if name)
 
 
-# CSV as Node-RED has always read it: lenient, number by number, cell by cell.
-
-
 class LegacyReader:
-    """Reads texts; the column names of a header line stay for the texts after it."""
+    """Node-RED's lenient legacy parser. The names from a header also apply to later texts."""
 
     def __init__(self, options: CsvOptions, names: LegacyNames) -> None:
-        """Take the column names of the config."""
         self._options = options
         self._names = names
 
     @property
     def names(self) -> list[str | None]:
-        """The column names that hold now; one empty name: columns are numbered."""
+        """The current column names. A single empty name means that columns are numbered."""
         return [""] if self._names.made else list(self._names.current)
 
     @names.setter
@@ -322,13 +296,6 @@ class LegacyReader:
         return 0
 
     def read(self, text: str, *, skipped: int, first: bool) -> Rows:
-        """Return the rows of a text.
-
-        Args:
-            text: One line or many.
-            skipped: How many lines of the stream have come before it.
-            first: It may begin with lines to skip and a header.
-        """
         before, whole_text = "\n", text
         if first:
             text = self._without_skipped(text, skipped)
@@ -477,7 +444,7 @@ def parse_cells(
 
 
 def _unquoted_cells(text: str, separator: str) -> list[list[Cell]]:
-    """Return the cells of a text without quotes: the same, by two splits."""
+    """The fast path of `parse_cells` for text without quotes."""
     lines: list[list[Cell]] = []
     for line in _LINE_END.split(text):
         cells: list[Cell] = [cell or None for cell in line.split(separator)]
@@ -494,7 +461,7 @@ def _unquoted_cells(text: str, separator: str) -> list[list[Cell]]:
 
 
 def _quoted(text: str, position: int, pieces: list[str], *, strict: bool) -> int:
-    """Take what stands between quotes; return the position behind the closing one."""
+    """Append the content of a quoted cell, and return the position after its closing quote."""
     while True:
         close = text.find(_QUOTE, position)
         if close < 0:

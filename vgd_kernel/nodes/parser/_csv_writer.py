@@ -1,4 +1,4 @@
-"""Objects and lists as CSV lines, in both modes of the csv node."""
+"""Serializes objects and lists as CSV, in RFC 4180 and legacy mode."""
 
 from __future__ import annotations
 
@@ -24,31 +24,31 @@ NO_COLUMNS = "No columns template specified for object -> CSV."
 
 
 class Writer(Protocol):
-    """Writes values as lines; remembers whether the line of names was written.
+    """Serializes payloads as CSV lines.
 
     Attributes:
-        header_sent: It was, and is not written again (*once*).
+        header_sent: Whether the header has been written, in *once* mode.
     """
 
     header_sent: bool
 
     def write(self, msg: Message, *, continues: bool) -> None:
-        """Put the lines and the column names of a message's payload into the message.
+        """Replace a message's payload with CSV text, and set its column names.
 
         Args:
-            msg: Its payload is an object, a list of objects or of lists, or a list of values.
-            continues: It belongs to a sequence that has begun, whose names still hold.
+            msg: Its payload is an object, or a list of objects, lists or values.
+            continues: The message continues a sequence, whose column names still apply.
 
         Raises:
-            ExpressionError: The payload cannot be written, or the columns are no line of CSV.
+            ExpressionError: The payload cannot be serialized, or the columns are not valid CSV.
         """
 
 
 class _Names:
-    """What both writers do with the line of names."""
+    """Header handling that both writers share."""
 
     def __init__(self, options: CsvOptions, header: str, warn: Callable[[str], None]) -> None:
-        """Take what the node is set to; ``header`` is ``none``, ``once`` or ``all``."""
+        """``header`` is ``none``, ``once`` or ``all``."""
         self._options = options
         self._header = header
         self._warn = warn
@@ -69,7 +69,7 @@ class _Names:
 
 
 class LegacyWriter(_Names):
-    """Writes as Node-RED has always written; shares the column names with the reader."""
+    """Node-RED's legacy CSV writer. It shares the column names with the reader."""
 
     def __init__(
         self,
@@ -78,13 +78,11 @@ class LegacyWriter(_Names):
         warn: Callable[[str], None],
         names: LegacyNames,
     ) -> None:
-        """Take what the node is set to."""
         super().__init__(options, header, warn)
         self._names = names
         self._nameless = names.current == [""]
 
     def write(self, msg: Message, *, continues: bool) -> None:
-        """Put the lines and the column names of a message's payload into the message."""
         names, separator, lines = self._names, self._options.separator, list[str]()
         if not (continues and self._nameless):
             names.reset()
@@ -150,7 +148,6 @@ class RfcWriter(_Names):
     def __init__(
         self, options: CsvOptions, header: str, warn: Callable[[str], None], reader: RfcReader
     ) -> None:
-        """Take what the node is set to."""
         super().__init__(options, header, warn)
         self._own = reader.names
         self._reader = reader
@@ -164,7 +161,6 @@ class RfcWriter(_Names):
         self._reader.names = names
 
     def write(self, msg: Message, *, continues: bool) -> None:
-        """Put the lines and the column names of a message's payload into the message."""
         value, lines = native_rows(msg["payload"]), list[str]()
         rows = value if isinstance(value, list) else [value]
         lists = bool(rows) and isinstance(rows[0], list)
@@ -217,7 +213,7 @@ def _if_in(separator: str, name: str) -> str:
 
 
 def _plain_cells(first: Any, row: Any) -> list[tuple[str, str]]:
-    """Return the keys of the first row and their values in a row that are no objects, as texts."""
+    """Return (key, text) for the first row's keys whose values in ``row`` are not objects."""
     keys = own_keys(first) if first is not None else []
     has = set(own_keys(row)) if keys else set()
     found = [(key, read(row, key)) for key in keys if key in has]

@@ -1,4 +1,4 @@
-"""Finding elements in HTML and giving their content, in the forms that flows expect."""
+"""Selects HTML elements and extracts their content, matching Node-RED's html node."""
 
 from __future__ import annotations
 
@@ -52,14 +52,14 @@ def select(document: str, selector: str) -> list[Any]:
 
 
 def _exact(match: re.Match[str]) -> str:
-    """Return a class or id as an attribute: without a doctype lexbor takes C for c otherwise."""
+    """Rewrite a class or ID as an attribute selector. Without a doctype, lexbor ignores case."""
     if match[1] is None:
         return match[0]
     return f'[{"class~" if match[1] == "." else "id"}="{match[2]}"]'
 
 
 def _found(tree: Any, css: str) -> list[Any]:
-    """Return what a selector finds; elements that contain a text are marked meanwhile."""
+    """Run a selector, temporarily marking the elements that match ``:contains``."""
     texts: list[str] = []
 
     def mark(match: re.Match[str]) -> str:
@@ -107,7 +107,7 @@ def inner_html(element: Any) -> str:
 
 
 def text(element: Any) -> str:
-    """Return the text of an element and all in it, but for scripts and styles."""
+    """Return the text of an element and its descendants, excluding scripts and styles."""
     pieces: list[str] = []
     if element.tag not in _SILENT:
         _walk(
@@ -119,10 +119,10 @@ def text(element: Any) -> str:
 
 
 def inner_xml(element: Any) -> str:
-    """Return the content of an element as XML: all tags closed, other letters as references.
+    """Return an element's content as XML, with all tags closed and non-ASCII characters escaped.
 
-    The content is read once more, as a piece of HTML: what stands in a script becomes elements,
-    and of a whole document the outer elements fall away. Source: Node-RED, html node.
+    As in Node-RED's html node, the content is reparsed as an HTML fragment: script content becomes
+    elements, and a document's outer elements are dropped.
     """
     if element.tag == "html":
         return "".join(inner_xml(part) for part in element.iter())
@@ -156,7 +156,7 @@ def _walk(
     *,
     silent: frozenset[str] = frozenset(),
 ) -> None:
-    """Visit all that is in an element; by a stack of its own, for pages may be nested deeply."""
+    """Visit an element's descendants iteratively, because pages may be deeply nested."""
     stack = [(element.child, None)]
     while stack:
         node, opened = stack.pop()

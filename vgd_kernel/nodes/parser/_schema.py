@@ -1,4 +1,4 @@
-"""JSON Schema: compiling one, and its findings in the form that flows of Node-RED expect."""
+"""Validates values against a JSON Schema, and reports errors in the format of Node-RED's ajv."""
 
 from __future__ import annotations
 
@@ -36,12 +36,10 @@ _INTO = frozenset({"properties", "patternProperties", "items"})
 
 
 def compile_schema(schema: Any) -> Callable[[Any], list[Finding]]:
-    """Return what gives all findings about a value.
-
-    Schemas on other machines are not fetched.
+    """Return a function that lists a value's validation errors. Remote schemas are not fetched.
 
     Raises:
-        ExpressionError: The schema is wrong or refers to one that is not in it.
+        ExpressionError: The schema is invalid or refers to an external one.
     """
     defer_iri_grammar()
     import jsonschema  # type: ignore[import-untyped]  # heavy, so only here; it has no stubs
@@ -70,12 +68,12 @@ def compile_schema(schema: Any) -> Callable[[Any], list[Finding]]:
 
 
 def findings_text(findings: list[Finding]) -> str:
-    """Return findings as one line."""
+    """Return validation errors as one line."""
     return ", ".join(f"data{item['instancePath']} {item['message']}" for item in findings)
 
 
 def _follow(refer: Any, validator: Any, target: str, *rest: Any) -> Iterator[Any]:
-    """Note of errors behind a reference where in the schema it leads."""
+    """Resolve a ``$ref``, and record the target's schema path on each error."""
     for error in refer(validator, target, *rest):
         if not getattr(error, "below", ""):
             error.below = target + pointer(error.relative_schema_path)
@@ -102,7 +100,7 @@ def _findings(error: Any) -> list[Finding]:
 
 
 def _described(keyword: str, limit: Any, error: Any) -> tuple[dict[str, Any], str]:
-    """Return the parameters and the text of one finding."""
+    """Return ajv's parameters and message for an error."""
     if keyword == "type":
         kind = ",".join(limit) if isinstance(limit, list) else limit
         return {"type": limit}, f"must be {kind}"
@@ -139,7 +137,7 @@ def _described(keyword: str, limit: Any, error: Any) -> tuple[dict[str, Any], st
 
 
 def _dependency(limit: Any, instance: Any, message: str) -> tuple[dict[str, Any], str]:
-    """Return the finding of a property that another one needs."""
+    """Return ajv's parameters and message for a missing dependent property."""
     for name, needed in limit.items():
         for missing in needed if isinstance(needed, list) and name in instance else ():
             if missing not in instance and message == f"{missing!r} is a dependency of {name!r}":
@@ -168,7 +166,7 @@ def _equal_items(items: list[Any], schema: Any) -> tuple[int, int]:
     raise AssertionError("a list whose items are unique was refused")
 
 
-# What ajv, which Node-RED uses, asks of schemas and tells besides the findings themselves.
+# Emulation of ajv's schema restrictions and summary errors.
 
 
 def pointer(path: Any) -> str:
@@ -203,7 +201,7 @@ def _inner(schema: dict[str, Any]) -> Iterator[Any]:
 
 
 def with_outer(errors: Sequence[Any], found: list[list[dict[str, Any]]]) -> list[dict[str, Any]]:
-    """Return findings in order, behind those of a condition or of a name one for it as a whole."""
+    """Flatten the errors, adding ajv's summary error after each ``if`` or ``propertyNames``."""
     told: list[dict[str, Any]] = []
     outer = [_outer(error) for error in errors]
     for index, findings in enumerate(found):

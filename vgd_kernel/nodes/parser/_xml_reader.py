@@ -1,11 +1,9 @@
-"""XML as an object: an element is an object of lists of elements, or a text.
+"""Parses XML into objects, with the same mapping as Node-RED; see `xml.READING`.
 
-The mapping is the one that flows of Node-RED expect; see `_xml_options.READING`. Documents are
-read without a document type: entities that one declares are unknown, nothing is fetched.
+DTDs are ignored: entities declared there are unknown, and nothing is fetched.
 
-expat reads most documents. What it refuses, or reads otherwise, goes to sax, Node-RED's library,
-which knows HTML's entities, keeps line breaks as they stand, and says in its own words what is
-wrong.
+expat parses most documents. Those that it rejects or would read differently go to sax, Node-RED's
+parser, which knows HTML entities, preserves line breaks and has its own error messages.
 """
 
 from __future__ import annotations
@@ -26,15 +24,15 @@ _DECLARATION = re.compile(r"\A<\?xml.*?\?>", re.DOTALL)
 
 
 def read_xml(text: str, options: Mapping[str, Any], sax: Callable[[str], Any]) -> Any:
-    """Return the object of a document, None when there is only space.
+    """Parse a document. Return None if it contains only whitespace.
 
     Args:
         text: The document.
-        options: All of `_xml_options.READING`.
-        sax: The library ``xml``, which gives the events of a document.
+        options: A value for each key of `xml.READING`.
+        sax: The ``xml`` library, which returns a document's parser events.
 
     Raises:
-        ThrownError: Not XML; says where.
+        ThrownError: The XML is invalid; names the position.
     """
     if not text.strip():
         return None
@@ -53,7 +51,7 @@ def read_xml(text: str, options: Mapping[str, Any], sax: Callable[[str], Any]) -
 
 
 def _read_quickly(text: str, builder: _Builder) -> bool:
-    """Read a document by expat; False when that does not go."""
+    """Parse a document with expat. Return False if that fails."""
     text = _DECLARATION.sub(_blanked, text.removeprefix("\ufeff").lstrip())
     parser = expat.ParserCreate()
     parser.buffer_text = True
@@ -72,7 +70,7 @@ def _read_quickly(text: str, builder: _Builder) -> bool:
 
 
 def _blanked(declaration: re.Match[str]) -> str:
-    """Return spaces: the text is decoded, so what its declaration says means nothing any more."""
+    """Blank the XML declaration, whose encoding no longer applies to decoded text."""
     return re.sub(r"[^\n]", " ", declaration[0])
 
 

@@ -1,4 +1,4 @@
-"""An object as XML, in the form that flows of Node-RED expect."""
+"""Serializes objects as XML, with the same mapping as Node-RED."""
 
 from __future__ import annotations
 
@@ -33,10 +33,9 @@ class _Element:
 
 
 class XmlWriter:
-    """Writes objects with one set of options (all of `_xml_options.WRITING`)."""
+    """Serializes objects with one set of options; see `xml.WRITING`."""
 
     def __init__(self, options: Mapping[str, Any]) -> None:
-        """Take the options."""
         self._options = options
         layout = options["renderOpts"] if isinstance(options["renderOpts"], Mapping) else {}
         pretty = truthy(layout.get("pretty", False))

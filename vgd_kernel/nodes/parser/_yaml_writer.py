@@ -1,4 +1,4 @@
-"""Values as YAML, in the form that Node-RED writes."""
+"""Serializes values as YAML, matching Node-RED's output."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _NO_TEXT = re.compile(
 """Plain scalars that js-yaml reads as null, a boolean, a merge key, a number or a date."""
 
 INDENT = 2
-"""Spaces of one level; what Node-RED writes."""
+"""Spaces per indentation level, the same as in Node-RED."""
 
 WIDTH = 80
 """Characters of a line, before deeper levels narrow it."""
@@ -58,7 +58,7 @@ def dump_yaml(value: Any) -> str:
 
 
 class _Writer:
-    """Writes one document; objects that stand at several places are written once."""
+    """Writes one document. Shared objects are written once and then referenced by alias."""
 
     def __init__(self, root: Any) -> None:
         self._shared: dict[int, int] = {}
@@ -142,7 +142,7 @@ def _scalar(value: Any, level: int) -> str:
     if isinstance(value, datetime.datetime):
         return to_iso(value)
     if isinstance(value, (bytes, bytearray)):
-        text = base64.b64encode(value).decode() or "AAAA"  # what js-yaml makes of nothing
+        text = base64.b64encode(value).decode() or "AAAA"  # js-yaml's output for empty data
         return "!!binary " + write_text(text, level)
     raise _undumpable(type(value).__name__)
 
@@ -159,20 +159,11 @@ def _number(value: float) -> str:
     return text if is_whole else re.sub(r"^(-?[0-9]+)e", r"\1.e", text)
 
 
-# How a text is written in YAML: plain, quoted, or as a block.
-#
-# Source: YAML 1.2, chapter 7 (flow scalars) and 8 (block scalars); the choice between them is that
-# of the library that Node-RED uses.
+# String styles: plain, quoted or block (YAML 1.2, chapters 7 and 8), chosen as js-yaml does.
 
 
 def write_text(text: str, level: int, *, is_key: bool = False) -> str:
-    """Return a text as YAML.
-
-    Args:
-        text: Anything.
-        level: Depth of nesting, 0 at the root.
-        is_key: It stands before a colon, so must stay on one line.
-    """
+    """Return a string as YAML at a nesting level (0 is the root). A key stays on one line."""
     if not text:
         return "''"
     if _OLD_BOOLEAN.match(text) or _OLD_TIME.match(text):
@@ -215,7 +206,7 @@ def _escape(character: str) -> str:
 
 
 def _header(text: str) -> str:
-    """Return what follows ``|``: the indentation when it cannot be seen, and how it ends."""
+    """Return a block scalar's indentation and chomping indicators."""
     shown = str(INDENT) if re.match(r"\n* ", text) else ""
     if not text.endswith("\n"):
         return f"{shown}-\n"

@@ -111,7 +111,7 @@ class Csv(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries leave out; entries without a parser mean the older one."""
+        """Fill in the defaults of older flows. Those without a parser use the legacy one."""
         entry = dict(raw)
         for key in ("sep", "ret", "multi"):
             if not entry.get(key):
@@ -147,7 +147,6 @@ class Csv(Node):
         return LegacyReader(options, names), LegacyWriter(options, self.hdrout, warn, names)
 
     def makes_parts(self) -> Literal["stream"]:
-        """Tell that it may send a message for each row."""
         return "stream"
 
     def start(self, ctx: Context) -> Receive | None:
@@ -203,14 +202,7 @@ def _unescaped(text: str, escapes: Mapping[str, str]) -> str:
 
 
 def keep(ctx: Context, source: CsvInput, reader: Reader, writer: Writer) -> None:
-    """Go on with the rows and names of before, and have those of now kept.
-
-    Args:
-        ctx: The node.
-        source: Has the rows of a sequence of lines that has not ended.
-        reader: Has the names of the last header line.
-        writer: Knows whether the names were written.
-    """
+    """Restore the buffered rows, column names and header state, and register them for saving."""
     first = list(reader.names)
 
     def held() -> list[dict[str, Any]]:

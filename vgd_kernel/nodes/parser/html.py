@@ -1,4 +1,4 @@
-"""The html node: takes elements out of an HTML document."""
+"""The html node: extracts elements from an HTML document."""
 
 from __future__ import annotations
 
@@ -95,15 +95,13 @@ class Html(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries leave empty."""
+        """Drop the empty fields of older flows, so that the defaults apply."""
         return {key: value for key, value in raw.items() if value}
 
     def makes_parts(self) -> Literal["stream"]:
-        """Tell that it may send a message for each element."""
         return "stream"
 
     def start(self, ctx: Context) -> Receive:
-        """Read the paths."""
         get = compile_input(self.property, "msg", ctx)
         put = compile_target(self.outproperty or self.property, "msg", ctx)
 

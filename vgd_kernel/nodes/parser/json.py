@@ -76,12 +76,11 @@ class Json(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries leave empty."""
+        """Fill in the defaults of older flows."""
         entry = {key: value for key, value in raw.items() if value or key != "property"}
         return {**entry, "action": entry.get("action") or ""}
 
     def start(self, ctx: Context) -> Receive:
-        """Read the path."""
         path, send = self.property, ctx.send
         get, put = compile_input(path, "msg", ctx), compile_target(path, "msg", ctx)
         to_object, to_string = self.action != "str", self.action != "obj"
@@ -111,14 +110,14 @@ class Json(Node):
 
 
 class _Check:
-    """Keeps the last schema compiled."""
+    """Caches the most recently compiled schema."""
 
     def __init__(self) -> None:
         self._text = ""
         self._validate: Callable[[Any], list[Finding]] | None = None
 
     def of(self, msg: Message) -> Callable[[Any], list[Finding]] | None:
-        """Return the validation that a message asks for, None when it asks for none."""
+        """Return the validator for ``msg.schema``, or None if it is not set."""
         schema = msg.get("schema")
         if not truthy(schema):
             return None
@@ -138,7 +137,7 @@ def _require(msg: Message, findings: list[Finding]) -> None:
 
 def _parsed(text: str) -> Any:
     try:
-        return parse_json(text.removeprefix("\ufeff"))  # files begin so, and RFC 8259 lets us
+        return parse_json(text.removeprefix("\ufeff"))  # RFC 8259 allows ignoring a BOM
     except ExpressionError as error:
         raise ExpressionError(str(error)) from None  # without the class, as in Node-RED
 

@@ -36,7 +36,7 @@ READING: Mapping[str, Any] = {
     "trim": False,
     "emptyTag": "",
 }
-"""Options of reading and what they are when the message does not set them."""
+"""The parser options and their defaults."""
 
 WRITING: Mapping[str, Any] = {
     "attrkey": "$",
@@ -47,7 +47,7 @@ WRITING: Mapping[str, Any] = {
     "renderOpts": {"pretty": True, "indent": "  ", "newline": "\n"},
     "xmldec": {"version": "1.0", "encoding": "UTF-8", "standalone": True},
 }
-"""Options of writing and what they are when the message sets others."""
+"""The serializer options, and their defaults when the message has ``options``."""
 
 
 class Xml(Node):
@@ -87,11 +87,10 @@ class Xml(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries leave empty."""
+        """Drop the empty property of older flows, so that the default applies."""
         return {key: value for key, value in raw.items() if value or key != "property"}
 
     def start(self, ctx: Context) -> Receive:
-        """Read the path."""
         path, send, sax = self.property, ctx.send, library(ctx, "xml")
         get, put = compile_input(path, "msg", ctx), compile_target(path, "msg", ctx)
         own = {"attrkey": self.attr, "charkey": self.chr}
@@ -145,7 +144,7 @@ class Xml(Node):
 
 
 def merged(defaults: Mapping[str, Any], own: Any) -> dict[str, Any]:
-    """Return options, named as flows name them, with a message's on top; ignore unknown ones."""
+    """Return the defaults overridden by a message's options. Unknown options are ignored."""
     options = dict(defaults)
     for key, value in own.items() if isinstance(own, Mapping) else ():
         if key in defaults:

@@ -42,11 +42,10 @@ class Yaml(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries leave empty."""
+        """Drop the empty property of older flows, so that the default applies."""
         return {key: value for key, value in raw.items() if value or key != "property"}
 
     def start(self, ctx: Context) -> Receive:
-        """Read the path."""
         path, send, parse_yaml = self.property, ctx.send, yaml_reader(ctx)
         get, put = compile_input(path, "msg", ctx), compile_target(path, "msg", ctx)
 

@@ -1,1 +1,1 @@
-"""Nodes that take messages apart and put them together."""
+"""Nodes that split, join, sort and batch message sequences."""

@@ -1,4 +1,4 @@
-"""What split and join share: separators as the author writes them."""
+"""Escape sequences in the separators of the split and join nodes."""
 
 from __future__ import annotations
 

@@ -88,7 +88,7 @@ class Batch(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries leave empty; no count is 1, no interval is none."""
+        """Drop empty fields. A missing count means 1, and a missing interval means 0."""
         entry = {key: value for key, value in raw.items() if value or key == "interval"}
         if raw.get("mode", "count") == "count":
             entry.setdefault("count", 1)
@@ -110,11 +110,10 @@ class Batch(Node):
         return self
 
     def holding_mode(self) -> str:
-        """Return what must stay the same for a changed node to take over the held messages."""
+        """Return a key that must match for a redeployed node to take over the held messages."""
         return f"{self.mode} {self.count} {self.topics}"
 
     def start(self, ctx: Context) -> Receive | None:
-        """Choose the way of grouping."""
         if self.mode not in ("count", "interval", "concat"):
             ctx.error("unexpected mode")
             return None
@@ -127,9 +126,6 @@ class Batch(Node):
             ctx.error("Invalid count and overlap")
             return None
         return ByCount(ctx, count, overlap, honours_parts=self.honourParts).receive
-
-
-# How a batch node groups messages: by count, by time, by topic.
 
 
 def send_group(ctx: Context, group: list[Message], *, copies: bool) -> None:
@@ -150,7 +146,7 @@ def send_group(ctx: Context, group: list[Message], *, copies: bool) -> None:
 
 
 def refuse_last(ctx: Context, pending: list[Message]) -> list[Message]:
-    """Give up all that waits because there is no room; the last one is the error."""
+    """Drop all pending messages on overflow, and report the error with the last one."""
     *others, last = pending
     ctx.error("too many pending messages in batch node", last)
     for held in others:
@@ -162,12 +158,12 @@ class ByCount:
     """Groups of a fixed number of messages, which may overlap."""
 
     def __init__(self, ctx: Context, count: float, overlap: int, *, honours_parts: bool) -> None:
-        """Start with nothing.
+        """Restore the messages that were held before a restart.
 
         Args:
-            ctx: The node.
-            count: Messages of a group; with half a message it is never full.
-            overlap: How many of them the next group begins with.
+            ctx: The node's context.
+            count: Messages per group. With a fractional count, a group is never full.
+            overlap: How many of them are repeated in the next group.
             honours_parts: The last message of a sequence ends the group.
         """
         self._ctx = ctx
@@ -178,7 +174,7 @@ class ByCount:
         self._limits = limits_of(ctx.service)
 
     def receive(self, msg: Message) -> None:
-        """Take a message; ``msg.reset`` forgets what waits."""
+        """Add a message. ``msg.reset`` discards the pending ones."""
         ctx = self._ctx
         if "reset" in msg:
             for held in (*self._pending, msg):
@@ -197,7 +193,7 @@ class ByCount:
 
 
 class ByTime:
-    """Groups of what came within an interval."""
+    """Groups the messages that arrive within each interval."""
 
     def __init__(self, ctx: Context, interval_s: float, *, allows_empty: bool) -> None:
         """Start the interval; with 0 seconds nothing is ever sent."""
@@ -219,7 +215,7 @@ class ByTime:
             self._interval.start(self._interval_s, first_s)
 
     def receive(self, msg: Message) -> None:
-        """Take a message; ``msg.reset`` forgets what waits and starts the interval anew."""
+        """Add a message. ``msg.reset`` discards the pending ones and restarts the interval."""
         self._pending.append(msg)
         if "reset" in msg:
             for held in self._pending:
@@ -255,7 +251,6 @@ class ByTopic:
     """One sequence of each topic, put together in the order of the topics."""
 
     def __init__(self, ctx: Context, topics: list[str]) -> None:
-        """Start with nothing."""
         self._ctx = ctx
         self._topics = topics
         self._pending: dict[str, dict[Any, _Sequence]] = {}
@@ -272,7 +267,7 @@ class ByTopic:
                 yield from ({**place, "msg": msg} for msg in sequence.msgs)
 
     def receive(self, msg: Message) -> None:
-        """Take a message of a sequence; ``msg.reset`` forgets what waits."""
+        """Add a message of a sequence. ``msg.reset`` discards the pending ones."""
         ctx = self._ctx
         if "reset" in msg:
             for sequences in self._pending.values():

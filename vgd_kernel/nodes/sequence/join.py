@@ -1,4 +1,4 @@
-"""The join node: puts the messages of a sequence together."""
+"""The join node: combines the messages of a sequence into one message."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ _CUSTOM = {"mode": ["custom"]}
 _REDUCE = {"mode": ["reduce"]}
 
 MISSING: Any = object()
-"""Stands for the value of a message that was refused."""
+"""Returned instead of a value for a rejected message."""
 
 
 class Join(Node):
@@ -144,7 +144,7 @@ class Join(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries leave out: without ``useparts`` parts were always used.
+        """Fill in the defaults of older flows, which always used ``msg.parts``.
 
         A mode that is not known is ``custom``, and uses parts.
         """
@@ -166,11 +166,7 @@ class Join(Node):
         return self
 
     def separator(self) -> str | bytes:
-        """Return what stands between the pieces.
-
-        Raises:
-            ExpressionError: The bytes are no JSON list.
-        """
+        """Return the separator. Raises ExpressionError if a binary one is not a JSON array."""
         if self.joinerType == "bin":
             data = parse_json(self.joiner or "[]")
             if not isinstance(data, list):
@@ -181,11 +177,10 @@ class Join(Node):
         return unescape(self.joiner)
 
     def holding_mode(self) -> str:
-        """Return what must stay the same for a changed node to take over the held messages."""
+        """Return a key that must match for a redeployed node to take over the held messages."""
         return self.mode
 
     def start(self, ctx: Context) -> Receive | None:
-        """Choose between folding and collecting."""
         if self.mode == "reduce":
             try:
                 return Reducer(self, ctx).receive
@@ -196,14 +191,10 @@ class Join(Node):
             return Joiner(self, ctx, self.separator()).receiver()
 
 
-# How a join node collects groups of messages and builds their value.
-
-
 class Joiner:
-    """Collects groups; a group is sent when it is complete or its time is over."""
+    """Collects messages in groups, and sends each group when it is complete or times out."""
 
     def __init__(self, config: Join, ctx: Context, separator: str | bytes) -> None:
-        """Start without a group."""
         self._config = config
         self._ctx = platform(ctx)
         self._separator = separator
@@ -226,7 +217,7 @@ class Joiner:
                 self._arm(piece["id"], piece["due"])
 
     def _held(self) -> Iterator[dict[str, Any]]:
-        """Yield the groups; the messages that wait only where somebody hears that they are done."""
+        """Yield the groups to save. Input messages are included only if a complete node listens."""
         heard = self._ctx.completion_heard
         for id, group in self._groups.items():
             waiting = group.waiting if heard else []
@@ -234,10 +225,10 @@ class Joiner:
             yield {"id": id, "waiting": list(waiting), **due, **group.to_piece()}
 
     def receiver(self) -> Receive:
-        """Return what takes the messages.
+        """Return the message handler.
 
-        One more item of a list or text in the making is taken as `_receive` would, without the
-        questions that do not arise: sequences of 100,000 items are common.
+        Sequences of 100,000 items are common, so the next item of an open list or string takes a
+        fast path that is equivalent to `_receive`.
         """
         if not self._is_plain:
             return self._receive
@@ -416,12 +407,12 @@ class Joiner:
 
 
 def _key(parts: Mapping[str, Any]) -> str:
-    """Return what tells the groups apart: the id as text, as a key of a JavaScript object."""
+    """Return the group key: the ID as a string, like the key of a JavaScript object."""
     return to_text(parts.get("id", "_"))
 
 
 def _position(index: Any) -> int | str | None:
-    """Return a place in a list, a text that is none, or None for a piece that goes to the end."""
+    """Return a list index, a string if the index is invalid, or None to append."""
     found = to_number(index)
     if math.isnan(found):
         return None
@@ -429,26 +420,23 @@ def _position(index: Any) -> int | str | None:
     return int(found) if is_place else to_text(index)
 
 
-# A group of messages that a join node collects, and the value it builds.
-
-
 @dataclasses.dataclass(slots=True)
 class Group:
-    """What has come so far.
+    """A group of messages that a join node is collecting.
 
     Attributes:
         kind: ``string``, ``buffer``, ``array`` or ``object``.
-        msg: The properties of all messages, the last one's on top.
-        target: Number of pieces that makes it complete; 0 or less: unknown.
-        path: Where the value goes.
-        separator: Stands between the pieces of a text or buffer; UNDEFINED: nothing.
-        chunk: Items per piece, for lists that were split into chunks.
-        items: The pieces of a list, text or buffer; UNDEFINED where one is missing.
-        values: The pieces of an object.
-        size: How many have come.
-        waiting: Messages that are done when the group is; takes none while nobody hears of that.
-        goal: The target as a number that the size is compared with; infinite: it never is.
-        is_row: It is a list or a text: each piece has its place.
+        msg: The merged properties of all messages. Later ones win.
+        target: The number of parts that completes the group. 0 or less means unknown.
+        path: The property that receives the result.
+        separator: The separator for a string or buffer, or UNDEFINED.
+        chunk: Items per part, for lists that were split into chunks.
+        items: The parts of a list, string or buffer. Missing ones are UNDEFINED.
+        values: The parts of an object.
+        size: The number of parts received.
+        waiting: Messages that complete with the group. Empty unless a complete node listens.
+        goal: ``target`` as a number, or infinity if it is unknown.
+        is_row: Whether the result is a list or string, whose parts are indexed.
     """
 
     kind: str
@@ -465,12 +453,11 @@ class Group:
     is_row: bool = dataclasses.field(init=False)
 
     def __post_init__(self) -> None:
-        """Read the target and the kind."""
         self.is_row = self.kind in ("array", "string")
         self.aim(self.target)
 
     def aim(self, target: Any) -> None:
-        """Set the number of pieces that makes it complete."""
+        """Set the number of parts that completes the group."""
         self.target = target
         self.goal = target if is_number(target) and target > 0 else math.inf
 
@@ -491,7 +478,7 @@ class Group:
 
     @classmethod
     def from_piece(cls, piece: Mapping[str, Any]) -> Self:
-        """Return what `to_piece` was made of."""
+        """Restore a group from the result of `to_record`."""
         items: list[Any] = [UNDEFINED] * piece["places"]
         for index, item in piece["items"]:
             items[index] = item
@@ -513,14 +500,14 @@ class Group:
         self.size = len(self.values)
 
     def merge(self, value: Mapping[str, Any]) -> None:
-        """Take over all keys of an object; an error has none that are listed."""
+        """Merge an object's keys. For an error, only the enumerable ones count."""
         if isinstance(value, ErrorValue):
             value = value.listed()
         self.values.update({key: item for key, item in value.items() if key != "_msgid"})
         self.size = len(self.values)
 
     def place(self, value: Any, index: int | str | None) -> None:
-        """Add a piece, at its index when it has one; one whose index is no place only counts."""
+        """Add a part, at its index if it has one. A part with an invalid index is only counted."""
         if isinstance(index, str):
             self.size += index not in self.values
             self.values[index] = value
@@ -540,7 +527,7 @@ class Group:
         self.items[index] = value
 
     def result(self, *, full: bool) -> Message:
-        """Return the message with the built value; ``full``: the pieces are whole messages."""
+        """Return the message with the joined value. With ``full``, the parts are messages."""
         if full and self.kind != "string":
             self.msg = clone(self.msg)
         paths.set(self.msg, paths.parse_message_path(self.path), self._value())
@@ -564,7 +551,7 @@ class Group:
         return _bytes(self.separator).join(_bytes(item) for item in items)
 
     def _list(self) -> list[Any]:
-        """Return the pieces: where one is missing undefined, between lists nothing."""
+        """Return the parts, with missing ones as undefined. Chunks are flattened without gaps."""
         if not (isinstance(self.chunk, int) and self.chunk > 1):
             return self.items
         came = (item for item in self.items if item is not UNDEFINED)
@@ -580,7 +567,7 @@ def _bytes(item: Any) -> bytes:
 
 
 def _text_seen(text: str) -> str:
-    """Return how Node.js names a text in an error."""
+    """Describe a string as Node.js does in a type error."""
     shown = f"{text[:25]}..." if len(text) > 28 else text
     quoted = to_json_text(shown) if "'" in shown else f"'{shown}'"
     return f"type string ({quoted})"
@@ -602,9 +589,9 @@ def _only_bytes(item: Any, index: int) -> bytes:
 
 
 def compile_value(config: Join, ctx: Context) -> Callable[[Message], Any]:
-    """Return what gives the value of a message, or refuses the message with a warning.
+    """Return a getter for the value to join.
 
-    A value that is not there is none; refused are messages without the object that it belongs to.
+    A missing value is undefined. If its parent is missing, the message is rejected with a warning.
     """
     if config.propertyType == "full":
         return lambda msg: msg
@@ -656,7 +643,7 @@ class Reducer:
             yield from ({"id": id, "msg": msg, **count} for msg in group)
 
     def receive(self, msg: Message) -> None:
-        """Take a message; one without ``parts`` goes on as it is."""
+        """Add a message. One without ``parts`` is passed on unchanged."""
         if self._value(msg) is MISSING:
             return
         if "parts" not in msg:

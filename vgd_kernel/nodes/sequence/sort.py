@@ -1,4 +1,4 @@
-"""The sort node: puts a list, or the messages of a sequence, in order."""
+"""The sort node: sorts a list or a sequence of messages."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from vgd_kernel.model.values.typed_inputs import compile_input, compile_target
 ItemT = TypeVar("ItemT")
 
 INVALID = "Invalid JSONata expression in sort node"
-"""How errors of the key begin."""
+"""The prefix of errors in the sort key."""
 
 
 class Sort(Node):
@@ -86,7 +86,7 @@ class Sort(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries leave empty; without a target they sort sequences."""
+        """Drop empty fields. Older flows without a target type sort sequences."""
         kept = ("as_num", "msgKey")  # an empty expression is an error
         entry = {key: value for key, value in raw.items() if value or key in kept}
         return {"targetType": "seq", **entry}
@@ -102,7 +102,6 @@ class Sort(Node):
         return self
 
     def start(self, ctx: Context) -> Receive | None:
-        """Compile the key."""
         lists = self.targetType == "msg"
         text, kind = (self.msgKey, self.msgKeyType) if lists else (self.seqKey, self.seqKeyType)
         key: Callable[[Any], Any] | None = None
@@ -140,7 +139,7 @@ class Sort(Node):
         def order(group: list[Message]) -> list[Message]:
             try:
                 return self._ordered(group, get) if len(group) > 1 else group
-            except ThrownError:  # Node-RED: what is thrown while it sorts is no promise
+            except ThrownError:  # Node-RED expects a promise here, and fails with this error
                 wrong = "Cannot read properties of undefined (reading 'catch')"
                 raise ThrownError(wrong, kind="TypeError") from None
 
@@ -148,7 +147,7 @@ class Sort(Node):
 
 
 class SequenceSorter:
-    """The sequences that one sort node waits for."""
+    """Buffers sequences until they are complete, and sends them in sorted order."""
 
     def __init__(
         self,
@@ -157,13 +156,7 @@ class SequenceSorter:
         *,
         completes_all: bool,
     ) -> None:
-        """Wait for messages.
-
-        Args:
-            ctx: Of the node.
-            order: Returns the messages of a sequence in order.
-            completes_all: All messages of a sequence whose key fails are completed.
-        """
+        """With ``completes_all``, a sequence's messages are marked done if sorting fails."""
         self._ctx = ctx
         self._order = order
         self._completes_all = completes_all
@@ -181,7 +174,6 @@ class SequenceSorter:
             yield from ({"id": id, "msg": msg, **count} for msg in group)
 
     def receive(self, msg: Message) -> None:
-        """Keep a message; send its sequence when it is complete."""
         parts, waiting, counts = msg.get("parts"), self._waiting, self._counts
         if not isinstance(parts, Mapping) or "id" not in parts or "index" not in parts:
             self._ctx.done(msg)
@@ -225,7 +217,7 @@ class SequenceSorter:
 def ordered(
     items: list[ItemT], key: Callable[[ItemT], Any] | None, *, descending: bool, numbers: bool
 ) -> list[ItemT]:
-    """Return items in order; what cannot be compared counts as smaller.
+    """Sort items by JavaScript's comparison. Values that cannot be compared count as smaller.
 
     Args:
         items: What to sort.
@@ -256,7 +248,7 @@ def ordered(
 
 
 def named(evaluate: Callable[[Any], Any]) -> Callable[[Any], Any]:
-    """Return an evaluation whose errors say that it stands in a sort node."""
+    """Wrap a key function so that its errors mention the sort node."""
 
     def key(item: Any) -> Any:
         try:

@@ -1,4 +1,4 @@
-"""The split node: takes one message apart into a sequence."""
+"""The split node: splits a message into a sequence of messages."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ from vgd_kernel.model.values.typed_inputs import (
 from vgd_kernel.nodes.sequence._parts import unescape
 
 Separator = str | int | list[Any]
-"""Text, length of a piece, or the bytes as they stand in the config."""
+"""A string, a fixed length, or a list of bytes."""
 
 Put = Callable[[Any, Any], bool]
 
@@ -109,7 +109,7 @@ class Split(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries leave empty."""
+        """Fill in the defaults of older flows."""
         entry = {k: v for k, v in raw.items() if v or k not in ("property", "spltType")}
         return {**entry, "splt": raw.get("splt") or ("" if entry.get("spltType") else "\\n")}
 
@@ -143,11 +143,9 @@ class Split(Node):
         return int(items)
 
     def makes_parts(self) -> Literal["stream"]:
-        """Tell that it may send a message for each part."""
         return "stream"
 
     def start(self, ctx: Context) -> Receive | None:
-        """Compile the separator and the property."""
         get, name = compile_input(self.property, "msg", ctx), self.property.removeprefix("msg.")
         try:
             separator, items = self._separator(), self._items()
@@ -194,11 +192,8 @@ class Split(Node):
         return receive
 
 
-# How a split node cuts a value and sends the pieces.
-
-
 class Splitter:
-    """Cuts values; in stream mode it remembers what stands behind the last separator."""
+    """Splits values. In stream mode, it buffers the data after the last separator."""
 
     def __init__(
         self,
@@ -211,16 +206,16 @@ class Splitter:
         items: int,
         key: str | None,
     ) -> None:
-        """Start with nothing remembered.
+        """Restore the stream position from before a restart.
 
         Args:
-            ctx: The node.
-            put: Puts a piece into a message.
-            separator: Where to cut.
+            ctx: The node's context.
+            put: Stores a part in a message.
+            separator: The separator or fixed length.
             data: The separator as bytes.
             stream: Treat all messages as one stream.
             items: List items per message.
-            key: Name of the property that is split when it stands in the message itself.
+            key: The name of the property to split, if it is a top-level property.
         """
         self._ctx = ctx
         self._put = put
@@ -242,7 +237,7 @@ class Splitter:
         return [[self._index, self._rest_text, self._rest_bytes]] if has_rest else []
 
     def _send(self, msg: Message, pieces: Sequence[Any]) -> None:
-        """Send pieces with the next indices; the message keeps the last of them."""
+        """Send parts with the next indexes. The input message is left with the last part."""
         if not pieces:
             return
         first = self._index
@@ -252,7 +247,7 @@ class Splitter:
         self._index = first + len(pieces)
 
     def _finish(self, msg: Message, *, cut: bool, waits: bool) -> None:
-        """Complete messages: earlier ones once something was cut, this one unless it waits."""
+        """Complete the earlier messages after a split, and this one unless data is buffered."""
         if cut or not waits:
             waiting, self._waiting = self._waiting, []
             for held in waiting:
@@ -263,7 +258,6 @@ class Splitter:
             self._ctx.done(msg)
 
     def text(self, msg: Message, value: str) -> None:
-        """Cut a text."""
         parts = msg["parts"]
         value = self._rest_text + value
         parts["type"] = "string"
@@ -288,7 +282,7 @@ class Splitter:
         self._ctx.done(msg)
 
     def _fixed(self, msg: Message, value: Any, length: int, piece: Callable[[Any], Any]) -> Any:
-        """Send pieces of one length and return what stays for the next message of a stream."""
+        """Send fixed-length parts, and return the remainder to buffer in stream mode."""
         count = math.ceil(len(value) / length)
         if not self._stream:
             msg["parts"]["count"] = count
@@ -302,7 +296,6 @@ class Splitter:
         return rest if keeps else value[:0]
 
     def buffer(self, msg: Message, value: bytes) -> None:
-        """Cut a buffer."""
         parts = msg["parts"]
         value = self._rest_bytes + value
         parts["type"] = "buffer"
@@ -354,9 +347,6 @@ class Splitter:
         self._ctx.done(msg)
 
 
-# Sending the pieces of one message: copies that differ in one property and in ``parts``.
-
-
 def send_pieces(
     ctx: Context,
     msg: Message,
@@ -365,18 +355,18 @@ def send_pieces(
     put: Callable[[Any, Any], bool],
     key: str | None,
 ) -> None:
-    """Send a copy of a message per piece, with the piece and its index.
+    """Send a copy of a message for each part, with the part and its index.
 
-    Where everything but the piece is plain, two shallow copies do: lists of 100,000 items are
-    common, and a full clone of each message would cost ten times as much.
+    If the other properties are scalars, two shallow copies are enough. Lists of 100,000 items are
+    common, and a deep clone of each message would cost ten times as much.
 
     Args:
-        ctx: The node that sends.
-        msg: The message that is taken apart, with ``parts`` and without an id.
-        pieces: What it is taken apart into.
-        first: Index of the first piece.
-        put: Puts a piece into a message.
-        key: Name of the property that holds the piece, None when it lies deeper.
+        ctx: The node's context.
+        msg: The message being split, with ``parts`` and without an ID.
+        pieces: The parts.
+        first: The index of the first part.
+        put: Stores a part in a message.
+        key: The name of the property that holds the part, or None if it is nested.
     """
     parts = msg["parts"]
     others = {type(value) for name, value in msg.items() if name not in ("parts", key)}

@@ -1,4 +1,4 @@
-"""What the file nodes share: character sets, names of files, and errors as Node-RED names them."""
+"""Helpers for the file nodes: encodings, file names and Node-RED-compatible errors."""
 
 from __future__ import annotations
 
@@ -60,7 +60,6 @@ class FileError(FlowError):
     """
 
     def __init__(self, description: str, code: str, prefix: str = "") -> None:
-        """Keep the parts; the text is the one that flows of Node-RED see."""
         super().__init__(f"{prefix}Error: {description}")
         self.code = code
         self.description = description
@@ -68,13 +67,13 @@ class FileError(FlowError):
 
 
 def file_error(error: OSError, doing: str, path: str, *, prefix: str = "") -> FileError:
-    """Return an error of the system in the words that flows of Node-RED see.
+    """Convert an OSError to the error that Node-RED reports.
 
     Args:
-        error: What the system said.
+        error: The system error.
         doing: The call that failed, such as ``open``.
-        path: The file; empty: it is not named.
-        prefix: What the node wanted to do; with it the error has no code, as in Node-RED.
+        path: The file, or an empty string to omit it.
+        prefix: Describes the operation. As in Node-RED, an error with a prefix has no code.
     """
     code, words = described(error)
     named = f" '{path}'" if path else ""
@@ -97,10 +96,10 @@ def check_filename(value: str, type: str) -> None:
 
 
 def compile_filename(value: str, type: str, ctx: Context) -> Callable[[Message], str]:
-    """Return what gives the name of the file for a message, empty when there is none.
+    """Return a function that returns a message's file name, or an empty string.
 
     Raises:
-        NodeConfigError: The field ``filename`` is wrong for its type.
+        NodeConfigError: The ``filename`` field is invalid for its type.
     """
     if type == "str":
         return lambda msg: value
@@ -122,10 +121,7 @@ def compile_filename(value: str, type: str, ctx: Context) -> Callable[[Message],
 
 
 def located(ctx: Context, access: Access = "read") -> Callable[[str], str]:
-    """Return what gives the place of a file from its name: see `file_locator`.
-
-    It raises ThrownError for a name that no file can have.
-    """
+    """Return a function that resolves file names (`file_locator`) and rejects null bytes."""
     locate = file_locator(ctx.service, access)
 
     def place(name: str) -> str:
@@ -167,29 +163,25 @@ def encode(text: str, encoding: str) -> bytes:
     if encoding == "hex":
         digits = re.match(r"([0-9a-fA-F]{2})*", text)
         return binascii.unhexlify(digits[0] if digits else "")
-    if encoding == "base64":  # read in fours, and what is left by itself, as iconv-lite does
+    if encoding == "base64":  # decode groups of four, then the rest, as iconv-lite does
         whole = len(text) - len(text) % 4
         return from_base64(text[:whole]) + from_base64(text[whole:])
     if encoding == "binary":
         return text.encode("utf-16-le", "surrogatepass")[::2]  # the lower byte of each character
     codec = _codec(encoding)
     if codec.name.startswith("utf-16"):
-        return codec.encode(text, "surrogatepass")[0]  # it has halves of characters
+        return codec.encode(text, "surrogatepass")[0]  # lone surrogates are preserved
     text = well_formed(text)
     if _ONE_BYTE.match(codec.name):
-        text = code_units(text)  # a large character is two that the set does not have
+        text = code_units(text)  # a surrogate pair becomes two question marks
     return codec.encode(text, "replace")[0]
 
 
 class Decoder:
-    """Turns bytes into text piece by piece; characters may be cut between the pieces."""
+    """An incremental decoder that handles characters split across chunks."""
 
     def __init__(self, encoding: str) -> None:
-        """Start.
-
-        Raises:
-            ThrownError: There is no such character set.
-        """
+        """Raises ThrownError for an unknown encoding."""
         self._encoding = encoding
         self._rest = b""
         self._first = encoding != "none"
@@ -197,7 +189,6 @@ class Decoder:
             self._decoder: Any = _codec(encoding).incrementaldecoder("replace")
 
     def decode(self, data: bytes, *, final: bool) -> str:
-        """Return the text of a piece; ``final``: it is the last one."""
         if self._encoding == "hex":
             return data.hex()
         if self._encoding == "base64":
@@ -206,7 +197,7 @@ class Decoder:
             self._rest = data[cut:]
             return base64.b64encode(data[:cut]).decode()
         if self._encoding.lower() in _PAIRS:
-            final = False  # half a character at the end is left out
+            final = False  # drop a truncated final character
         text: str = self._decoder.decode(data, final)
         if self._first and text:
             self._first = False
@@ -214,13 +205,12 @@ class Decoder:
         return text
 
 
-# Character sets of one byte per character that Node-RED's files have and Python lacks.
-#
-# Some have Python's names and other characters, such as those of the Macintosh before the euro.
+# Single-byte character sets that Node-RED has and Python lacks, or defines differently, such as the
+# Macintosh sets from before the euro.
 
 
 def character_set(name: str) -> codecs.CodecInfo | None:
-    """Return a character set by its name in small letters and digits; None: Python's will do."""
+    """Return a codec by its lowercase alphanumeric name, or None to use Python's."""
     characters = _character_sets().get(name)
     if characters is None:
         return None

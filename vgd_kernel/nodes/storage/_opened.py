@@ -1,4 +1,4 @@
-"""A file of a node that is opened and used beside the loop."""
+"""Runs a node's file operations in a dedicated thread."""
 
 from __future__ import annotations
 
@@ -19,17 +19,16 @@ ResultT = TypeVar("ResultT")
 
 
 class Opened(Generic[FileT]):
-    """Work on one file, in order, in a thread; opened on first use, and again after a failure."""
+    """Runs operations on one file in order, in a thread. It opens lazily, retrying on failure."""
 
     def __init__(self, ctx: Context, open_file: Callable[[], FileT]) -> None:
-        """Take what opens the file; it is closed when the node stops."""
         self._open_file = open_file
         self._file: FileT | None = None
         self._thread = ThreadPoolExecutor(1, ctx.node_type)
         ctx.on_close(self._close)
 
     def do(self, work: Callable[[FileT], ResultT]) -> asyncio.Future[ResultT]:
-        """Return what work makes of the open file; it is done even if nobody waits any more."""
+        """Run ``work`` on the open file. It finishes even if the caller is canceled."""
 
         def run() -> ResultT:
             if self._file is None:

@@ -47,7 +47,7 @@ from vgd_kernel.nodes.storage._files import (
 _WRITING = {"overwriteFile": ["false", "true"]}
 
 NOT_APPENDED = "failed to append to file: "
-"""What the error of a file that cannot be opened to append begins with."""
+"""The error prefix for a file that cannot be opened for appending."""
 
 Task = Callable[[], None]
 """Does the work of one message; runs in a thread."""
@@ -115,7 +115,7 @@ class File(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what is empty; older entries without a type name the file, or leave it to msg."""
+        """Fill in defaults. Older flows without a type use a fixed name or ``msg.filename``."""
         entry = dict(raw)
         if not entry.get("filenameType"):
             entry["filenameType"] = "str" if entry.get("filename") else "msg"
@@ -135,7 +135,6 @@ class File(Node):
         return inputs_named(name, access="append" if self.overwriteFile == "false" else "write")
 
     def start(self, ctx: Context) -> Receive:
-        """Set up the queue of what is to be written."""
         name_of = compile_filename(self.filename, self.filenameType, ctx)
         place = located(ctx, "append" if self.overwriteFile == "false" else "write")
         ctx.on_close(ctx.status)
@@ -196,22 +195,13 @@ def _delete(name: str) -> None:
         raise file_error(error, "unlink", name, prefix="failed to delete file: ") from None
 
 
-# Writing files one message after the other, off the loop.
-
-
 class FileQueue:
-    """Carries out the work of messages in their order; what waits at stop is still written."""
+    """Runs file operations in message order, in a thread. The queue is drained on stop."""
 
     def __init__(
         self, ctx: Context, prepare: Callable[[Message], Task | None], *, stays_open: bool = False
     ) -> None:
-        """Start with nothing to do.
-
-        Args:
-            ctx: The node.
-            prepare: Returns the work of a message, None when there is none.
-            stays_open: The file is always the same one.
-        """
+        """``prepare`` returns a message's task, or None. ``stays_open`` means a fixed file."""
         self._stays_open = stays_open
         self._ctx = platform(ctx)
         self._prepare = prepare
@@ -221,7 +211,6 @@ class FileQueue:
         ctx.on_close(self._finish)
 
     def receive(self, msg: Message) -> None:
-        """Take a message."""
         self._waiting.append((msg, self._ctx.hold(msg)))
         if not self._running:
             self._running = True
@@ -257,9 +246,9 @@ class FileQueue:
         ctx.done(msg)
 
     def _send_failed(self, error: Exception, msg: Message) -> None:
-        """Send a message on although its file could not be opened to append.
+        """Pass a message on although its file could not be opened for appending.
 
-        Node-RED does, and completes it twice; a stream that stays open tells its error after that.
+        Node-RED does so, and completes the message twice. For a fixed file, the error comes last.
         """
         steps: list[Send] = [partial(self._ctx.error, error), self._ctx.send]
         for step in reversed(steps) if self._stays_open else steps:

@@ -32,7 +32,7 @@ from vgd_kernel.nodes.storage import _files
 from vgd_kernel.nodes.storage._files import ENCODING_HINT
 
 CHUNK_BYTES = 64 * 1024
-"""How much is read at a time; Node.js's streams read as much."""
+"""The read size, the same as for Node.js streams."""
 
 
 class FileIn(Node):
@@ -97,7 +97,7 @@ class FileIn(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what is empty; entries of before ``sendError`` send the error."""
+        """Fill in defaults. Flows from before ``sendError`` existed send the error."""
         entry = dict(raw)
         if not entry.get("filenameType"):
             entry["filenameType"] = "str" if entry.get("filename") else "msg"
@@ -117,11 +117,9 @@ class FileIn(Node):
         return inputs_named(self.filename) if self.filenameType == "str" else ()
 
     def makes_parts(self) -> Literal["stream"]:
-        """Tell that it may send a message for each line or chunk."""
         return "stream"
 
     def start(self, ctx: Context) -> Receive:
-        """Read each message's file in a task of its own."""
         place = _files.located(ctx)
         name_of = _files.compile_filename(self.filename, self.filenameType, ctx)
 

@@ -1,4 +1,4 @@
-"""The watch node: tells of changed files."""
+"""The watch node: polls files and folders and reports changes."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ from vgd_kernel.model.runtime.folders import Input, folder_of, inputs_named
 from vgd_kernel.model.security.guard import guard_of
 
 LOOK_EVERY_S = 0.2
-"""Between two looks; Node-RED tells of changes in steps of 0.2 s too."""
+"""The polling interval. Node-RED also reports changes every 0.2 s."""
 
 Mark = tuple[int, int, int, int]
-"""What tells one state of a file from another: inode, size, times of change."""
+"""A file's signature for detecting changes: inode, size, mtime and ctime."""
 
 _KINDS = (
     (stat.S_ISREG, "file"), (stat.S_ISBLK, "blockdevice"), (stat.S_ISCHR, "characterdevice"),
@@ -65,7 +65,7 @@ class Watch(Node):
         return inputs_named(*self.files.split(","))
 
     def start(self, ctx: Context) -> Receive | None:
-        """Look again and again, off the loop, one look at a time."""
+        """Poll in a thread, one scan at a time."""
         paths = [path.strip() for path in self.files.split(",")]
         topic = paths[0] if len(paths) == 1 else json.dumps(paths, separators=(",", ":"))
         places = {path: folder_of(ctx.service).locate(path) for path in paths if path}
@@ -99,7 +99,7 @@ class Watch(Node):
                 else:
                     ctx.report_ready()
                 for change in found:
-                    await ctx.room()  # nobody looks meanwhile: changes come together then
+                    await ctx.room()  # polling pauses, so changes are coalesced
                     ctx.send(_message(change, _as_typed(change.path, places), topic, ctx.new_id()))
             finally:
                 looking = False
@@ -140,18 +140,15 @@ def _message(change: Found, path: str, topic: str, id: str) -> Message:
     return msg
 
 
-# What stands in watched files and folders, and how it changed; no I/O but looking.
-
-
 @dataclass(frozen=True, slots=True)
 class Found:
-    """A change.
+    """A change to a watched file.
 
     Attributes:
         event: ``update`` (new or changed) or ``remove``.
-        path: The file, as the watched path leads to it.
-        kind: ``file``, ``directory`` and so on; ``none`` when it is not there.
-        size_bytes: Size of a file, None for others.
+        path: The file's path, starting with the watched path.
+        kind: ``file``, ``directory`` and so on, or ``none`` if it was deleted.
+        size_bytes: The size of a regular file, otherwise None.
     """
 
     event: Literal["update", "remove"]
@@ -161,12 +158,7 @@ class Found:
 
 
 def look(paths: Iterable[str], *, recursive: bool) -> dict[str, Mark]:
-    """Return the state of every watched file; blocks.
-
-    Args:
-        paths: Files and folders; of a folder what stands in it counts, not the folder itself.
-        recursive: Folders within folders count too.
-    """
+    """Return the signatures of files and of the contents of folders. This blocks."""
     marks: dict[str, Mark] = {}
     for path in map(Path, paths):
         if path.is_dir():
@@ -199,7 +191,7 @@ def _note(marks: dict[str, Mark], path: Path) -> None:
 
 
 def changes(before: Mapping[str, Mark], after: Mapping[str, Mark]) -> list[Found]:
-    """Return what changed between two looks; blocks a little, for the kinds of the files."""
+    """Return the differences between two scans. This blocks to stat the changed files."""
     changed = [path for path, mark in after.items() if before.get(path) != mark]
     gone = [path for path in before if path not in after]
     return [_found(path) for path in (*gone, *changed)]
