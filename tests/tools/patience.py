@@ -66,7 +66,7 @@ SERVICE_LIMITS = (
     "vgd_kernel.features.deployments.mesh.paths.DIAL_LIMIT_S",
     "vgd_kernel.features.deployments.mesh.discovery.DIAL_LIMIT_S",
     "vgd_kernel.services.network.http_server.KEEP_ALIVE_S",
-    "vgd_kernel.features.community.companion.CLOSE_S",
+    "vgd_kernel.features.community.sidecar.CLOSE_S",
     "vgd_kernel.services.nodejs.process.TRACE_S",
     "vgd_kernel.features.deployments.rollouts.readings.ANSWER_LIMIT_S",
     "vgd_kernel.features.servers.gate.CONNECT_LIMIT_S",

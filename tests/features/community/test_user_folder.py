@@ -9,7 +9,7 @@ import pytest
 from npm_registry import FORM, NODE
 
 from vgd_kernel.features.community.installed import community_types, palette_manager
-from vgd_kernel.features.community.package_rules import PackageRules
+from vgd_kernel.features.community.user_settings import PackageRules
 from vgd_kernel.model.checks.validation import unknown_type
 from vgd_kernel.settings import secrets_folder
 

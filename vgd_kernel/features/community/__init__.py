@@ -25,7 +25,6 @@ FEATURE = Feature(
         "installation",
         "installed",
         "palette.questions",
-        "package_rules",
         "palette.errors",
         "palette.manager",
         "palette.specs",

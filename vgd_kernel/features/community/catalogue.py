@@ -36,8 +36,8 @@ class Catalogue:
         self._own: frozenset[str] = frozenset()
         self._by_folder: dict[Path, Catalogue] = {}
         self.installation = installation
-        self._looking = threading.Lock()
-        self._reading = threading.Lock()  # held for seconds: `packages` must not wait for it
+        self._scan_lock = threading.Lock()
+        self._read_lock = threading.Lock()  # held for seconds: `packages` must not wait for it
         self._stamp: dict[Path, int] | None = None
         self._unread: dict[str, str] = {}
         self._inner_types: dict[str, set[str]] = {}
@@ -49,7 +49,7 @@ class Catalogue:
 
     def packages(self) -> Mapping[str, Package]:
         """Return the installed packages by name; their forms are not read for this."""
-        with self._looking:
+        with self._scan_lock:
             if self._stamp is None or any(modified_ns(p) != ns for p, ns in self._stamp.items()):
                 self._search()
             return self._packages
@@ -80,7 +80,7 @@ class Catalogue:
 
     def _allow_running(self) -> None:
         if not self._may_run:
-            with self._reading, self._looking:
+            with self._read_lock, self._scan_lock:
                 self._may_run, self._stamp, self._types = True, None, {}
 
     def in_folder(self, folder: Path, *, may_run: bool = False) -> Catalogue:
@@ -100,16 +100,16 @@ class Catalogue:
 
     def needed(self, names: Iterable[str]) -> dict[str, Package]:
         """Return the packages to load for these: also plugins and subflow dependencies."""
-        installed, wanted = self.packages(), list(names)
-        for name in wanted:
+        installed, required = self.packages(), list(names)
+        for name in required:
             inner = (self._classes.get(kind) for kind in self._inner_types.get(name, ()))
-            wanted += {cls.origin.name for cls in inner if cls} - set(wanted)
-        return {k: v for k, v in installed.items() if k in wanted or not v.has_nodes}
+            required += {cls.origin.name for cls in inner if cls} - set(required)
+        return {k: v for k, v in installed.items() if k in required or not v.has_nodes}
 
     @property
     def classes(self) -> Mapping[str, type[Guest]]:
         """The node classes by type. A package's classes are reused until it changes."""
-        with self._reading:
+        with self._read_lock:
             packages = self.packages()
             if packages is not self._read_of:
                 self._broken = {}
@@ -148,8 +148,8 @@ class Catalogue:
         _ = self.classes
 
     def _read(self, package: Package) -> Mapping[str, type[Guest]]:
-        from vgd_kernel.features.community.guest_classes import (
-            guest_classes,  # few have any package
+        from vgd_kernel.features.community.node_classes import (
+            node_classes,  # few have any package
         )
         from vgd_kernel.features.community.outlines import outline
 
@@ -167,10 +167,10 @@ class Catalogue:
             self._broken[package.name] = f"The package {package.name} has no node types: {reason}."
         facts = description["types"].values()
         self._inner_types[package.name] = {kind for each in facts for kind in each.get("uses", ())}
-        return guest_classes(package, description, self)
+        return node_classes(package, description, self)
 
     def host(self, view: RunView) -> Host:
         """Return the host that runs these types in a run."""
-        from vgd_kernel.features.community.companion import Companion
+        from vgd_kernel.features.community.sidecar import NodeRedSidecar
 
-        return Companion(self, view)
+        return NodeRedSidecar(self, view)

@@ -14,7 +14,7 @@ from typing import Any
 
 from selectolax.lexbor import LexborHTMLParser
 
-from vgd_kernel.features.community.literals import expressions, literal, tokenize
+from vgd_kernel.features.community.js_literals import expressions, literal, tokenize
 from vgd_kernel.features.community.packages import Package
 
 _JSON_FILE = re.compile(r"""["']/?([\w./-]+\.json)["']""")

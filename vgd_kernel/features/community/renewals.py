@@ -25,7 +25,7 @@ from vgd_kernel.services.secrets.cipher import decrypt, encrypt
 
 Values = dict[str, Any]
 
-SHORTEST_TOKEN = 16
+MIN_TOKEN_LENGTH = 16
 """A shorter credential could be guessed, so it does not encrypt a copy in the node's state."""
 
 _PLACE, _FIELD = "renewed:", "credentials"
@@ -136,7 +136,7 @@ class Renewals:
 
 def _is_token(value: object) -> bool:
     """Tell whether a credential looks generated, unlike an address or a variable's name."""
-    if not isinstance(value, str) or len(value) < SHORTEST_TOKEN:
+    if not isinstance(value, str) or len(value) < MIN_TOKEN_LENGTH:
         return False
     return not any(mark in value for mark in ("@", "://", "${", "$("))
 

@@ -10,7 +10,7 @@ from functools import lru_cache
 from pathlib import Path
 
 from vgd_kernel.features.community.installation import Installation
-from vgd_kernel.features.community.literals import Tokens, expressions, literal, tokenize
+from vgd_kernel.features.community.js_literals import Tokens, expressions, literal, tokenize
 from vgd_kernel.features.community.packages import (
     Package,
     modified_ns,

@@ -3,7 +3,7 @@
 import pytest
 
 from vgd_kernel.features.community.palette.errors import PackageError
-from vgd_kernel.features.community.palette.installation import Installation
+from vgd_kernel.features.community.palette.install_task import InstallTask
 from vgd_kernel.features.community.palette.installer import Installer
 from vgd_kernel.features.community.palette.npm import explain
 from vgd_kernel.features.community.settings import PaletteSettings
@@ -76,7 +76,7 @@ def test_the_administrator_decides_on_packages_versions_and_scripts(tmp_path, np
 
 
 def test_a_cancelled_installation_leaves_nothing_and_begins_no_further_package(installer, registry):
-    installation = Installation(
+    installation = InstallTask(
         lambda package: installer, ["node-red-slow", "@plant/shout"], scripts=False
     )
     assert registry.stalled.wait(60)

@@ -1,6 +1,6 @@
 """The packages that a flow lacks."""
 
-from vgd_kernel.features.community.palette.known import needed_packages
+from vgd_kernel.features.community.palette.missing_packages import needed_packages
 
 
 def needed(*entries):

@@ -77,7 +77,10 @@ def _manager(name: str) -> Iterator[Ask]:
 
 
 def _add(ask: Ask, arguments: argparse.Namespace) -> int:
-    packages = [*arguments.packages, *(_lacking(ask, arguments.flow) if arguments.flow else ())]
+    packages = [
+        *arguments.packages,
+        *(_missing_packages(ask, arguments.flow) if arguments.flow else ()),
+    ]
     if not packages and arguments.flow:
         say("There is nothing to install.", error=True)
         return 0
@@ -108,10 +111,13 @@ def _add(ask: Ask, arguments: argparse.Namespace) -> int:
     return 1 if status["errors"] or status["state"] != "done" else 0
 
 
-def _lacking(ask: Ask, file: str) -> list[str]:
+def _missing_packages(ask: Ask, file: str) -> list[str]:
     from vgd_kernel.app import types_for
     from vgd_kernel.cli.files import flow_file, read_flow
-    from vgd_kernel.features.community.palette.known import named_libraries, needed_packages
+    from vgd_kernel.features.community.palette.missing_packages import (
+        named_libraries,
+        needed_packages,
+    )
 
     document = read_flow(file)
     entries, registry = document.entries(), types_for(document, flow_file(file))

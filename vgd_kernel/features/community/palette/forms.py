@@ -23,7 +23,7 @@ from vgd_kernel.system.files import read_json_object
 EDITOR = PackageSpec("@node-red/editor-client", "5.0.7")
 """Node-RED's editor; ``form_frame.js`` is written against this version."""
 
-LARGEST_FILE_BYTES = 8 * 1024 * 1024
+MAX_FILE_BYTES = 8 * 1024 * 1024
 """The largest file that a form can load. The editor's largest script is 1 MB."""
 
 _LANGUAGE = "en-US"
@@ -140,7 +140,7 @@ def _below(folder: Path, path: str) -> Path | None:
     """Return a file if it is inside a folder and not too large."""
     try:
         file = (folder / path).resolve()
-        fits = file.is_file() and file.stat().st_size <= LARGEST_FILE_BYTES
+        fits = file.is_file() and file.stat().st_size <= MAX_FILE_BYTES
     except (OSError, ValueError):
         return None
     return file if fits and file.is_relative_to(folder.resolve()) else None

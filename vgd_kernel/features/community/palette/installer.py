@@ -12,11 +12,10 @@ import json
 import shutil
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from vgd_kernel.features.community.package_rules import PackageRules
 from vgd_kernel.features.community.packages import packages_in
 from vgd_kernel.features.community.palette import manifests
 from vgd_kernel.features.community.palette.errors import InstallCancelledError, PackageError
@@ -30,6 +29,7 @@ from vgd_kernel.features.community.palette.specs import (
     parse_spec,
 )
 from vgd_kernel.features.community.settings import PaletteSettings
+from vgd_kernel.features.community.user_settings import PackageRules
 from vgd_kernel.system.files import locked, read_json_object, write_atomic
 
 INSTALL_LIMIT_S = 1800.0
@@ -263,3 +263,30 @@ def _take_in_peers(staging: Path, name: str) -> None:
         if peer != name and not has_nodes and not place.exists():
             place.parent.mkdir(parents=True, exist_ok=True)
             (modules / peer).rename(place)
+
+
+class Installers:
+    """Combines the installers of a user directory and of the palette's folder.
+
+    Attributes:
+        default: The installer for new packages.
+    """
+
+    def __init__(self, in_order: Sequence[Installer], default: Installer) -> None:
+        """``in_order`` lists the installers in the search order of their folders."""
+        self._in_order, self.default = in_order, default
+
+    def installed(self) -> list[Json]:
+        """Return the packages that are in effect; see `Installer.installed`."""
+        packages = {p["name"]: p for each in reversed(self._in_order) for p in each.installed()}
+        return [packages[name] for name in sorted(packages)]
+
+    def for_adding(self, package: str) -> Installer:
+        """Return the installer whose copy of a package will be in effect."""
+        return next(i for i in self._in_order if i is self.default or i.path(package).is_dir())
+
+    def for_removing(self, name: str) -> Installer:
+        """Return an installer that has a package, preferably the default one."""
+        candidates = (self.default, *self._in_order)
+        having = (i for i in candidates if any(p["name"] == name for p in i.installed()))
+        return next(having, self.default)

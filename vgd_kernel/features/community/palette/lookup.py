@@ -19,10 +19,10 @@ from vgd_kernel.features.community.palette.specs import (
 )
 from vgd_kernel.model.catalog.npm_packages import PACKAGES
 
-MOST_PACKAGES = 30
+MAX_PACKAGES = 30
 """The most packages that can be looked up or installed in one request."""
 
-LONGEST_SEARCH = 200
+MAX_SEARCH_LENGTH = 200
 """The maximum length of a search string."""
 
 NO_SEARCH = (
@@ -31,7 +31,7 @@ NO_SEARCH = (
 )
 NO_WEEKLY_USE = "This registry does not report download counts."
 
-_AT_ONCE = 4
+_CONCURRENCY = 4
 """The number of concurrent npm processes."""
 
 _SEARCH = Path(__file__).with_name("search.js")
@@ -54,9 +54,9 @@ class Lookup:
         Raises:
             PackageError: The text is empty or too long.
         """
-        if not isinstance(text, str) or not text.strip() or len(text) > LONGEST_SEARCH:
+        if not isinstance(text, str) or not text.strip() or len(text) > MAX_SEARCH_LENGTH:
             raise PackageError(
-                f"Invalid search text {str(text)[:40]!r}; expected 1 to {LONGEST_SEARCH} "
+                f"Invalid search text {str(text)[:40]!r}; expected 1 to {MAX_SEARCH_LENGTH} "
                 "characters. Enter a keyword, a node type or a package name."
             )
         text = text.strip()
@@ -68,9 +68,9 @@ class Lookup:
             note = NO_SEARCH
             if UNREACHABLE in str(error):
                 return {"packages": packages, "note": f"The registry {UNREACHABLE}"}
-            with ThreadPoolExecutor(_AT_ONCE) as pool:
-                names = [each["name"] for each in packages[:_AT_ONCE]]
-                packages[:_AT_ONCE] = pool.map(self._view, names)
+            with ThreadPoolExecutor(_CONCURRENCY) as pool:
+                names = [each["name"] for each in packages[:_CONCURRENCY]]
+                packages[:_CONCURRENCY] = pool.map(self._view, names)
         packages = [each for each in packages if is_allowed(each["name"], None, self._allowed)]
         with suppress(PackageError):
             name = parse_spec(text).name
@@ -87,7 +87,7 @@ class Lookup:
             PackageError: One is not the name of a package, or they are too many.
         """
         names = [parse_spec(package).name for package in checked(packages)]
-        with ThreadPoolExecutor(_AT_ONCE) as pool:
+        with ThreadPoolExecutor(_CONCURRENCY) as pool:
             weekly = pool.submit(self._weekly, names)
             views = list(pool.map(self._view, packages))
         views = [{**view, "weekly": weekly.result().get(view["name"])} for view in views]
@@ -136,10 +136,10 @@ def checked(packages: object) -> list[str]:
     Raises:
         PackageError: It is not a list, is empty or is too long.
     """
-    if not isinstance(packages, (list, tuple)) or not 0 < len(packages) <= MOST_PACKAGES:
+    if not isinstance(packages, (list, tuple)) or not 0 < len(packages) <= MAX_PACKAGES:
         count = len(packages) if isinstance(packages, (list, tuple)) else "no list of"
         raise PackageError(
-            f"{count} packages were specified; expected 1 to {MOST_PACKAGES} at a time."
+            f"{count} packages were specified; expected 1 to {MAX_PACKAGES} at a time."
         )
     for package in packages:
         parse_spec(package)
@@ -166,4 +166,4 @@ def _well_known(text: str) -> Sequence[tuple[str, Sequence[str]]]:
         (name, types)
         for name, types in PACKAGES.items()
         if all(word in " ".join((name, *types)).lower() for word in words)
-    ][:MOST_PACKAGES]
+    ][:MAX_PACKAGES]

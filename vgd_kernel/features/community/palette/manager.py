@@ -10,19 +10,18 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from vgd_kernel.features.community.catalogue import Catalogue
-from vgd_kernel.features.community.package_rules import PackageRules
 from vgd_kernel.features.community.palette.errors import PackageError
 from vgd_kernel.features.community.palette.forms import EDITOR, OriginalForms
-from vgd_kernel.features.community.palette.installation import Installation
-from vgd_kernel.features.community.palette.installer import Installer
-from vgd_kernel.features.community.palette.installers import Installers
+from vgd_kernel.features.community.palette.install_task import InstallTask
+from vgd_kernel.features.community.palette.installer import Installer, Installers
 from vgd_kernel.features.community.palette.lookup import Lookup, checked
 from vgd_kernel.features.community.palette.manifests import Json
 from vgd_kernel.features.community.palette.npm import Npm
 from vgd_kernel.features.community.palette.specs import as_allowed, parse_spec
 from vgd_kernel.features.community.settings import PaletteSettings
+from vgd_kernel.features.community.user_settings import PackageRules
 
-LONGEST_WAIT_S = 0.5
+MAX_WAIT_S = 0.5
 """How long ``progress`` waits for completion, so that polling clients need no delay."""
 
 
@@ -72,7 +71,7 @@ class PaletteManager:
         self.installer = installers[0 if installs_in_user_folder else -1]
         self._installers = Installers(installers, self.installer)
         self.may_install = rules.may_install and bool(settings.palette_allow)
-        self.installation: Installation | None = None
+        self.installation: InstallTask | None = None
         # A user who may install any node may also install the editor for its forms.
         of_editor = PaletteSettings(palette_allow=("*",) if settings.palette_allow else ())
         self._editor = Installer(folder / "editor", npm, of_editor)
@@ -150,14 +149,14 @@ class PaletteManager:
                     f"Another installation is in progress ({running}). Wait for it to finish, or "
                     "cancel it."
                 )
-            self.installation = Installation(
+            self.installation = InstallTask(
                 installer, packages, scripts=scripts, ensure_runtime=self._ensure_runtime
             )
             return self.installation.status()
 
     def _progress(self) -> Json:
         installation = self._last()
-        installation.wait(LONGEST_WAIT_S)
+        installation.wait(MAX_WAIT_S)
         return installation.status()
 
     def _cancel(self) -> Json:
@@ -169,7 +168,7 @@ class PaletteManager:
         self._installers.for_removing(name).remove(name)
         return self._list()
 
-    def _last(self) -> Installation:
+    def _last(self) -> InstallTask:
         if self.installation is None:
             raise PackageError(
                 "No installation has been started. If the kernel or the server has restarted, "

@@ -11,10 +11,10 @@ from vgd_kernel.system.files import read_json_object
 
 Json = dict[str, Any]
 
-LONGEST_TEXT = 300
+MAX_TEXT = 300
 """The number of characters shown from a description."""
 
-LONGEST_SCRIPT = 10_000
+MAX_SCRIPT = 10_000
 """The limit for install scripts, which is higher because users must approve them."""
 
 _INSTALL_EVENTS = ("preinstall", "install", "postinstall")
@@ -65,9 +65,7 @@ def names_in(modules: Path) -> list[str]:
 
 def _commands(manifest: Mapping[str, Any]) -> list[str]:
     scripts = table(manifest.get("scripts"))
-    return [
-        _text(scripts[event], LONGEST_SCRIPT) for event in _INSTALL_EVENTS if scripts.get(event)
-    ]
+    return [_text(scripts[event], MAX_SCRIPT) for event in _INSTALL_EVENTS if scripts.get(event)]
 
 
 def _needs(manifest: Mapping[str, Any]) -> Iterator[str]:
@@ -90,6 +88,6 @@ def _needs(manifest: Mapping[str, Any]) -> Iterator[str]:
         yield "an install script"
 
 
-def _text(value: Any, longest: int = LONGEST_TEXT) -> str:
+def _text(value: Any, longest: int = MAX_TEXT) -> str:
     text = " ".join(value.split()) if isinstance(value, str) else ""
     return text if len(text) <= longest else f"{text[:longest]}…"

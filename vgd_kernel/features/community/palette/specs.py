@@ -9,7 +9,7 @@ from fnmatch import fnmatchcase
 
 from vgd_kernel.features.community.palette.errors import PackageError
 
-LONGEST_SPEC = 214
+MAX_SPEC_LENGTH = 214
 """The maximum length of a spec, which is npm's limit for a name."""
 
 _WORD = r"[A-Za-z0-9][\w.-]*"
@@ -44,7 +44,7 @@ def parse_spec(text: object) -> PackageSpec:
         PackageError: It is anything else that npm would take: an address, a file, an alias.
     """
     spec = text.strip() if isinstance(text, str) else ""
-    match = _SPEC.fullmatch(spec) if len(spec) <= LONGEST_SPEC else None
+    match = _SPEC.fullmatch(spec) if len(spec) <= MAX_SPEC_LENGTH else None
     if match is None or spec.lower().endswith(_ARCHIVES):
         raise PackageError(
             f"{str(text)[:80]!r} is not a valid package name; expected NAME or NAME@VERSION, such "

@@ -8,8 +8,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from vgd_kernel.engine.state.context_store import UnlistedValues
-from vgd_kernel.features.community.package_rules import PackageRules
-from vgd_kernel.features.community.user_settings import UserSettings
+from vgd_kernel.features.community.user_settings import PackageRules, UserSettings
 from vgd_kernel.features.nodered.settings import ServeSettings
 from vgd_kernel.features.nodered.settings_js.coverage import NODE_SETTINGS, check_coverage
 from vgd_kernel.features.nodered.settings_js.reading import (

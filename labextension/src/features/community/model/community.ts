@@ -69,7 +69,7 @@ export function parseInstallation(data: unknown): Installation {
  * Returns a flow's missing packages, and the node types without a known package.
  *
  * If some types are unknown, the module list of a Node-RED export is used too. Mirrors
- * `vgd_kernel/features/community/palette/known.py`.
+ * `vgd_kernel/features/community/palette/missing_packages.py`.
  */
 export function neededPackages(
   entries: readonly Entry[],

@@ -17,7 +17,7 @@ from vgd_kernel.model.errors import VgdError
 logger = logging.getLogger(__name__)
 
 
-class Installation:
+class InstallTask:
     """Installs packages one at a time on a thread. A failure does not stop the others."""
 
     def __init__(

@@ -21,7 +21,7 @@ LOADING = 3
 """The factor for the heartbeat timeout while packages load, which blocks Node.js."""
 
 
-class Quarters:
+class RuntimeDirectory:
     """A sidecar's resources. They outlive Node.js restarts, so the port stays open."""
 
     def __init__(self, installation: Installation) -> None:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import re
+from collections import Counter
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
-from vgd_kernel.features.community.culprits import Culprit
 from vgd_kernel.features.community.flat_flow import CORE_CONFIGS, CORE_PACKAGE
+from vgd_kernel.features.community.packages import Package
 from vgd_kernel.features.community.reports import NodeJsError
 from vgd_kernel.model.catalog.community import Guest, RunView
 from vgd_kernel.model.flow import Entry, strings_in
@@ -19,10 +21,10 @@ from vgd_kernel.model.runtime.platform_context import PlatformContext
 from vgd_kernel.model.telemetry.events import StatusFill
 from vgd_kernel.services.nodejs.process import Ending
 
-MOST_ENDS = 3
+MAX_EXITS = 3
 """A message fails after this many processes have died with it and no cause was found."""
 
-MOST_HANGS = 2
+MAX_HANGS = 2
 """A node is disabled after hanging on this many messages, as each hang blocks all others."""
 
 _READ_PYTHON_VALUES = frozenset({
@@ -33,7 +35,7 @@ _READ_PYTHON_VALUES = frozenset({
 
 
 @dataclass(slots=True, eq=False)
-class Seat:
+class HostedNode:
     """A community node or a core node that Node.js runs.
 
     Attributes:
@@ -84,7 +86,7 @@ class Delivery:
         parts: Counts what the current process has sent for it; see `engine.delivery.part_ids`.
     """
 
-    seat: Seat
+    seat: HostedNode
     msg: Message
     acknowledged: asyncio.Future[None]
     is_sent: bool = False
@@ -97,7 +99,64 @@ class Delivery:
             self.acknowledged.set_exception(NodeJsError(reason))
 
 
-class Seats:
+_FUNCTION = re.compile(r"Function node(?: \w+)?:(.+?)(?: \[|:\d+:\d+)")
+
+
+@dataclass(frozen=True, slots=True)
+class Culprit:
+    """An ``input`` (by delivery number), a ``node`` (by ID) or a ``package``."""
+
+    kind: str
+    name: str
+    node: str = field(default="", compare=False)
+    """The node that was processing an input."""
+
+
+class CrashAnalyzer:
+    """Identifies the code that crashed or hung Node.js, so that the next process can skip it.
+
+    ``scripts/blame.js`` writes a *mark* that names the code it called last, and a hung process
+    prints its stack. A process can also be killed from outside, so an exit counts against a suspect
+    only the second time. A hang counts immediately. Each mark costs a write, so messages on wires
+    inside Node.js are marked only for a while after a failure.
+    """
+
+    def __init__(self) -> None:
+        self._suspected: Counter[Culprit] = Counter()
+        self.has_failed = False
+
+    def judge(
+        self, ending: Ending, mark: str, packages: Iterable[Package]
+    ) -> tuple[Culprit | None, bool]:
+        """Return the suspect, if any, and whether to skip it from now on."""
+        kind, _, name = mark.partition("\n")[0].partition(" ")
+        is_marked, self.has_failed = self.has_failed, True
+        if kind == "input":
+            number, _, node = name.partition(" ")
+            suspect = Culprit(kind, number, node)
+        elif kind in ("node", "package"):
+            suspect = Culprit(kind, name)
+        elif is_marked and ending.is_hung and (match := _FUNCTION.search("\n".join(ending.output))):
+            suspect = Culprit("node", match[1])
+        elif name := package_in("\n".join(ending.output) if ending.is_hung else "", packages):
+            suspect = Culprit("package", name)
+        else:
+            return None, False
+        self._suspected[suspect] += 1
+        is_guilty = ending.is_hung or self._suspected[suspect] > 1
+        if is_guilty:
+            del self._suspected[suspect]
+        return suspect, is_guilty
+
+
+def package_in(stack: str, packages: Iterable[Package]) -> str:
+    """Return the name of the first package in a stack trace, or an empty string."""
+    text = stack.replace("\\", "/")
+    places = [(text.find(f"{p.folder.as_posix()}/{p.script}"), p.name) for p in packages]
+    return min((place for place in places if place[0] >= 0), default=(0, ""))[1]
+
+
+class HostedNodes:
     """The hosted nodes of one run. Reports their failures as node statuses and errors.
 
     Attributes:
@@ -107,15 +166,15 @@ class Seats:
 
     def __init__(self, view: RunView) -> None:
         self._view = view
-        self._noticed: list[Seat] = []
-        self.by_id: dict[str, Seat] = {}
+        self._noticed: list[HostedNode] = []
+        self.by_id: dict[str, HostedNode] = {}
         self.deliveries: dict[int, Delivery] = {}
 
-    def admitted(self) -> dict[str, Seat]:
+    def admitted(self) -> dict[str, HostedNode]:
         """Return those that are not banned, by id."""
         return {id: seat for id, seat in self.by_id.items() if not seat.is_banned}
 
-    def of(self, node: str = "", package: str = "") -> list[Seat]:
+    def of(self, node: str = "", package: str = "") -> list[HostedNode]:
         """Return a node, or without one the nodes of a package."""
         if node in self.by_id:
             return [self.by_id[node]]
@@ -130,7 +189,7 @@ class Seats:
                 seat.ctx.status(fill, "ring" if text else "", text)
         self._noticed = seats if text else []
 
-    def show(self, seat: Seat, reason: str) -> None:
+    def show(self, seat: HostedNode, reason: str) -> None:
         """Show an error on a node, and for a config node also on the nodes that use it."""
         seat.ctx.error(reason)
         seat.ctx.status("red", "ring", reason)
@@ -140,14 +199,14 @@ class Seats:
                 if user is not seat and seat.ctx.id in strings_in(entries.get(id)):
                     user.ctx.status("red", "ring", f"{name}: {reason}")
 
-    def ban(self, seats: Iterable[Seat], reason: str) -> None:
+    def ban(self, seats: Iterable[HostedNode], reason: str) -> None:
         """Disable nodes until they are restarted."""
         for seat in seats:
             if not seat.is_banned:
                 seat.is_banned = True
                 self._fail(seat, reason)
 
-    def _fail(self, seat: Seat, reason: str) -> None:
+    def _fail(self, seat: HostedNode, reason: str) -> None:
         if seat.failure != reason:
             seat.failure = reason
             self._view.report_loaded(seat.ctx.id, reason)
@@ -173,7 +232,7 @@ class Seats:
         for id in failures.keys() - self.by_id.keys():
             self._view.log("error", f'The config node "{id}" in Node.js: {failures[id]}')
 
-    def _started(self, seat: Seat, entry: Entry, failure: str) -> None:
+    def _started(self, seat: HostedNode, entry: Entry, failure: str) -> None:
         present = entry.get("credentials") or {}
         guest = seat.node if isinstance(seat.node, Guest) else None
         absent = (
@@ -213,7 +272,7 @@ class Seats:
         for number, delivery in self.deliveries.items():
             delivery.ends += delivery.is_sent and suspect is None
             is_cause = guilty is not None and guilty == Culprit("input", str(number))
-            if is_cause or delivery.ends >= MOST_ENDS:
+            if is_cause or delivery.ends >= MAX_EXITS:
                 seat = self.by_id.get(guilty.node if guilty and is_cause else "", delivery.seat)
                 seat.ctx.status("red", "ring", reason)
                 who = "this node" if seat is delivery.seat else f'"{seat.ctx.name or seat.ctx.id}"'
@@ -221,7 +280,7 @@ class Seats:
                     f"{reason} while {who} was processing the message, so the message failed."
                 )
                 seat.hangs += is_cause and ending.is_hung
-                seats += [seat] if seat.hangs >= MOST_HANGS else []
+                seats += [seat] if seat.hangs >= MAX_HANGS else []
         advice = (
             " If it just needs more time, increase VGD_NODE_SILENCE_S." if ending.is_hung else ""
         )

@@ -15,10 +15,10 @@ from vgd_kernel.services.nodejs.codec import Codec
 from vgd_kernel.services.nodejs.process import Handlers, NodeProcess
 from vgd_kernel.system.rpc import take_frames
 
-_LOOK_S = 0.1
+_POLL_S = 0.1
 
 
-class Recalls:
+class ContextBridge:
     """Lends a run's contexts to a process until `close`; see `engine.state.context_loans`.
 
     Attributes:
@@ -65,7 +65,7 @@ class Recalls:
         number, until_s = next(self._numbers), time.monotonic() + self.process.silence_s
         self.process.tell("recall", number, *place)
         while self._overdue <= self._answered < number:
-            if not self.process.pump(_LOOK_S):
+            if not self.process.pump(_POLL_S):
                 self.close()
                 return
             if time.monotonic() > until_s:

@@ -21,13 +21,18 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.planning.islands import FILE_TYPES
-from vgd_kernel.features.community.culprits import Culprits, package_in
+from vgd_kernel.features.community.context_bridge import ContextBridge
 from vgd_kernel.features.community.flat_flow import flat_flow
-from vgd_kernel.features.community.quarters import LOADING, Quarters
-from vgd_kernel.features.community.recalls import Recalls
+from vgd_kernel.features.community.hosted_nodes import (
+    CrashAnalyzer,
+    Delivery,
+    HostedNode,
+    HostedNodes,
+    package_in,
+)
 from vgd_kernel.features.community.renewals import Renewals
 from vgd_kernel.features.community.reports import Reports, with_live_parts
-from vgd_kernel.features.community.seats import Delivery, Seat, Seats
+from vgd_kernel.features.community.runtime_directory import LOADING, RuntimeDirectory
 from vgd_kernel.features.community.web_routes import early_claims
 from vgd_kernel.model.catalog.community import EndsWhenIdle, Guest, RunView, WatchState
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
@@ -53,23 +58,23 @@ STEADY_S = 30.0
 """A process that has run this long is restarted without delay."""
 
 
-class Companion:
+class NodeRedSidecar:
     """The Node.js process of one run. Call all methods on the run's event loop."""
 
     def __init__(self, catalogue: Catalogue, view: RunView) -> None:
         self._catalogue, self._view = catalogue, view
         self._loop = asyncio.get_running_loop()
         self._numbers = itertools.count(1)
-        self._seats = Seats(view)
-        self._deliveries = self._seats.deliveries
+        self._hosted = HostedNodes(view)
+        self._deliveries = self._hosted.deliveries
         self._silence_s = catalogue.installation.settings.node_silence_s
-        self._full: set[Seat] = set()
+        self._full: set[HostedNode] = set()
         self._loaded: dict[str, Package] = {}
         self._left_out: set[Package] = set()
-        self._culprits = Culprits()
+        self._crashes = CrashAnalyzer()
         self._renewals = Renewals(view, catalogue.installation.secrets)
         self._process: NodeProcess | None = None
-        self._quarters: Quarters | None = None
+        self._runtime_dir: RuntimeDirectory | None = None
         self._supervisor: asyncio.Task[None] | None = None
         self._deployed = asyncio.Event()
         self._deployment = 0
@@ -81,7 +86,7 @@ class Companion:
 
     def admit(self, node: Node | None, ctx: PlatformContext) -> Receive | None:
         """Register a starting node. It is deployed to Node.js in `changed`."""
-        seat = self._seats.by_id[ctx.id] = Seat(node, ctx, next(self._numbers))
+        seat = self._hosted.by_id[ctx.id] = HostedNode(node, ctx, next(self._numbers))
         ctx.on_close(partial(self._dismiss, seat))
         ctx.on_room(partial(self._on_room, seat))
         if isinstance(node, Guest):
@@ -107,7 +112,7 @@ class Companion:
     def changed(self) -> None:
         """Synchronize Node.js with the run's current nodes."""
         if self._supervisor is None or self._supervisor.done():
-            if not self._seats.by_id and not self._standing():
+            if not self._hosted.by_id and not self._standing():
                 return
             self._supervisor = self._loop.create_task(self._supervise())
         elif self._process is not None and not self._is_leaving:
@@ -120,9 +125,9 @@ class Companion:
         """Tell Node.js what to report, soon and before the next message."""
         if not self._is_watch_due:
             self._is_watch_due = True
-            self._loop.call_soon(self._tell_watching)
+            self._loop.call_soon(self._send_watching)
 
-    def _tell_watching(self) -> None:
+    def _send_watching(self) -> None:
         self._is_watch_due = False
         if self._process is not None and (now := self._view.watching()) != self._watching:
             self._watching = now
@@ -156,25 +161,25 @@ class Companion:
         """Wait until Node.js has started its nodes, or has failed to."""
         await self._deployed.wait()
 
-    def _dismiss(self, seat: Seat) -> None:
-        del self._seats.by_id[seat.ctx.id]
+    def _dismiss(self, seat: HostedNode) -> None:
+        del self._hosted.by_id[seat.ctx.id]
         self._on_room(seat, True)
 
     # Process lifecycle
 
     async def _supervise(self) -> None:
         """Keep a process running while there are hosted nodes."""
-        quarters = self._quarters = Quarters(self._catalogue.installation)
+        directory = self._runtime_dir = RuntimeDirectory(self._catalogue.installation)
         self._claim_early()
         restarts = Restarts(STEADY_S)
         try:
             while self._needs_process():
                 restarts.started()
-                ending = await self._run_process(quarters)
+                ending = await self._run_process(directory)
                 if ending is not None:
-                    self._after_failure(ending, quarters.mark())
+                    self._after_failure(ending, directory.mark())
                     if delay_s := restarts.failed():
-                        self._seats.notice(
+                        self._hosted.notice(
                             "red", f"Node.js {ending.reason}; retrying in {delay_s:g} s"
                         )
                         self._deployed.set()
@@ -182,18 +187,18 @@ class Companion:
                 for delivery in self._deliveries.values():
                     delivery.is_sent = False
         except (PlatformError, OSError) as error:
-            self._seats.ban(self._seats.by_id.values(), str(error))
+            self._hosted.ban(self._hosted.by_id.values(), str(error))
             self._leave_out(self._standing().values(), str(error))
         finally:
-            self._quarters = None
-            await quarters.close()
+            self._runtime_dir = None
+            await directory.close()
             self._deployed.set()
         if self._needs_process():  # nodes were added in the meantime
             self._supervisor = None
             self.changed()
 
     def _needs_process(self) -> bool:
-        return not self._is_closed and bool(self._seats.admitted() or self._standing())
+        return not self._is_closed and bool(self._hosted.admitted() or self._standing())
 
     def _standing(self) -> dict[str, Package]:
         """Return the packages that are loaded whether or not a node uses them."""
@@ -206,21 +211,21 @@ class Companion:
             names = ", ".join(package.name for package in packages)
             self._view.log("error", f"Could not load {names}: {reason}")
 
-    async def _run_process(self, quarters: Quarters) -> Ending | None:
+    async def _run_process(self, directory: RuntimeDirectory) -> Ending | None:
         """Run one process. Return how it exited, or None if it was asked to stop."""
         environment = self._view.process_environment()
         if self._catalogue.installation.runtime() is None:
             self._view.log(
                 "info", "Installing Node-RED's runtime from npm. This happens only once."
             )
-            self._seats.notice("blue", "installing Node-RED's runtime")
-        launch = await asyncio.to_thread(quarters.launch, environment)
+            self._hosted.notice("blue", "installing Node-RED's runtime")
+        launch = await asyncio.to_thread(directory.launch, environment)
         launch = replace(launch, folder=self._directory(launch.folder))
-        self._seats.notice()
-        recalls = Recalls(self._view, quarters.journal)
+        self._hosted.notice()
+        contexts = ContextBridge(self._view, directory.journal)
         reports = Reports(self._view, self._context, self._tell)
         handlers: Handlers = {
-            **recalls.handlers(),
+            **contexts.handlers(),
             "idle": self._on_idle,
             **reports.handlers(),
             "send": partial(self._on_send, reports),
@@ -233,10 +238,10 @@ class Companion:
         }
         process = self._process = NodeProcess(launch, handlers, partial(self._view.log, "info"))
         self._loaded, self._is_leaving = {}, False
-        recalls.process, self._watching = process, None
+        contexts.process, self._watching = process, None
         if EndsWhenIdle in self._view.services():
             process.tell("awaitLateWork")
-        if self._culprits.has_failed:
+        if self._crashes.has_failed:
             process.tell("markAll")
         try:
             self._deploy(process)
@@ -245,7 +250,7 @@ class Companion:
             process.kill()
             self._process = None
             self._hold_messages()
-            recalls.close()
+            contexts.close()
             while self._idle_answers:
                 self._on_idle(False)
         return None if self._is_leaving else ending
@@ -255,7 +260,7 @@ class Companion:
 
         It used to be the user directory, and still is for flows whose files exist only there.
         """
-        folder, seats = self._view.folder(), self._seats.by_id
+        folder, seats = self._view.folder(), self._hosted.by_id
         entries = [(seats[id], entry) for id, entry in self._view.entries().items() if id in seats]
         guests = [entry for seat, entry in entries if isinstance(seat.node, Guest)]
         paths = list(quoted_paths(json.dumps(guests, ensure_ascii=False)))
@@ -276,7 +281,7 @@ class Companion:
         return None
 
     def _hold_messages(self) -> None:
-        for seat in self._seats.by_id.values():
+        for seat in self._hosted.by_id.values():
             seat.is_ready = False
 
     async def _leave(self, process: NodeProcess) -> None:
@@ -286,11 +291,11 @@ class Companion:
         await process.stop(CLOSE_S)
 
     def _deploy(self, process: NodeProcess) -> None:
-        seats = self._seats.admitted()
+        seats = self._hosted.admitted()
         names = {seat.package for seat in seats.values()}
         standing = self._standing()
-        wanted = self._catalogue.needed(names) | standing
-        needed = {k: v for k, v in wanted.items() if k in names or v not in self._left_out}
+        required = self._catalogue.needed(names) | standing
+        needed = {k: v for k, v in required.items() if k in names or v not in self._left_out}
         if any(self._loaded.get(name, package) != package for name, package in needed.items()):
             self._is_leaving = True  # Node.js cannot unload the old version
             self._view.spawn(self._leave(process))
@@ -304,7 +309,7 @@ class Companion:
         ]
         sources = {name: str(package.source) for name, package in needed.items()}
         self._deployment = next(self._numbers)
-        self._tell_watching()
+        self._send_watching()
         limits = limits_of(self._view.services().__getitem__)
         surroundings = {"document": written, "moduleFolder": limits.module_folder}
         process.tell("deploy", self._deployment, entries, credentials, sources, surroundings)
@@ -316,8 +321,8 @@ class Companion:
     def _after_failure(self, ending: Ending, mark: str) -> None:
         last = "" if ending.is_hung else "".join(f" Last output: {o}" for o in ending.output[-1:])
         self._view.log("error", f"Node.js {ending.reason} and is restarting.{last}")
-        suspect, is_guilty = self._culprits.judge(ending, mark, self._loaded.values())
-        self._seats.blame(ending, suspect, is_guilty=is_guilty)
+        suspect, is_guilty = self._crashes.judge(ending, mark, self._loaded.values())
+        self._hosted.blame(ending, suspect, is_guilty=is_guilty)
         if is_guilty and suspect and suspect.kind == "package" and suspect.name in self._loaded:
             reason = f"Node.js {ending.reason} in its code. Update or remove it."
             self._leave_out([self._loaded[suspect.name]], reason)
@@ -328,7 +333,7 @@ class Companion:
         if number != self._deployment or self._is_leaving or self._process is None:
             return
         self._process.silence_s = self._silence_s
-        self._seats.started(failures, unmet)
+        self._hosted.started(failures, unmet)
         for each, delivery in self._deliveries.items():
             if not delivery.is_sent and not delivery.acknowledged.done():
                 self._send(each, delivery)
@@ -350,33 +355,33 @@ class Companion:
                 delivery.acknowledged.set_result(None)
 
     def _on_uncaught(self, node: str, package: str, text: str, stack: str) -> None:
-        seats = self._seats.of(node, package or package_in(stack, self._loaded.values()))
+        seats = self._hosted.of(node, package or package_in(stack, self._loaded.values()))
         for seat in seats:
-            self._seats.show(seat, text)
+            self._hosted.show(seat, text)
         if not seats:
             self._view.log("error", f"Uncaught exception in Node.js: {stack or text}")
 
     def _claim_early(self) -> None:
-        seats = self._seats.admitted()
+        seats = self._hosted.admitted()
         for claim in early_claims(e for id, e in self._view.entries().items() if id in seats):
             self._on_claim(claim, "")
 
     def _on_claim(self, claim: list[Any], package: str) -> None:
-        seats = self._seats.of(package=package) if package else list(self._seats.by_id.values())
+        seats = self._hosted.of(package=package) if package else list(self._hosted.by_id.values())
         try:
             server = self._view.services().get(HttpServer)
             if server is None and claim[0] not in ("only", "admin"):
                 raise FlowError("This run has no HTTP server. Run the flow with vgd run.")
-            if server is not None and self._quarters is not None:
-                self._quarters.claim(claim, server)
+            if server is not None and self._runtime_dir is not None:
+                self._runtime_dir.claim(claim, server)
         except VgdError as error:
             for seat in seats:
-                self._seats.show(seat, str(error))
+                self._hosted.show(seat, str(error))
             if not seats:
                 self._view.log("error", f"{package or 'Node.js'}: {error}")
 
     def _context(self, id: str) -> PlatformContext | None:
-        seat = self._seats.by_id.get(id)
+        seat = self._hosted.by_id.get(id)
         return self._view.context(id) if seat is None else seat.ctx
 
     # messages
@@ -387,7 +392,7 @@ class Companion:
 
     def _send(self, number: int, delivery: Delivery) -> None:
         if self._is_watch_due:
-            self._tell_watching()
+            self._send_watching()
         delivery.is_sent, delivery.parts = True, {}
         self._view.resume_parts(delivery.seat.ctx.id, delivery.msg, delivery.parts)
         try:
@@ -397,7 +402,7 @@ class Companion:
         if self._full:
             self._regulate()
 
-    def _on_room(self, seat: Seat, has_room: bool) -> None:
+    def _on_room(self, seat: HostedNode, has_room: bool) -> None:
         (self._full.discard if has_room else self._full.add)(seat)
         self._regulate()
 
@@ -412,6 +417,6 @@ class Companion:
         if self._standing().keys() - self._loaded.keys():
             self.changed()
         await self._deployed.wait()
-        if self._quarters is None:
+        if self._runtime_dir is None:
             raise FlowError("Node.js is not running. Check the node's status.")
-        return await self._quarters.relay("admin").ask(method, path, body, type)
+        return await self._runtime_dir.relay("admin").ask(method, path, body, type)
