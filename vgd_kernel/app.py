@@ -59,8 +59,8 @@ def check_flow(
 
     ``services`` override the process's own.
     """
-    found = check(document, registry, {**runtime_services(), **(services or {})}.__getitem__)
-    return (*found, *secret_store(registry).missing(document))
+    problems = check(document, registry, {**runtime_services(), **(services or {})}.__getitem__)
+    return (*problems, *secret_store(registry).missing(document))
 
 
 def under_policy(document: FlowDocument, place: Place) -> FlowDocument:
@@ -130,22 +130,25 @@ async def start_run(
     folder = state_folder(settings, Path.cwd())
     entries = document.entries()
     secrets = SecretStore(secrets_folder(settings), registry, _external(settings))
-    given = await asyncio.to_thread(secrets.give, entries)
+    resolved = await asyncio.to_thread(secrets.give, entries)
     stores = await ContextStores.open(settings.context, folder)
     keeper = None
     try:
         keeper = None if state is None else await asyncio.to_thread(FileKeeper, state)
-        asked = options or RunOptions()
-        wanted = replace(
-            stores.options(asked),
-            services={**runtime_services(), **asked.services},
-            environment={**asked_by(entries).visible(process_environment()), **asked.environment},
+        requested = options or RunOptions()
+        effective = replace(
+            stores.options(requested),
+            services={**runtime_services(), **requested.services},
+            environment={
+                **asked_by(entries).visible(process_environment()),
+                **requested.environment,
+            },
             keeper=keeper,
             on_stopped=stores.close,
         )
-        wanted = wanted if history is None else history.added_to(wanted)
-        started = document if given == entries else FlowDocument(given)
-        run = await start(started, registry, wanted)
+        effective = effective if history is None else history.added_to(effective)
+        started = document if resolved == entries else FlowDocument(resolved)
+        run = await start(started, registry, effective)
     except BaseException:
         if keeper is not None:
             await keeper.end()
@@ -154,7 +157,7 @@ async def start_run(
     try:
         wrong = {problem.node for problem in run.problems if problem.severity == "error"}
         nothing_runs = run.counters().keys() <= wrong
-        refuse(run.problems, strict=wanted.strict or nothing_runs)
+        refuse(run.problems, strict=effective.strict or nothing_runs)
     except FlowInvalidError:
         await run.stop()
         raise

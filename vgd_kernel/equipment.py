@@ -68,7 +68,7 @@ def make_services(settings: Settings) -> Mapping[type, Any]:
         Sandboxes: LazyProxy(partial(_sandboxes, settings)),
         SandboxSite: sandbox_site(settings),
         JavaScriptFactory: MiniRacerFactory(),
-        Sidecars: LazyProxy(partial(_companions, settings)),
+        Sidecars: LazyProxy(partial(_sidecars, settings)),
         Variables: LazyProxy(_snapshots),
         FlowLimits: settings.flows.limits(),
         **network_services(settings.network, PortHolders(ports_folder(settings))),
@@ -96,7 +96,7 @@ def _snapshots() -> Variables:
     return Snapshots()
 
 
-def _companions(settings: Settings) -> Sidecars:
+def _sidecars(settings: Settings) -> Sidecars:
     """Return the service that starts Node.js for function nodes that import modules."""
     from vgd_kernel.services.nodejs.functions.companions import FunctionSidecarFactory
 

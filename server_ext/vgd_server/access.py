@@ -18,7 +18,7 @@ from vgd_server.forwarding import (
     ElsewhereError,
     Forwarder,
     enter_named_space,
-    who_asks,
+    identity_headers,
 )
 from vgd_server.hooks import hooks
 from vgd_server.people import person_of
@@ -92,7 +92,7 @@ def _guarded(permission: str, share: str, authenticated: Any) -> Callable[[Metho
                     self.is_forwarded = True  # the other server writes the audit log
                     forwarder: Forwarder = self.settings["vgd_forwarder"]
                     if not elsewhere.is_leader:
-                        return await forwarder.forward(self, place, who_asks(self, place))
+                        return await forwarder.forward(self, place, identity_headers(self, place))
                     if await forwarder.forward_to_leader(self, place, until_s):
                         return None
                     self.is_forwarded = False  # this server may be the next leader

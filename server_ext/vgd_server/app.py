@@ -28,7 +28,7 @@ from vgd_server.file_intake import FileIntake
 from vgd_server.forwarding import Forwarder
 from vgd_server.headless_app import HeadlessApp
 from vgd_server.hooks import hooks
-from vgd_server.keeper import PlatformKeeper
+from vgd_server.keeper import PlatformManager
 from vgd_server.moves import MoveFollower
 from vgd_server.people import HUB_SCOPE
 from vgd_server.routes import routes, server_routes
@@ -64,7 +64,7 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         settings = cache(partial(self._read, environment))
         self._log_with_the_server(settings)
         self.settings["vgd_settings"] = settings
-        keeper = extended(PlatformKeeper, "extension")
+        keeper = extended(PlatformManager, "extension")
         self.settings[SETTING] = keeper(self.serverapp, environment, settings)
         self.settings["vgd_forwarder"] = Forwarder()
         hub_token = environment.get("JUPYTERHUB_API_TOKEN", "")

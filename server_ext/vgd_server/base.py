@@ -97,10 +97,12 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
 
     def own_path(self, path: str, root: Path) -> str:
         """Translate a path in the folder of a follower that forwards this request to ``root``."""
-        theirs = self.request.headers.get(ROOT_HEADER)
-        if theirs and has_token(self.identity_provider, self):
+        follower_root = self.request.headers.get(ROOT_HEADER)
+        if follower_root and has_token(self.identity_provider, self):
             with contextlib.suppress(ValueError):  # it is relative, or outside that folder
-                return str(root / Path(path).relative_to(os.fsdecode(unquote_to_bytes(theirs))))
+                return str(
+                    root / Path(path).relative_to(os.fsdecode(unquote_to_bytes(follower_root)))
+                )
         return path
 
     @property

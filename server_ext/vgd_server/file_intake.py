@@ -54,7 +54,7 @@ class FileIntake:
         """Return the entries of a file without literal secrets; see `SecretStore.take_out`."""
         store = secret_store(installed())
         taken = await asyncio.to_thread(store.take_out, entries, self._file(path))
-        await self._hand_on(entries, taken)
+        await self._propagate(entries, taken)
         return taken
 
     async def take_out_of_file(self, content: bytes, path: str) -> bytes:
@@ -62,7 +62,7 @@ class FileIntake:
         if not path.lower().endswith(".json"):
             return content
         taken, before, after = await asyncio.to_thread(self._take_out_of_file, content, path)
-        await self._hand_on(before, after)
+        await self._propagate(before, after)
         return taken
 
     async def close(self) -> None:
@@ -111,13 +111,13 @@ class FileIntake:
             if (content := _content(model, path)) is not None:
                 taken, before, after = self._take_out_of_file(content, path)
                 if taken is not content:
-                    self._tasks.spawn(self._hand_on(before, after))
+                    self._tasks.spawn(self._propagate(before, after))
                     return save(_with_content(model, taken), path)
             return saved or save(model, path)
 
         return saving
 
-    async def _hand_on(self, before: list[Entry], after: list[Entry]) -> None:
+    async def _propagate(self, before: list[Entry], after: list[Entry]) -> None:
         """Copy the secrets that were moved to the server that runs deployments and jobs."""
         if before == after:
             return

@@ -15,32 +15,32 @@ from tornado import web
 
 SUFFIXES = (".flow.json", "flows.json")
 
-MOST_FOLDERS = 50_000
+MAX_FOLDERS = 50_000
 """The most folders that a listing scans on disk. That takes a few seconds."""
 
-MOST_ASKED = 300
+MAX_REQUESTS = 300
 """The most folders requested from another contents manager, which may call a cloud API."""
 
 SKIPPED = frozenset({"node_modules", "__pycache__", "site-packages", "venv"})
 
-Found = tuple[list[dict[str, Any]], int]
+Listing = tuple[list[dict[str, Any]], int]
 """The flow files, and the number of folders that were not scanned."""
 
 logger = logging.getLogger(__name__)
 
 
-def flows_on_disk(manager: FileContentsManager) -> Found:
+def flows_on_disk(manager: FileContentsManager) -> Listing:
     """Scan the disk for flow files. A contents manager would also inspect all other files."""
     root = Path(manager.root_dir)
     files: list[dict[str, Any]] = []
-    folders, looked = deque([""]), set[tuple[int, int]]()
-    while folders and len(looked) < MOST_FOLDERS:
+    folders, scanned = deque([""]), set[tuple[int, int]]()
+    while folders and len(scanned) < MAX_FOLDERS:
         path = folders.popleft()
         try:
             facts = (root / path).stat()
-            if (facts.st_dev, facts.st_ino) in looked:
+            if (facts.st_dev, facts.st_ino) in scanned:
                 continue  # already reached through a link, maybe a cycle
-            looked.add((facts.st_dev, facts.st_ino))
+            scanned.add((facts.st_dev, facts.st_ino))
             with os.scandir(root / path) as entries:
                 for entry in entries:
                     name, below = entry.name, f"{path}/{entry.name}".lstrip("/")
@@ -57,12 +57,12 @@ def flows_on_disk(manager: FileContentsManager) -> Found:
     return files, len(folders)
 
 
-async def flows_of(manager: ContentsManager) -> Found:
+async def flows_of(manager: ContentsManager) -> Listing:
     """List the flow files through a contents manager with any storage backend."""
     files: list[dict[str, Any]] = []
-    folders, looked = deque([""]), 0
-    while folders and looked < MOST_ASKED:
-        looked += 1
+    folders, scanned = deque([""]), 0
+    while folders and scanned < MAX_REQUESTS:
+        scanned += 1
         path = folders.popleft()
         try:
             folder = await ensure_async(manager.get(path, type="directory", content=True))

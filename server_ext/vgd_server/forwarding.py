@@ -48,7 +48,7 @@ ELECTION_WAIT_S = 20.0
 
 ELECTION_POLL_S = 0.2
 
-MOST_NOTED = 100
+MAX_ACTION_LENGTH = 100
 """The maximum length of an action in the audit log."""
 
 
@@ -111,7 +111,7 @@ class Forwarder:
             ) as answer:
                 body = await answer.read()
         except (aiohttp.ClientError, TimeoutError) as error:
-            raise _silent(place, error) from None
+            raise _unreachable(place, error) from None
         if on_success is not None and answer.status < 300:
             await on_success(body)
         handler.set_status(answer.status)
@@ -136,7 +136,7 @@ class Forwarder:
         """
         root = Path(handler.settings["server_root_dir"])
         real_root = await asyncio.to_thread(lambda: root.expanduser().resolve())
-        headers = {**who_asks(handler, place), ROOT_HEADER: quote(os.fsencode(real_root))}
+        headers = {**identity_headers(handler, place), ROOT_HEADER: quote(os.fsencode(real_root))}
         is_sent = False
         try:
             if handler.request.method != "GET":
@@ -176,10 +176,12 @@ class Forwarder:
                 if answer.status >= 500:
                     answer.raise_for_status()
                 if 300 <= answer.status < 400:
-                    raise _silent(place, ValueError(f"it redirects with status {answer.status}"))
+                    raise _unreachable(
+                        place, ValueError(f"it redirects with status {answer.status}")
+                    )
                 return await answer.json() if answer.ok else None
         except (aiohttp.ClientError, TimeoutError) as error:
-            raise _silent(place, error) from None
+            raise _unreachable(place, error) from None
 
     async def post(self, place: ServerPlace, path: str, body: Any) -> str:
         """Post JSON to a route of another server's API; return why it refused, empty on success.
@@ -200,7 +202,7 @@ class Forwarder:
                     answer.raise_for_status()
                 return "" if answer.status < 300 else f"{answer.status} {await answer.text():.300}"
         except (aiohttp.ClientError, TimeoutError) as error:
-            raise _silent(place, error) from None
+            raise _unreachable(place, error) from None
 
     async def connect(
         self,
@@ -217,8 +219,8 @@ class Forwarder:
         """
         import aiohttp
 
-        asked = handler.request.headers.get("Sec-WebSocket-Protocol", "")
-        protocols = [name.strip() for name in asked.split(",") if name.strip()]
+        requested = handler.request.headers.get("Sec-WebSocket-Protocol", "")
+        protocols = [name.strip() for name in requested.split(",") if name.strip()]
         try:
             return await self.session().ws_connect(
                 url or target(place, handler.request.uri),
@@ -227,7 +229,7 @@ class Forwarder:
                 max_msg_size=0,
             )
         except (aiohttp.ClientError, TimeoutError) as error:
-            raise _silent(place, error) from None
+            raise _unreachable(place, error) from None
 
     async def close(self) -> None:
         session, self._session = self._session, None
@@ -275,11 +277,15 @@ def target(place: ServerPlace, uri: str) -> URL:
     'http://127.0.0.1:1/a/vgd/api/flows/x%20y?wait_s=2'
     """
     path, _, query = uri.partition(f"/{API}")[2].partition("?")
-    kept = [item for item in parse_qsl(query, keep_blank_values=True) if item[0] not in _OURS]
-    return URL(f"{place.url}{API}{path}{'?' if kept else ''}{urlencode(kept)}", encoded=True)
+    params = [
+        item
+        for item in parse_qsl(query, keep_blank_values=True)
+        if item[0] not in _LOCAL_PARAMETERS
+    ]
+    return URL(f"{place.url}{API}{path}{'?' if params else ''}{urlencode(params)}", encoded=True)
 
 
-def who_asks(handler: Any, place: ServerPlace) -> dict[str, str]:
+def identity_headers(handler: Any, place: ServerPlace) -> dict[str, str]:
     """Return the headers that identify the user to another server."""
     if place.token:
         return {"Authorization": f"token {place.token}", HEADER: person_of(handler).header()}
@@ -321,13 +327,13 @@ def changing_action(message: str | bytes) -> str:
     if not isinstance(frame, dict):
         return ""
     name = str(frame.get("question" if frame.get("kind") == "ask" else "command", ""))
-    return "" if name in read_only_questions() else name[:MOST_NOTED]
+    return "" if name in read_only_questions() else name[:MAX_ACTION_LENGTH]
 
 
-_OURS = frozenset({"token", "_xsrf", IN_SPACE})
+_LOCAL_PARAMETERS = frozenset({"token", "_xsrf", IN_SPACE})
 
 
-def _silent(place: ServerPlace, error: BaseException) -> PeerError:
+def _unreachable(place: ServerPlace, error: BaseException) -> PeerError:
     return PeerError(
         f"{place.url}, which manages the deployments and jobs, is not responding "
         f"({error or type(error).__name__}). Try again, or start it."

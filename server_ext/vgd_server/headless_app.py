@@ -29,7 +29,7 @@ REFUSED = 400
 _WITHOUT_METRICS = {"record_prometheus_metrics": False} if version_info >= (2, 16) else {}
 
 
-class OwnerLog(logging.Handler):
+class ParentLogHandler(logging.Handler):
     """Sends log records to the parent; see `vgd_kernel.services.headless.HeadlessServer`."""
 
     def filter(self, record: logging.LogRecord) -> bool:
@@ -40,8 +40,8 @@ class OwnerLog(logging.Handler):
 
     def emit(self, record: logging.LogRecord) -> None:
         """Write a line to the standard output."""
-        told = {"logger": record.name, "level": record.levelno, "text": self.format(record)}
-        sys.stdout.write(json.dumps(told | dict(fields_of(record))) + "\n")
+        fields = {"logger": record.name, "level": record.levelno, "text": self.format(record)}
+        sys.stdout.write(json.dumps(fields | dict(fields_of(record))) + "\n")
         sys.stdout.flush()
 
 
@@ -106,7 +106,9 @@ def configure(order: Order, state: str) -> Config:
     config.ServerApp.log_level = "WARN"
     if order.tells:
         config.ServerApp.logging_config = {
-            "handlers": {"owner": {"class": f"{__name__}.{OwnerLog.__name__}", "level": "INFO"}},
+            "handlers": {
+                "owner": {"class": f"{__name__}.{ParentLogHandler.__name__}", "level": "INFO"}
+            },
             "loggers": {HeadlessApp.__name__: {"handlers": ["console", "owner"]}},
         }
     config.ServerApp.tornado_settings = {"log_function": log_refusal}

@@ -27,7 +27,7 @@ TRY_AGAIN_S = 2.0
 logger = logging.getLogger(__name__)
 
 
-class PlatformKeeper:
+class PlatformManager:
     """Starts a server's platform on first use.
 
     If another process holds the state folder, requests go there. When it exits, this one takes
@@ -44,7 +44,7 @@ class PlatformKeeper:
         self._lock = asyncio.Lock()
         self._platform: Platform | None = None
         self._waiting: asyncio.Task[None] | None = None
-        self._telling: asyncio.Task[None] | None = None
+        self._activity_task: asyncio.Task[None] | None = None
 
     async def get(self) -> Platform:
         """Return the running platform.
@@ -85,7 +85,7 @@ class PlatformKeeper:
 
     async def begin(self) -> None:
         """Resume the stored deployments and jobs, unless another process has done so."""
-        self._telling = asyncio.get_running_loop().create_task(self._tell_activity())
+        self._activity_task = asyncio.get_running_loop().create_task(self._report_activity())
         try:
             await self._open()
         except ElsewhereError as elsewhere:
@@ -103,7 +103,7 @@ class PlatformKeeper:
             times = self._serverapp.web_app.settings["last_activity_times"]
             times["vgd"] = datetime.now(UTC)
 
-    async def _tell_activity(self) -> None:
+    async def _report_activity(self) -> None:
         """Keep Jupyter or a hub from culling the server as idle while there is work."""
         while True:
             await asyncio.to_thread(self.note_activity)
@@ -119,7 +119,7 @@ class PlatformKeeper:
             await self._close()
 
     def _tasks(self) -> list[asyncio.Task[None] | None]:
-        return [self._waiting, self._telling]
+        return [self._waiting, self._activity_task]
 
     async def _close(self) -> None:
         platform, self._platform = self._platform, None

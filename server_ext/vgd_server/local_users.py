@@ -35,14 +35,14 @@ class LocalUsers(IdentityProvider):  # type: ignore[misc]  # jupyter_server has 
 
     async def get_user(self, handler: Any) -> User | None:
         """Return the user who sent a request, or None if they are unknown."""
-        said = _basic(handler.request.headers.get("Authorization", ""))
-        if said is None:
+        login = _basic(handler.request.headers.get("Authorization", ""))
+        if login is None:
             if has_token(self, handler):
                 handler._token_authenticated = True
                 return self._owner
-            found = super().get_user(handler)
-            return await found if asyncio.iscoroutine(found) else found
-        name, password = said
+            result = super().get_user(handler)
+            return await result if asyncio.iscoroutine(result) else result
+        name, password = login
         users: tuple[LocalUser, ...] = handler.settings["vgd_settings"]().rights.users
         user = next((user for user in users if user.username == name), None)
         if user is None or not await self._matches(user, password):

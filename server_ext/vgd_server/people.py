@@ -62,18 +62,18 @@ def person_of(handler: Any) -> Person:
     settings: RightsSettings = handler.settings["vgd_settings"]().rights
     own = granted(roles_of(user, settings))
     if getattr(handler, "only_looks", False):
-        own = frozenset(looking(own))
+        own = frozenset(read_only(own))
     address = str(handler.request.remote_ip)
-    told = handler.request.headers.get(HEADER)
-    if told and has_token(handler.identity_provider, handler):
-        said = json.loads(told)
-        allowed = own & set(said["permissions"])
-        return Person(**{**said, "permissions": tuple(sorted(allowed))})
+    header = handler.request.headers.get(HEADER)
+    if header and has_token(handler.identity_provider, handler):
+        claimed = json.loads(header)
+        allowed = own & set(claimed["permissions"])
+        return Person(**{**claimed, "permissions": tuple(sorted(allowed))})
     shown = str(user.display_name or user.username)
     return Person(_username(user), shown, tuple(sorted(own)), address)
 
 
-def looking(permissions: Iterable[str]) -> list[str]:
+def read_only(permissions: Iterable[str]) -> list[str]:
     """Return only the read-only permissions."""
     return [name for name in permissions if PERMISSIONS[name].action == "read"]
 
@@ -114,8 +114,8 @@ def has_token(provider: Any, handler: Any) -> bool:
         provider: The server's ``jupyter_server.auth.IdentityProvider``.
         handler: The request.
     """
-    given, own = provider.get_token(handler) or "", provider.token or ""
-    return bool(own) and secrets.compare_digest(given.encode(), own.encode())
+    token, own = provider.get_token(handler) or "", provider.token or ""
+    return bool(own) and secrets.compare_digest(token.encode(), own.encode())
 
 
 def roles_of(user: Any, settings: RightsSettings) -> tuple[str, ...]:
@@ -124,12 +124,12 @@ def roles_of(user: Any, settings: RightsSettings) -> tuple[str, ...]:
     They come from JupyterHub scopes, and from the settings for the user's name and groups. A user
     who has none gets the default roles.
     """
-    found = list(settings.roles.get(user.username, ()))
-    found += [role for u in settings.users if u.username == user.username for role in u.roles]
+    roles = list(settings.roles.get(user.username, ()))
+    roles += [role for u in settings.users if u.username == user.username for role in u.roles]
     hub_user = getattr(user, "hub_user", None)
     if hub_user is not None:
-        found += hub_roles(hub_user, settings)
-    return tuple(found) or settings.default_roles
+        roles += hub_roles(hub_user, settings)
+    return tuple(roles) or settings.default_roles
 
 
 def hub_roles(hub_user: dict[str, Any], settings: RightsSettings) -> list[str]:

@@ -38,9 +38,9 @@ def server_routes() -> list[tuple[str, type]]:
 
 def templates() -> list[tuple[str, type]]:
     """Return each path template, as in ``openapi.yaml``, with its handler."""
-    found = declared("ROUTES")
+    rows = declared("ROUTES")
     # a fixed path comes before one with a parameter in its place
-    return sorted(found, key=lambda route: [(part.startswith("{"), part) for part in _parts(route)])
+    return sorted(rows, key=lambda route: [(part.startswith("{"), part) for part in _parts(route)])
 
 
 def routes() -> list[tuple[str, type]]:

@@ -6,7 +6,7 @@ import pytest
 from ports import closed_port
 
 from vgd_kernel.cli.main import main
-from vgd_kernel.cli.pairs import read_pairs
+from vgd_kernel.cli.options import read_pairs
 from vgd_kernel.cli.remote import print_rows, space
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.server_discovery import ServerPlace

@@ -3,7 +3,7 @@
 from datetime import UTC, datetime
 from types import SimpleNamespace
 
-from vgd_server.keeper import PlatformKeeper
+from vgd_server.keeper import PlatformManager
 
 from vgd_kernel.settings import Settings
 
@@ -11,7 +11,7 @@ from vgd_kernel.settings import Settings
 def test_a_hub_hears_of_the_work_by_the_last_activity(monkeypatch):
     times = {}
     web_app = SimpleNamespace(settings={"last_activity_times": times})
-    keeper = PlatformKeeper(SimpleNamespace(web_app=web_app), {}, Settings)
+    keeper = PlatformManager(SimpleNamespace(web_app=web_app), {}, Settings)
     keeper.note_activity()
     assert times == {}
     monkeypatch.setattr(keeper, "has_work", lambda: True)

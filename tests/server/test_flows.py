@@ -51,7 +51,7 @@ async def test_folders_that_a_listing_leaves_out_are_counted(call, jp_root_dir, 
     listed = await call("GET", "/flows")
     assert [flow["path"] for flow in listed["flows"]] == [f"{n}/x.flow.json" for n in "abc"]
     assert "left_out" not in listed
-    monkeypatch.setattr(flow_files, "MOST_FOLDERS", 3)
+    monkeypatch.setattr(flow_files, "MAX_FOLDERS", 3)
     listed = await call("GET", "/flows")
     assert (len(listed["flows"]), listed["left_out"] > 0) == (2, True)
 

@@ -22,10 +22,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Print each changed entry with its fields. Returns 1 if there are any."""
-    found = differences(read_flow(arguments.before), read_flow(arguments.after))
-    for difference in found:
+    changes = differences(read_flow(arguments.before), read_flow(arguments.after))
+    for difference in changes:
         if arguments.json:
             print(json.dumps(difference.to_json(), ensure_ascii=False))
         else:
             say(difference)
-    return 1 if found else 0
+    return 1 if changes else 0

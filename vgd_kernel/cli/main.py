@@ -25,7 +25,7 @@ from types import ModuleType
 from typing import Any
 
 from vgd_kernel import cli
-from vgd_kernel.cli.ending import end_with
+from vgd_kernel.cli.shutdown import exit_with
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.feature import FeatureError, parts, unique
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
@@ -84,7 +84,7 @@ class _Parser(argparse.ArgumentParser):
         return formatter.format_help()
 
 
-def subcommands(wanted: str = "") -> list[ModuleType]:
+def subcommands(only: str = "") -> list[ModuleType]:
     """Return the subcommand modules, sorted by name.
 
     Args:
@@ -95,16 +95,16 @@ def subcommands(wanted: str = "") -> list[ModuleType]:
         for package in (cli, *parts("cli"))
         for module in pkgutil.iter_modules(package.__path__)
     )
-    for chosen in ([each for each in names if each[0] == wanted], names):
+    for chosen in ([each for each in names if each[0] == only], names):
         modules = [importlib.import_module(f"{package}.{name}") for name, package in chosen]
-        found = [module for module in modules if hasattr(module, "NAME")]
-        if found:
+        commands = [module for module in modules if hasattr(module, "NAME")]
+        if commands:
             break
-    unique("command", ((module.NAME, module.__name__) for module in found))
-    return found
+    unique("command", ((module.NAME, module.__name__) for module in commands))
+    return commands
 
 
-def make_parser(wanted: str = "") -> argparse.ArgumentParser:
+def make_parser(only: str = "") -> argparse.ArgumentParser:
     """Return the parser of the whole command line, or of one subcommand (see `subcommands`)."""
     from vgd_kernel.cli.remote import take_space
 
@@ -116,7 +116,7 @@ def make_parser(wanted: str = "") -> argparse.ArgumentParser:
         dest="command", required=True, metavar="COMMAND", parser_class=argparse.ArgumentParser
     )
     parser.helps = {}
-    for module in subcommands(wanted):
+    for module in subcommands(only):
         parser.helps[module.NAME] = module.HELP
         command = commands.add_parser(module.NAME, help=module.HELP, description=_described(module))
         command.add_argument("--json", action="store_true", help="print JSON, one object per line")
@@ -142,8 +142,8 @@ def report(error: VgdError | FeatureError, *, as_json: bool) -> None:
         problems: list[dict[str, Any]] = []
         if isinstance(error, (FlowInvalidError, NodeConfigError)):
             problems = [problem.to_json() for problem in error.problems]
-        found = {"error": str(error), "reason": type(error).__name__, "problems": problems}
-        print(json.dumps(found, ensure_ascii=False), file=sys.stderr)
+        details = {"error": str(error), "reason": type(error).__name__, "problems": problems}
+        print(json.dumps(details, ensure_ascii=False), file=sys.stderr)
     else:
         say(f"vgd: {error}", error=True)
 
@@ -153,24 +153,24 @@ def main(argv: Sequence[str] | None = None) -> int:
     if argv is None:
         use_utf8_streams()
         defer_iri_grammar()
-    given = list(sys.argv[1:] if argv is None else argv)
-    if given[:1] == ["help"]:
-        given = [*given[1:], "--help"]
+    words = list(sys.argv[1:] if argv is None else argv)
+    if words[:1] == ["help"]:
+        words = [*words[1:], "--help"]
     try:
-        arguments = make_parser(given[0] if given else "").parse_args(given)
+        arguments = make_parser(words[0] if words else "").parse_args(words)
     except FeatureError as error:
-        report(error, as_json="--json" in given)
+        report(error, as_json="--json" in words)
         return 2
     arguments.own_process = argv is None  # otherwise embedded in another program
     if isinstance(sys.stdout, io.TextIOWrapper):  # the terminal may not support all characters
         sys.stdout.reconfigure(errors="backslashreplace")
-    code = _carry_out(arguments)
+    code = _run_command(arguments)
     if arguments.own_process:
-        end_with(code)
+        exit_with(code)
     return code
 
 
-def _carry_out(arguments: argparse.Namespace) -> int:
+def _run_command(arguments: argparse.Namespace) -> int:
     from vgd_kernel.cli.remote import in_space
 
     try:

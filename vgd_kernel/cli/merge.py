@@ -49,6 +49,6 @@ def run(arguments: argparse.Namespace) -> int:
         Path(arguments.output or arguments.ours).write_text(text, encoding="utf-8", newline="\n")
     open_conflicts = [] if arguments.favor else merged.conflicts
     for conflict in open_conflicts:
-        told = json.dumps(conflict.to_json(), ensure_ascii=False) if arguments.json else conflict
-        print(told, file=sys.stderr)
+        line = json.dumps(conflict.to_json(), ensure_ascii=False) if arguments.json else conflict
+        print(line, file=sys.stderr)
     return 1 if open_conflicts else 0

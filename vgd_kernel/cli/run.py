@@ -11,9 +11,9 @@ from typing import Any
 
 from vgd_kernel.app import check_flow, job_history, start_run, types_for, under_policy
 from vgd_kernel.cli import durations
-from vgd_kernel.cli.ending import end_for_certain
 from vgd_kernel.cli.files import flow_file, read_flow
-from vgd_kernel.cli.number_format import add_number_format, number_format
+from vgd_kernel.cli.options import add_number_format, number_format
+from vgd_kernel.cli.shutdown import ensure_exit
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions
 from vgd_kernel.engine.folder import RunFolder
@@ -232,7 +232,7 @@ async def _run(
     finally:
         await flow_run.stop()
         printer.summarize_warnings()
-        end_for_certain(arguments, int(printer.failed))
+        ensure_exit(arguments, int(printer.failed))
 
 
 async def _until_idle(flow_run: Run) -> None:

@@ -40,8 +40,8 @@ def run(arguments: argparse.Namespace) -> int:
                 client.set_secrets(arguments.node, {arguments.name: ""})
             case "rm":
                 client.remove_secrets(arguments.node)
-        found = client.secrets()
-    rows = found if arguments.json else [{**s, "names": ", ".join(s["names"])} for s in found]
+        secrets = client.secrets()
+    rows = secrets if arguments.json else [{**s, "names": ", ".join(s["names"])} for s in secrets]
     print_rows(rows, ("node", "names"), as_json=arguments.json)
     return 0
 

@@ -26,7 +26,7 @@ def visible(text: str, *, lines: bool = False) -> str:
     'pump\\x1b[2J\\n'
     """
     controls = _CONTROLS_IN_LINES if lines else _CONTROLS
-    return controls.sub(lambda found: found[0].encode("unicode_escape").decode(), text)
+    return controls.sub(lambda match: match[0].encode("unicode_escape").decode(), text)
 
 
 def say(text: object, *, error: bool = False) -> None:

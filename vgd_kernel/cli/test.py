@@ -10,8 +10,8 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 from vgd_kernel.cli import durations
-from vgd_kernel.cli.ending import end_for_certain
 from vgd_kernel.cli.files import flow_file, read_flow
+from vgd_kernel.cli.shutdown import ensure_exit
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.testing import CaseResults, run_cases
 from vgd_kernel.testing.run_case import CASE_TIMEOUT_S
@@ -57,7 +57,7 @@ async def _run(arguments: argparse.Namespace) -> int:
             else:
                 say(f"{file}: {result}")
     code = _end(arguments, played)
-    end_for_certain(arguments, code)
+    ensure_exit(arguments, code)
     return code
 
 

@@ -15,7 +15,7 @@ def engines() -> dict[type, Any]:
     """Return the services; nothing starts before a node needs it."""
     return {
         JavaScriptFactory: MiniRacerFactory(),
-        Sidecars: LazyProxy(_companions),
+        Sidecars: LazyProxy(_sidecars),
         Variables: LazyProxy(_snapshots),
     }
 
@@ -26,7 +26,7 @@ def _snapshots() -> Variables:
     return Snapshots()
 
 
-def _companions() -> Sidecars:
+def _sidecars() -> Sidecars:
     from vgd_kernel.services.nodejs.functions.companions import FunctionSidecarFactory
     from vgd_kernel.settings import whole_environment
 

@@ -325,10 +325,10 @@ class FakeContext(CooperationMixin):
 
     def context(self, scope: Scope) -> ContextStore:
         """Return a store in memory."""
-        found = self._stores.get(scope)
-        if found is None:
-            found = self._stores[scope] = ScopeStore(scope, lambda name: self._values)
-        return found
+        store = self._stores.get(scope)
+        if store is None:
+            store = self._stores[scope] = ScopeStore(scope, lambda name: self._values)
+        return store
 
     def config_node(self, id: str) -> Any:
         """Return a given config node, or None."""
@@ -359,13 +359,13 @@ class FakeContext(CooperationMixin):
         Raises:
             PlatformError: There is none.
         """
-        found: ServiceT | None = self._services.get(protocol)
-        if found is None:
+        implementation: ServiceT | None = self._services.get(protocol)
+        if implementation is None:
             raise PlatformError(
                 f"The service {protocol.__name__} is not available in this test. Pass "
                 f"FakeContext(services={{{protocol.__name__}: ...}})."
             )
-        return found
+        return implementation
 
 
 class _Repeated:

@@ -25,8 +25,8 @@ def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> FlowFile |
     """Collect flow files."""
     if not file_path.name.endswith(SUFFIX):
         return None
-    made: FlowFile = FlowFile.from_parent(parent, path=file_path)
-    return made
+    file: FlowFile = FlowFile.from_parent(parent, path=file_path)
+    return file
 
 
 class FlowFile(pytest.File):

@@ -39,8 +39,8 @@ async def replay(
         {**entry, "d": True} if entry["id"] in sources else dict(entry) for entry in document
     ]
     clock = VirtualClock(recording.started_s)
-    wanted = with_changes(options or RunOptions(), clock=clock)
-    run = await start(FlowDocument(entries), registry or installed(), wanted)
+    virtual = with_changes(options or RunOptions(), clock=clock)
+    run = await start(FlowDocument(entries), registry or installed(), virtual)
     try:
         recorder = run.record(limit=max(1, 10 * len(recording)))
         for delivery in inputs:
@@ -59,13 +59,13 @@ def differences(before: Recording, now: Recording) -> dict[str, tuple[str, ...]]
 
     Inputs to source nodes (button presses) are ignored, because a replay bypasses those nodes.
     """
-    found = {}
+    by_node = {}
     sources = {each.source for each in (*before, *now) if each.origin == "source"}
     for node in dict.fromkeys(each.node for each in (*before, *now) if each.node not in sources):
         expected = tuple(to_jsonable(msg) for msg in before.of(node))
-        told = compare(
+        lines = compare(
             Expected(node=node, messages=expected, mode="exact"), now.of(node), ALWAYS_IGNORED
         )
-        if told:
-            found[node] = told
-    return found
+        if lines:
+            by_node[node] = lines
+    return by_node

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import html
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 from vgd_kernel.app import start_run
 from vgd_kernel.engine import Run, RunOptions
@@ -18,11 +21,10 @@ from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.registry import Registry, installed
 from vgd_kernel.model.telemetry.events import Event, LogRecord
 from vgd_kernel.model.values.serialize import from_jsonable
-from vgd_kernel.testing.case_results import CaseResult, CaseResults
 from vgd_kernel.testing.clock import EPOCH_S, VirtualClock
 from vgd_kernel.testing.stub import Stub, with_stubs
 
-NOT_HERE = frozenset(
+TOLERATED = frozenset(
     {
         "bad-test", "missing-config", "missing-link", "missing-tab", "missing-target", "placement",
         "type-mismatch", "unknown-type",
@@ -34,11 +36,91 @@ GRACE_S = 0.25
 """The longest real wait for a thread or request before the next timer fires. The work may be
 waiting for that timer, which cannot be detected."""
 
-LONGEST_S = 86_400.0
+MAX_VIRTUAL_S = 86_400.0
 """The virtual time after which a case without ``within_s`` stops despite pending timers."""
 
 CASE_TIMEOUT_S = 30.0
 """The default timeout per case, in real seconds."""
+
+
+@dataclass(frozen=True, slots=True)
+class CaseResult:
+    """The result of one test case.
+
+    Attributes:
+        name: Name of the case.
+        failures: One line per mismatch. Empty if the case passed.
+        arrived: The messages that reached each node with expectations, by node ID.
+        virtual_s: The elapsed virtual time in seconds.
+        took_s: The elapsed real time in seconds.
+    """
+
+    name: str
+    failures: tuple[str, ...] = ()
+    arrived: Mapping[str, list[Message]] = field(default_factory=dict, repr=False)
+    virtual_s: float = 0.0
+    took_s: float = 0.0
+
+    @property
+    def passed(self) -> bool:
+        """Whether the case passed."""
+        return not self.failures
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the result as a JSON object, without the messages."""
+        return {
+            "name": self.name,
+            "passed": self.passed,
+            "failures": list(self.failures),
+            "virtual_s": self.virtual_s,
+            "took_s": round(self.took_s, 6),
+        }
+
+    def __str__(self) -> str:
+        """Return a line for the case, and one for each failure."""
+        mark = "✓" if self.passed else "✗"
+        return "\n    ".join((f"{mark} {self.name}", *self.failures))
+
+
+class CaseResults(tuple[CaseResult, ...]):
+    """The results of several test cases, displayed as a list. Truthy if all passed."""
+
+    __slots__ = ()
+
+    def __new__(cls, results: Iterable[CaseResult] = ()) -> CaseResults:
+        return super().__new__(cls, results)
+
+    @property
+    def passed(self) -> bool:
+        """Whether every case passed."""
+        return all(result.passed for result in self)
+
+    @property
+    def failed(self) -> tuple[CaseResult, ...]:
+        """The cases that did not pass."""
+        return tuple(result for result in self if not result.passed)
+
+    @property
+    def summary(self) -> str:
+        """A one-line summary of the counts."""
+        return f"{len(self) - len(self.failed)} passed, {len(self.failed)} failed"
+
+    def __bool__(self) -> bool:
+        """Tell whether every case passed, so that ``assert flow.test()`` reads as it should."""
+        return self.passed
+
+    def __repr__(self) -> str:
+        """Return all lines and the counts."""
+        return "\n".join((*map(str, self), self.summary))
+
+    def _repr_html_(self) -> str:
+        """Return a table for a notebook."""
+        rows = "".join(
+            f"<tr><td>{'✓' if result.passed else '✗'}</td><td>{html.escape(result.name)}</td>"
+            f"<td><pre>{html.escape(chr(10).join(result.failures))}</pre></td></tr>"
+            for result in self
+        )
+        return f"<table>{rows}</table><p>{self.summary}</p>"
 
 
 async def run_cases(
@@ -61,11 +143,11 @@ async def run_cases(
     Raises:
         NodeConfigError: A test case is malformed.
     """
-    wanted = [case for case in cases_of(document) if only in case.name]
+    selected = [case for case in cases_of(document) if only in case.name]
     return CaseResults(
         [
             await run_case(document, case, registry, timeout_s=timeout_s, file=file)
-            for case in wanted
+            for case in selected
         ]
     )
 
@@ -90,11 +172,11 @@ async def run_case(
     file = file or getattr(document, "anchor_file", lambda: None)()  # a `Flow` knows its file
     types = (registry or installed()).copy()
     types.add(Stub, replace=True)
-    playing = _Playing(case, VirtualClock(EPOCH_S if case.epoch_s is None else case.epoch_s))
+    runner = _CaseRunner(case, VirtualClock(EPOCH_S if case.epoch_s is None else case.epoch_s))
     started_s = time.perf_counter()
     try:
         async with asyncio.timeout(timeout_s):
-            failures = await playing.play(
+            failures = await runner.play(
                 document, types, RunFolder.of_file(file, shares_modules=True)
             )
     except TimeoutError:
@@ -106,13 +188,13 @@ async def run_case(
     return CaseResult(
         case.name,
         tuple(failures),
-        playing.arrived,
-        virtual_s=playing.clock.now(),
+        runner.arrived,
+        virtual_s=runner.clock.now(),
         took_s=time.perf_counter() - started_s,
     )
 
 
-class _Playing:
+class _CaseRunner:
     """The state of one running case."""
 
     def __init__(self, case: FlowCase, clock: VirtualClock) -> None:
@@ -126,7 +208,7 @@ class _Playing:
     ) -> list[str]:
         """Run the case and return its failures."""
         case = self.case
-        given = [find_node(document, given.node) for given in case.given]
+        inputs = [find_node(document, inputs.node) for inputs in case.given]
         expected = [find_node(document, expected.node) for expected in case.expect]
         stubs = {find_node(document, node): answers for node, answers in case.stub.items()}
         options = RunOptions(
@@ -134,15 +216,15 @@ class _Playing:
         )
         run = await start_run(with_stubs(document, stubs), registry, options)
         try:
-            _refuse_unfinished(run, document, {*given, *expected})
-            for node in given:  # else a case that expects no message would pass for that reason
+            _refuse_unfinished(run, document, {*inputs, *expected})
+            for node in inputs:  # else a case that expects no message would pass for that reason
                 fault = run.obstacle(node, lambda entry: entry["id"] in expected)
                 if fault is not None and fault.node not in expected:
                     return [f"not run: {fault}"]
             for node in dict.fromkeys(expected):
                 self.arrived[node] = []
                 run.tap(node, partial(self._take, node))
-            for node, step in zip(given, case.given, strict=True):
+            for node, step in zip(inputs, case.given, strict=True):
                 await self._advance(run, step.after_s)
                 run.inject(node, from_jsonable(step.msg))
             if case.within_s is None:
@@ -168,7 +250,7 @@ class _Playing:
             await self._settle(run)
 
     async def _until_idle(self, run: Run) -> None:
-        until_s = self.clock.now() + LONGEST_S
+        until_s = self.clock.now() + MAX_VIRTUAL_S
         await self._settle(run)
         while not await run.idle(0):
             if not self.clock.ring_next(until_s):
@@ -191,14 +273,14 @@ class _Playing:
     def _errors(self) -> list[str]:
         """Return what differs between the errors that came and those that are expected."""
         left = list(self.errors)
-        found = []
+        failures = []
         for text in self.case.errors:
             match = next((error for error in left if text in error), None)
             if match is None:
-                found.append(f"the expected error {text!r} was not raised")
+                failures.append(f"the expected error {text!r} was not raised")
             else:
                 left.remove(match)
-        return [*found, *(f"uncaught error: {error}" for error in left)]
+        return [*failures, *(f"uncaught error: {error}" for error in left)]
 
 
 def _refuse_unfinished(run: Run, document: FlowDocument, named: set[str]) -> None:
@@ -212,7 +294,7 @@ def _refuse_unfinished(run: Run, document: FlowDocument, named: set[str]) -> Non
         problem
         for problem in run.problems
         if problem.severity == "error"
-        and problem.code not in NOT_HERE
+        and problem.code not in TOLERATED
         and problem.node in document
         and document.entry(problem.node).get("z") in tabs
     )

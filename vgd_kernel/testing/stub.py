@@ -11,7 +11,7 @@ from vgd_kernel.model import Context, FlowDocument, Message, Node, NodeSpec, Rec
 from vgd_kernel.model.message import clone
 from vgd_kernel.model.values.serialize import from_jsonable
 
-_KEPT = ("id", "z", "g", "name", "wires")
+_INHERITED = ("id", "z", "g", "name", "wires")
 """The entry keys that a stub inherits."""
 
 
@@ -48,7 +48,7 @@ def with_stubs(document: FlowDocument, stubs: Mapping[str, Iterable[Message]]) -
     entries: list[dict[str, Any]] = document.entries()
     for index, entry in enumerate(entries):
         if entry["id"] in stubs:
-            kept = {key: entry[key] for key in _KEPT if key in entry}
+            fields = {key: entry[key] for key in _INHERITED if key in entry}
             answers = [dict(answer) for answer in stubs[entry["id"]]]
-            entries[index] = {**kept, "type": Stub.spec.type, "answers": answers}
+            entries[index] = {**fields, "type": Stub.spec.type, "answers": answers}
     return FlowDocument(entries)

@@ -64,8 +64,8 @@ class FlowRevisionsHandler(_Handler):
         """Return the revisions of a file, newest first, without their flows."""
         key = self.path_of_query()
         store = await self.revisions()
-        found = await asyncio.to_thread(store.all, key)
-        self.answer({"revisions": [asdict(revision) for revision in found]})
+        revisions = await asyncio.to_thread(store.all, key)
+        self.answer({"revisions": [asdict(revision) for revision in revisions]})
 
     @allowed("flows:change")
     async def post(self) -> None:
@@ -93,8 +93,8 @@ class FlowRevisionHandler(_Handler):
         """Return the flow of one revision."""
         key = self.path_of_query()
         store = await self.revisions()
-        wanted = self.path_number("number", number)
-        self.answer({"flow": await asyncio.to_thread(store.entries, key, wanted)})
+        revision = self.path_number("number", number)
+        self.answer({"flow": await asyncio.to_thread(store.entries, key, revision)})
 
 
 class FlowRevisionMoveHandler(_Handler):

@@ -29,7 +29,7 @@ class SecretsHandler(VGDHandler):
     async def get(self) -> None:
         """Return the names of the secrets of each node."""
         names = await asyncio.to_thread((await self.platform()).secrets.names)
-        self.answer({"secrets": [{"node": id, "names": found} for id, found in names.items()]})
+        self.answer({"secrets": [{"node": id, "names": keys} for id, keys in names.items()]})
 
 
 class NodeSecretsHandler(VGDHandler):

@@ -31,7 +31,7 @@ from typing import Any
 import click
 
 from vgd_kernel.app import deployment_services
-from vgd_kernel.cli.pairs import read_pairs
+from vgd_kernel.cli.options import read_pairs
 from vgd_kernel.features.deployments.worker.data_directory import wire_logs_folder
 from vgd_kernel.features.deployments.worker.worker import host_flows
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions, resolve_options

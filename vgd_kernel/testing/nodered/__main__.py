@@ -15,7 +15,7 @@ from vgd_kernel.model.registry import Registry, installed
 from vgd_kernel.testing.nodered.case import Case, load_cases, missing
 from vgd_kernel.testing.nodered.judge import judge
 from vgd_kernel.testing.nodered.player import play
-from vgd_kernel.testing.nodered.steady import SteadyLoop
+from vgd_kernel.testing.nodered.steady_loop import SteadyLoop
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,8 +21,8 @@ GAP_S = 0.03
 """The pause between two chunks that are sent."""
 
 
-def _data(piece: Any) -> bytes:
-    return bytes.fromhex(piece["hex"]) if isinstance(piece, Mapping) else str(piece).encode()
+def _data(chunk: Any) -> bytes:
+    return bytes.fromhex(chunk["hex"]) if isinstance(chunk, Mapping) else str(chunk).encode()
 
 
 async def http(step: Mapping[str, Any], port: str) -> dict[str, Any]:
@@ -60,9 +60,9 @@ def _head(method: str, step: Mapping[str, Any], port: str, body: bytes | None) -
     headers = dict(step.get("headers", {}))
     if body is not None:
         headers["content-length"] = len(body)
-    given = {name.lower() for name in headers}
+    names = {name.lower() for name in headers}
     own = {"Host": f"{HOST}:{port}", "Connection": "close"}
-    headers |= {name: value for name, value in own.items() if name.lower() not in given}
+    headers |= {name: value for name, value in own.items() if name.lower() not in names}
     if body is None and method in ("POST", "PUT", "PATCH"):
         headers["Content-Length"] = 0
     base = f"http://{HOST}:{port}"
@@ -93,8 +93,8 @@ async def tcp(step: Mapping[str, Any], port: str) -> dict[str, Any]:
         return {"error": "failed"}
     received: list[bytes] = []
     reading = asyncio.ensure_future(_collect(reader, received))
-    for piece in step.get("send", []):
-        writer.write(_data(piece))
+    for chunk in step.get("send", []):
+        writer.write(_data(chunk))
         await asyncio.sleep(step.get("gap_ms", GAP_S * 1000) / 1000)
     if step.get("end"):
         if writer.can_write_eof():
@@ -159,8 +159,8 @@ async def udp(step: Mapping[str, Any], port: str) -> dict[str, Any]:
         opened.setblocking(False)
         opened.bind((HOST, int(step["port"]) if listens else 0))
         listening = asyncio.ensure_future(listen())
-        for piece in () if listens else step.get("send", []):
-            await loop.sock_sendto(opened, _data(piece), (HOST, int(step["port"])))
+        for chunk in () if listens else step.get("send", []):
+            await loop.sock_sendto(opened, _data(chunk), (HOST, int(step["port"])))
             await asyncio.sleep(GAP_S)
         await asyncio.wait(
             (listening,), timeout=step.get("read_ms", 300 if listens else 100) / 1000
@@ -180,11 +180,11 @@ async def ws(step: Mapping[str, Any], port: str) -> dict[str, Any]:
         except (aiohttp.ClientError, OSError):
             return {"error": "failed"}
         reading = asyncio.ensure_future(_collect_messages(opened, received))
-        for piece in step.get("send", []):
-            if isinstance(piece, Mapping):
-                await opened.send_bytes(_data(piece))
+        for chunk in step.get("send", []):
+            if isinstance(chunk, Mapping):
+                await opened.send_bytes(_data(chunk))
             else:
-                await opened.send_str(piece)
+                await opened.send_str(chunk)
             await asyncio.sleep(GAP_S)
         await asyncio.wait((reading,), timeout=step.get("read_ms", 150) / 1000)
         await cancel_and_wait(reading)

@@ -19,18 +19,18 @@ _EXPECTED = (
 
 def judge(case: Mapping[str, Any], record: Mapping[str, Any]) -> str:
     """Return the first difference between a record and the case's expectation, if any."""
-    found = _normalise(case, record)
+    actual = _normalise(case, record)
     if case.get("compare") == "count":
         for sink, (low, high) in case["count_range"].items():
-            count = found["counts"][sink]
+            count = actual["counts"][sink]
             if not low <= count <= high:
                 return f"sink {sink}: {count} messages, expected {low} to {high}"
     for key in _EXPECTED:
         if case.get("compare") == "count" and key == "expected":
             continue
-        wanted, seen = _canonical(case.get(key)), _canonical(found.get(key))
-        if wanted != seen:
-            return f"{key}\n  expected {_text(wanted)}\n  got      {_text(seen)}"
+        expected, seen = _canonical(case.get(key)), _canonical(actual.get(key))
+        if expected != seen:
+            return f"{key}\n  expected {_text(expected)}\n  got      {_text(seen)}"
     return ""
 
 
@@ -85,23 +85,23 @@ def _with_placeholders(record: Mapping[str, Any], variables: Mapping[str, str]) 
     return json.loads(text)
 
 
-def _given_ids(value: Any, found: set[str]) -> set[str]:
+def _given_ids(value: Any, ids: set[str]) -> set[str]:
     if isinstance(value, list):
         for item in value:
-            _given_ids(item, found)
+            _given_ids(item, ids)
     elif isinstance(value, dict):
         for key, item in value.items():
             if key in ("_msgid", "id") and isinstance(item, str):
-                found.add(item)
-            _given_ids(item, found)
-    return found
+                ids.add(item)
+            _given_ids(item, ids)
+    return ids
 
 
 class _Names:
     """Gives generated ids the names ``#1``, ``#2``, … in order of appearance."""
 
-    def __init__(self, given: set[str], *, anonymous: bool) -> None:
-        self._given = given
+    def __init__(self, fixed: set[str], *, anonymous: bool) -> None:
+        self._given = fixed
         self._anonymous = anonymous
         self._names: dict[str, str] = {}
 
@@ -132,8 +132,8 @@ def _normalise(case: Mapping[str, Any], record: Mapping[str, Any]) -> dict[str, 
             _drop(item, path.split("."))
     mode, sinks = case.get("compare", "ordered"), case.get("sinks", [])
     order = got if mode == "global" else [item for s in sinks for item in got if item["sink"] == s]
-    given = _given_ids([step.get("msg", {}) for step in case.get("inject", [])], set())
-    names = _Names(given, anonymous=mode == "unordered")
+    fixed = _given_ids([step.get("msg", {}) for step in case.get("inject", [])], set())
+    names = _Names(fixed, anonymous=mode == "unordered")
     for item in order:
         item["msg"] = names.replace(item["msg"])
     if mode == "unordered":
@@ -142,44 +142,44 @@ def _normalise(case: Mapping[str, Any], record: Mapping[str, Any]) -> dict[str, 
             for sink in sinks
             for item in sorted((i for i in order if i["sink"] == sink), key=_sort_key)
         ]
-    found: dict[str, Any] = {
+    result: dict[str, Any] = {
         "expected": [{"sink": item["sink"], "msg": item["msg"]} for item in order],
         "counts": {sink: sum(item["sink"] == sink for item in got) for sink in sinks},
     }
-    return found | _side_effects(case, out)
+    return result | _side_effects(case, out)
 
 
 def _taken(case: Mapping[str, Any], got: list[dict[str, Any]]) -> list[dict[str, Any]]:
     """Return the first messages of each sink, as many as the case takes."""
-    limits, seen, kept = case.get("take", {}), dict[str, int](), []
+    limits, seen, items = case.get("take", {}), dict[str, int](), []
     for item in got:
         sink = item["sink"]
         seen[sink] = seen.get(sink, 0) + 1
         if seen[sink] <= limits.get(sink, len(got)):
-            kept.append(item)
-    return kept
+            items.append(item)
+    return items
 
 
 def _side_effects(case: Mapping[str, Any], out: Mapping[str, Any]) -> dict[str, Any]:
-    found: dict[str, Any] = {}
+    effects: dict[str, Any] = {}
     if out.get("started") is False:
-        found["expected_started"] = False
+        effects["expected_started"] = False
     if out.get("results"):
-        found["expected_results"] = sorted(out["results"], key=lambda item: item["step"])
+        effects["expected_results"] = sorted(out["results"], key=lambda item: item["step"])
     if "watch_status" in case:
         statuses = out.get("statuses", [])
-        found["expected_status"] = [
+        effects["expected_status"] = [
             item for id in case["watch_status"] for item in statuses if item["id"] == id
         ]
     if "watch_log" in case:
         logs = sorted(out.get("logs", []), key=lambda item: item["id"])
         hidden = ("msg",) if case.get("ignore_log_text") else ()
-        found["expected_log"] = [
+        effects["expected_log"] = [
             {key: value for key, value in item.items() if key not in hidden} for item in logs
         ]
     if case.get("watch_debug"):
-        found["expected_debug"] = out.get("debugs", [])
+        effects["expected_debug"] = out.get("debugs", [])
     for key in ("context", "files", "proxied"):
         if key in out:
-            found[f"expected_{key}"] = out[key]
-    return found
+            effects[f"expected_{key}"] = out[key]
+    return effects

@@ -28,9 +28,14 @@ from vgd_kernel.settings import whole_environment
 from vgd_kernel.testing.engines import engines
 from vgd_kernel.testing.nodered.actions import GAP_S, NETWORK_ACTIONS
 from vgd_kernel.testing.nodered.case import Case, refuses
+from vgd_kernel.testing.nodered.encoding import (
+    debug_record,
+    decode,
+    encode,
+    log_record,
+    status_record,
+)
 from vgd_kernel.testing.nodered.fixtures import Fixtures, free_ports
-from vgd_kernel.testing.nodered.records import debug_record, log_record, status_record
-from vgd_kernel.testing.nodered.values import decode, encode
 
 GLOBALS = {"seeded": "from-settings"}
 """The initial global context of every case."""
@@ -189,7 +194,7 @@ class Player:
         if "read_context" in case:
             assert self._run is not None
             contexts = self._run.contexts
-            self.record["context"] = [_context(wanted, contexts) for wanted in case["read_context"]]
+            self.record["context"] = [_context(query, contexts) for query in case["read_context"]]
         if "read_files" in case:
             self.record["files"] = [self._file(path) for path in case["read_files"]]
 
@@ -201,17 +206,17 @@ class Player:
         return {"path": path, "hex": data.hex(), "text": data.decode("utf-8", "replace")}
 
 
-def _context(wanted: Mapping[str, Any], contexts: Contexts) -> dict[str, Any]:
-    match wanted["scope"]:
+def _context(query: Mapping[str, Any], contexts: Contexts) -> dict[str, Any]:
+    match query["scope"]:
         case "global":
             scope = GLOBAL
         case "node":
-            scope = ":".join(wanted[key] for key in ("id", "flow") if wanted.get(key))
+            scope = ":".join(query[key] for key in ("id", "flow") if query.get(key))
         case _:
-            scope = wanted["id"]
+            scope = query["id"]
     values = contexts.read(scope)
-    found = get(values, wanted["key"])
-    return {**wanted, "value": encode(found, ("x",))}
+    value = get(values, query["key"])
+    return {**query, "value": encode(value, ("x",))}
 
 
 async def play(case: Case, registry: Registry) -> dict[str, Any]:

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.cli.administration import add_hub, client_of, local_spaces
+from vgd_kernel.cli.hub_option import add_hub, client_of, local_spaces
 from vgd_kernel.cli.remote import print_rows
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.audit.chain import Entry, first_break

@@ -9,7 +9,7 @@ from typing import Any
 from vgd_kernel.app import check_flow, types_for
 from vgd_kernel.cli import durations
 from vgd_kernel.cli.files import flow_file, read_flow
-from vgd_kernel.cli.pairs import read_pair, read_pairs
+from vgd_kernel.cli.options import read_pair, read_pairs
 from vgd_kernel.cli.remote import server
 from vgd_kernel.cli.sandbox import add_grants, grants_of
 from vgd_kernel.cli.terminal import say

@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.cli.pairs import read_pair
+from vgd_kernel.cli.options import read_pair
 from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.model.errors import FlowError

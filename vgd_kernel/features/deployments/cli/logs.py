@@ -7,7 +7,7 @@ import json
 from datetime import datetime
 from typing import Any
 
-from vgd_kernel.cli.number_format import add_number_format, number_format
+from vgd_kernel.cli.options import add_number_format, number_format
 from vgd_kernel.cli.remote import server
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.model.document.node_names import display_name

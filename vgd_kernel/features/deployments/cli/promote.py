@@ -7,7 +7,7 @@ import sys
 from typing import Any
 
 from vgd_kernel.cli import durations
-from vgd_kernel.cli.pairs import read_pair, read_pairs
+from vgd_kernel.cli.options import read_pair, read_pairs
 from vgd_kernel.cli.remote import print_rows, server
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.deployments.cli.formatting import promotion_lines

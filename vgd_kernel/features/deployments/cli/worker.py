@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from vgd_kernel.cli import durations
-from vgd_kernel.cli.ending import end_for_certain
-from vgd_kernel.cli.pairs import read_pairs
+from vgd_kernel.cli.options import read_pairs
+from vgd_kernel.cli.shutdown import ensure_exit
 from vgd_kernel.feature import parts
 from vgd_kernel.model.errors import FlowError, PlatformError
 
@@ -249,7 +249,7 @@ def _run_worker(
             if restart.is_requested and home is not None:
                 home.close()  # on Windows this process stays alive and would hold the lock
             restart.carry_out()
-        end_for_certain(arguments)
+        ensure_exit(arguments)
 
     asyncio.run(work())
     return 0

@@ -11,7 +11,7 @@ from contextlib import suppress
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, Self
 
-from vgd_kernel.cli.pairs import read_labels
+from vgd_kernel.cli.options import read_labels
 from vgd_kernel.cli.progress import Progress
 from vgd_kernel.feature import extended
 from vgd_kernel.features.agents.notebook.offer import Offer

@@ -22,7 +22,7 @@ class DeploymentCommands(Commands):
 
     def _deploy(self, arguments: argparse.Namespace) -> Any:
         """Deploy a flow and return the deployment."""
-        from vgd_kernel.cli.pairs import read_pair, read_pairs
+        from vgd_kernel.cli.options import read_pair, read_pairs
         from vgd_kernel.cli.sandbox import grants_of
         from vgd_kernel.features.deployments.cli.group import read_device_values
         from vgd_kernel.features.deployments.cli.rollout import plan_of, runs_on_group

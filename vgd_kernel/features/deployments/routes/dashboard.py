@@ -9,7 +9,15 @@ from jupyter_server.base.handlers import JupyterHandler
 from jupyter_server.base.websocket import WebSocketMixin
 from tornado import web, websocket
 from vgd_server.access import allowed_socket
-from vgd_server.forwarding import API, ElsewhereError, Forwarder, relay, send_on, target, who_asks
+from vgd_server.forwarding import (
+    API,
+    ElsewhereError,
+    Forwarder,
+    identity_headers,
+    relay,
+    send_on,
+    target,
+)
 from yarl import URL
 
 from vgd_kernel.app import Platform
@@ -48,7 +56,7 @@ class DashboardHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandle
             platform: Platform = await self.settings["vgd_platform"].get()
         except ElsewhereError as elsewhere:
             place = elsewhere.place
-            return place, target(place, self.request.uri), who_asks(self, place)
+            return place, target(place, self.request.uri), identity_headers(self, place)
         platform[Deployments].ensure_cluster()
         base = await platform[Deployments].cluster.open_dashboard()
         rest = self.request.uri.partition(f"/{API}dashboard/")[2]

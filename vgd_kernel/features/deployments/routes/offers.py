@@ -16,7 +16,7 @@ from tornado import web
 from tornado.iostream import StreamClosedError
 from vgd_server.access import allowed
 from vgd_server.base import VGDHandler
-from vgd_server.forwarding import API, ElsewhereError, Forwarder, target, who_asks
+from vgd_server.forwarding import API, ElsewhereError, Forwarder, identity_headers, target
 from yarl import URL
 
 from vgd_kernel.app import Platform
@@ -126,7 +126,7 @@ class OffersHandler(VGDHandler):
         except ElsewhereError as elsewhere:
             self.is_forwarded, there = True, elsewhere.place
             url = target(there, str(self.request.uri))
-            return await self._send(url, {**headers, **who_asks(self, there)})
+            return await self._send(url, {**headers, **identity_headers(self, there)})
         if ".." in self.path_args[1].split("/"):
             raise web.HTTPError(404, "The path is outside the endpoint.")
         query = urlencode(

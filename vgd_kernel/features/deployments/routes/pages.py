@@ -12,7 +12,7 @@ from pydantic import Field
 from tornado import web
 from vgd_server.access import allowed
 from vgd_server.base import Body, BodyError, VGDHandler
-from vgd_server.forwarding import ANSWER_S, API, ElsewhereError, who_asks
+from vgd_server.forwarding import ANSWER_S, API, ElsewhereError, identity_headers
 from vgd_server.people import person_of
 from yarl import URL
 
@@ -97,7 +97,7 @@ class PagesHandler(VGDHandler):
     async def _of_other_server(self, place: ServerPlace) -> tuple[str, Find]:
         import aiohttp
 
-        headers, timeout = who_asks(self, place), aiohttp.ClientTimeout(total=ANSWER_S)
+        headers, timeout = identity_headers(self, place), aiohttp.ClientTimeout(total=ANSWER_S)
         try:
             async with aiohttp.request(
                 "POST",

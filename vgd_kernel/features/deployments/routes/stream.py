@@ -16,8 +16,8 @@ from vgd_server.forwarding import (
     Forwarder,
     changing_action,
     enter_named_space,
+    identity_headers,
     relay,
-    who_asks,
 )
 from vgd_server.people import may_change
 
@@ -67,7 +67,7 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
         forwarder: Forwarder = self.settings["vgd_forwarder"]
         place = elsewhere.place
         try:
-            return await forwarder.connect(self, place, who_asks(self, place))
+            return await forwarder.connect(self, place, identity_headers(self, place))
         except VgdError as error:
             raise web.HTTPError(404, str(error)) from None
 

@@ -11,7 +11,7 @@ import json
 import time
 from typing import Any
 
-from vgd_kernel.cli.pairs import read_pairs
+from vgd_kernel.cli.options import read_pairs
 from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import say, visible
 from vgd_kernel.feature import parts

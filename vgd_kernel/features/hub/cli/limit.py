@@ -6,7 +6,7 @@ import argparse
 import getpass
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.cli.administration import add_hub, client_of
+from vgd_kernel.cli.hub_option import add_hub, client_of
 from vgd_kernel.cli.remote import print_rows, take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.hub.cli.hub_folder import local_hub

@@ -6,7 +6,7 @@ import argparse
 import time
 from pathlib import Path
 
-from vgd_kernel.cli.administration import add_hub, client_of
+from vgd_kernel.cli.hub_option import add_hub, client_of
 from vgd_kernel.cli.remote import print_rows, save
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.audit.periods import bounds

@@ -8,7 +8,7 @@ from typing import Any
 from jupyterhub.services.auth import HubOAuthenticated
 from tornado import web
 from vgd_server.forwarding import API, Forwarder
-from vgd_server.people import Person, hub_roles, looking
+from vgd_server.people import Person, hub_roles, read_only
 from yarl import URL
 
 from vgd_kernel.features.hub.sharing import Grants, Share, granted_by
@@ -97,7 +97,7 @@ class FromHub(HubOAuthenticated, web.RequestHandler):  # type: ignore[misc]  # j
         """Return what shares allow the sender of this request in a space."""
         role = self.role_of(user)
         shares = (share for share in self.shares_for(user) if share.space == space)
-        return granted_by(shares, role if self.has_token else frozenset(looking(role)))
+        return granted_by(shares, role if self.has_token else frozenset(read_only(role)))
 
     async def place_of(self, space: str) -> ServerPlace:
         """Return the address of a space's server, starting it if needed."""

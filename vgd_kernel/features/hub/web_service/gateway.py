@@ -14,7 +14,7 @@ from urllib.parse import quote
 import aiohttp
 from tornado import web, websocket
 from vgd_server.forwarding import API, Forwarder, changing_action, relay, send_on, target
-from vgd_server.people import HEADER, Person, looking
+from vgd_server.people import HEADER, Person, read_only
 from vgd_server.routes import templates
 
 from vgd_kernel.features.audit.extension import change_in
@@ -55,7 +55,7 @@ class _Entering(FromHub):
     def whole_of(self, space: str, user: User) -> frozenset[str]:
         """Return this request's space-wide permissions."""
         permissions = self.person_in(space, user).permissions
-        return frozenset(permissions if self.has_token else looking(permissions))
+        return frozenset(permissions if self.has_token else read_only(permissions))
 
     async def enter(self, space: str, user: User, path: str) -> Person:
         """Return the identity to forward an API request with, or reject the request."""

@@ -21,8 +21,8 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.app import check_flow, start_run, types_for, under_policy
-from vgd_kernel.cli.ending import end_soon, leave_tasks
 from vgd_kernel.cli.run import Printer
+from vgd_kernel.cli.shutdown import exit_soon, leave_tasks
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.folder import RunFolder
@@ -288,4 +288,4 @@ if __name__ == "__main__":
         serve(execute)
         code = 0
     finally:
-        end_soon(code)
+        exit_soon(code)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any, get_args
 
 from vgd_kernel.cli import durations
-from vgd_kernel.cli.pairs import read_pairs
+from vgd_kernel.cli.options import read_pairs
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.jobs.model import AttachmentKind, Occasion
 from vgd_kernel.features.jobs.running.parameters import read_text

@@ -17,7 +17,7 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from vgd_kernel.cli.ending import end_for_certain
+from vgd_kernel.cli.shutdown import ensure_exit
 from vgd_kernel.features.nodered.settings import ServeSettings
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.host import CAN_REPLACE_PROCESS
@@ -235,7 +235,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[PrestartedServer])
         await cancel_and_wait(beside)
         collector.end()
         await served.close()
-        end_for_certain(arguments)
+        ensure_exit(arguments)
 
 
 def _user_folder(file: Path | None) -> Path:

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.cli.ending import end_soon
+from vgd_kernel.cli.shutdown import exit_soon
 
 if TYPE_CHECKING:
     from vgd_kernel.engine import RunOptions
@@ -53,7 +53,7 @@ async def _serve(descriptor: int) -> None:
     end.set_inheritable(False)
     await asyncio.get_running_loop().create_connection(lambda: link, sock=end)
     await link.closed
-    end_soon()  # the main process may have been killed, and its successor needs ports and files
+    exit_soon()  # the main process may have been killed, and its successor needs ports and files
     await share.stop()
 
 

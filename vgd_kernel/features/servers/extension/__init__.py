@@ -7,7 +7,7 @@ import sqlite3
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from vgd_server.keeper import PlatformKeeper
+from vgd_server.keeper import PlatformManager
 
 from vgd_kernel.app import Platform
 from vgd_kernel.model.errors import FlowError, PlatformError
@@ -22,11 +22,11 @@ if TYPE_CHECKING:
     from vgd_kernel.features.servers.member import Member
 
 
-class SeatKeeper(PlatformKeeper):
+class SeatKeeper(PlatformManager):
     """Leaves the platform to a `GroupKeeper` while the state folder has a seat in a group."""
 
     def __init__(self, *arguments: Any) -> None:
-        """See `PlatformKeeper`."""
+        """See `PlatformManager`."""
         super().__init__(*arguments)
         self._group: GroupKeeper | None = None
         self._grouping: asyncio.Task[None] | None = None

@@ -11,7 +11,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.cli.pairs import read_pairs
+from vgd_kernel.cli.options import read_pairs
 from vgd_kernel.cli.remote import print_rows, take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.model.errors import FlowError

@@ -7,7 +7,7 @@ import json
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli import durations
-from vgd_kernel.cli.pairs import read_pairs
+from vgd_kernel.cli.options import read_pairs
 from vgd_kernel.cli.remote import print_rows, server
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.model.errors import FlowError

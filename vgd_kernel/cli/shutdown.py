@@ -15,28 +15,28 @@ import os
 import sys
 import threading
 
-LEFT_S = 2.0
+GRACE_S = 2.0
 """The grace period for remaining tasks and threads."""
 
 _codes: list[int] = []
 """The requested exit codes, of which the last wins. If empty, Python exits normally."""
 
 
-def end_for_certain(arguments: argparse.Namespace, code: int = 0) -> None:
+def ensure_exit(arguments: argparse.Namespace, code: int = 0) -> None:
     """Call `exit_soon`, unless the command is embedded in another program's process."""
     if getattr(arguments, "own_process", False):
-        end_soon(code)
+        exit_soon(code)
 
 
-def end_soon(code: int = 0) -> None:
+def exit_soon(code: int = 0) -> None:
     """Exit this process after at most `GRACE_S`."""
-    end_with(code)
-    timer = threading.Timer(LEFT_S, _end, (code,))
+    exit_with(code)
+    timer = threading.Timer(GRACE_S, _end, (code,))
     timer.daemon = True
     timer.start()
 
 
-def end_with(code: int) -> None:
+def exit_with(code: int) -> None:
     """Exit with a code as soon as this process's threads have finished."""
     _codes.append(code)
 
@@ -58,7 +58,7 @@ async def _end_tasks() -> None:
     for task in others:
         task.cancel()
     if others:
-        await asyncio.wait(others, timeout=LEFT_S)
+        await asyncio.wait(others, timeout=GRACE_S)
 
 
 def _end(code: int) -> None:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import argparse
 from collections.abc import Mapping
 
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.values.serialize import Numbers
 
 
 def read_pair(text: str) -> tuple[str, str]:
@@ -33,3 +35,24 @@ def read_labels(labels: str | Mapping[str, str] | None) -> dict[str, str] | None
     if labels is None:
         return None
     return read_pairs([labels]) if isinstance(labels, str) else dict(labels)
+
+
+def add_number_format(parser: argparse.ArgumentParser) -> None:
+    """Add ``--numbers``, which selects how ``--json`` prints NaN and infinities."""
+    parser.add_argument(
+        "--numbers",
+        choices=("null", "marked"),
+        help="how --json prints NaN and infinities: as null (default), or marked, as "
+        '{"$vgd": "number", "text": "NaN"}',
+    )
+
+
+def number_format(arguments: argparse.Namespace) -> Numbers:
+    """Return the chosen format.
+
+    Raises:
+        FlowError: The option was used without ``--json``.
+    """
+    if arguments.numbers and not arguments.json:
+        raise FlowError("--numbers applies only to JSON output. Add --json, or remove --numbers.")
+    return "marked" if arguments.numbers == "marked" else "null"

@@ -12,9 +12,11 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+from vgd_kernel.features.nodered.admin.encoding import encode as encode_value
 from vgd_kernel.model.js.kinds import BigInt, ErrorValue, Lent, ObjectValue
-from vgd_kernel.model.js.values import in_order, number_text, to_iso, type_name
+from vgd_kernel.model.js.values import in_order, number_text, to_iso, to_text, type_name
 from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.telemetry.events import DebugMessage, LogRecord, StatusChanged
 
 _ID_PARENTS = frozenset({"parts", "_session", "_linkSource"})
 _OPEN = frozenset({"req", "res"})
@@ -99,3 +101,35 @@ def decode(value: Any) -> Any:
         case "error":
             return ErrorValue(value.get("message", ""))
     return {key: decode(item) for key, item in in_order(value).items()}
+
+
+_UNSTEADY = frozenset({"_session", "ip", "port"})
+"""Details of a status that differ from run to run; the recorder of the cases drops them too."""
+
+
+def status_record(event: StatusChanged) -> dict[str, Any]:
+    """Return a status in Node-RED's event format, without unset fields."""
+    status = {"fill": event.fill, "shape": event.shape, "text": event.text}
+    shown = {key: value for key, value in status.items() if value}
+    details = {key: value for key, value in event.details.items() if key not in _UNSTEADY}
+    return {"id": event.node, "status": {**shown, **encode(details, ("status",))}}
+
+
+def log_record(event: LogRecord) -> dict[str, Any]:
+    """Return a line of the log."""
+    return {"level": event.level, "id": event.node, "msg": event.text}
+
+
+def debug_record(event: DebugMessage, entry: Mapping[str, Any], path: str) -> dict[str, Any]:
+    """Return a debug panel entry. ``path`` has the IDs of the enclosing tab and instances."""
+    record: dict[str, Any] = {"id": event.node, "path": path, **encode_value(event.value)}
+    if "name" in entry:
+        record["name"] = event.name
+    if "topic" in event.msg:
+        record["topic"] = encode(event.msg["topic"], ("topic",))
+    if entry.get("targetType") == "jsonata":
+        if not entry.get("complete"):
+            record["property"] = None
+    elif to_text(entry.get("complete")) != "true":
+        record["property"] = event.property
+    return record
