@@ -121,8 +121,8 @@ def refuse_occupied(targets: list[Target], *, replace: bool) -> None:
             raise BackupError(
                 f"{what}{target.path} is not empty ({_some([each.name for each in occupants])}). "
                 "Restore to a new or empty folder, or add --replace to move its contents "
-                "to a sibling folder "
-                "(--dry-run shows which deployments that would revert). Nothing was changed."
+                "to a sibling folder (--dry-run shows which deployments that would revert). "
+                "Nothing was changed."
             )
 
 

@@ -1,6 +1,6 @@
 """`Flow.offer`: adds the nodes that publish a tab or subflow as tools.
 
-The canvas has the same rule in ``labextension/src/features/agents/model/offering.ts``.
+The canvas has the same rule in ``labextension/src/features/agents/model/publish.ts``.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Finds or adds the *chat in* and *chat out* nodes for `Flow.chat`, like `model/chat/ends.ts`."""
+"""Finds or adds the *chat in* and *chat out* nodes for `Flow.chat`, like `model/chat/wiring.ts`."""
 
 from __future__ import annotations
 

@@ -86,7 +86,9 @@ export function ArgumentsInput(props: ArgumentsProps): JSX.Element {
 /** Drops values that the new schema lacks, because the user could neither see nor remove them. */
 function applySchema(schema: JsonObject, { field, value, onDraft }: ArgumentsProps): void {
   const known = objectOf(schema['properties']);
-  const validEntries = Object.entries(objectOf(value)).filter(([name]) => Object.hasOwn(known, name));
+  const validEntries = Object.entries(objectOf(value)).filter(([name]) =>
+    Object.hasOwn(known, name)
+  );
   onDraft({ fields: schema, [field.key]: Object.fromEntries(validEntries) });
 }
 

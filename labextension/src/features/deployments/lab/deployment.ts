@@ -102,7 +102,10 @@ export class DeploymentHost implements Deployer {
   private deployed: Deployment | null = null;
   /** Sequence numbers of the latest refresh that was started and that was answered. */
   private readonly refreshes = { begun: 0, answered: 0 };
-  private nodePartitions: { readonly of: string; readonly nodes: Rest.Responses['listNodes']['nodes'] } = {
+  private nodePartitions: {
+    readonly of: string;
+    readonly nodes: Rest.Responses['listNodes']['nodes'];
+  } = {
     of: '',
     nodes: {}
   };

@@ -52,7 +52,11 @@ const clusterPlugin: JupyterFrontEndPlugin<void> = {
       )
     });
     // after the file browser, the running kernels and the table of contents
-    const options = { command: 'vgd:show-cluster', label: 'Show Workers and Deployments', rank: 500 };
+    const options = {
+      command: 'vgd:show-cluster',
+      label: 'Show Workers and Deployments',
+      rank: 500
+    };
     addSidePanel(app, panel, options, palette, restorer);
   }
 };

@@ -14,7 +14,9 @@ export function placesOf(
   const places = new Map<string, Place>();
   for (const [id, names] of Object.entries(nodePartitions)) {
     const own = order.filter(name => names.includes(name));
-    const workers = own.flatMap(name => partitions.get(name) ?? []).map(replica => replica.worker ?? '');
+    const workers = own
+      .flatMap(name => partitions.get(name) ?? [])
+      .map(replica => replica.worker ?? '');
     if (own[0] === undefined) continue;
     places.set(id, {
       partitions: own,

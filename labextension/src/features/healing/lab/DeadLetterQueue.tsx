@@ -20,10 +20,10 @@ type ChangeStore = Parameters<typeof useChange>[0];
 const MAX_SHOWN = 10;
 
 export function DeadLetterQueue(): JSX.Element | null {
-  const { sight } = useOperations();
+  const { view } = useOperations();
   const healing = useHealing();
   const flows = Object.entries(healing.set_aside ?? {}).filter(
-    ([flow, count]) => count > 0 && (!sight.flow || flow === sight.flow)
+    ([flow, count]) => count > 0 && (!view.flow || flow === view.flow)
   );
   if (flows.length === 0) return null;
   const total = flows.reduce((sum, [, count]) => sum + count, 0);
@@ -67,7 +67,12 @@ function Messages({ flow }: { readonly flow: string }): JSX.Element {
     <>
       <RequestError refused={failure} />
       {messages.slice(0, MAX_SHOWN).map(message => (
-        <DeadLetterForm key={String(message.id)} flow={flow} message={message} store={reloadingStore} />
+        <DeadLetterForm
+          key={String(message.id)}
+          flow={flow}
+          message={message}
+          store={reloadingStore}
+        />
       ))}
     </>
   );
@@ -117,7 +122,11 @@ function DeadLetterForm(props: {
         {typeof msg === 'string' ? (
           <span role="status">{msg}</span>
         ) : (
-          <ActionButton {...run} label="Resend" request={['POST', path, text === original ? {} : { msg }]} />
+          <ActionButton
+            {...run}
+            label="Resend"
+            request={['POST', path, text === original ? {} : { msg }]}
+          />
         )}
         <ActionButton {...run} label="Discard" request={['DELETE', path]} />
       </div>

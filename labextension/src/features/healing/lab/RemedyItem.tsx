@@ -53,7 +53,11 @@ export function RemedyItem(props: {
           />
         ) : null}
         {can_undo ? (
-          <ActionButton {...run} label="Undo" request={['POST', ['healing', 'actions', id, 'undo'], {}]} />
+          <ActionButton
+            {...run}
+            label="Undo"
+            request={['POST', ['healing', 'actions', id, 'undo'], {}]}
+          />
         ) : null}
         {state === 'rehearsed' ? null : (
           <ActionButton

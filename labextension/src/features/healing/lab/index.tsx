@@ -38,8 +38,8 @@ function parseIncident(incident: Rest.Incident): OperationsEvent {
   };
 }
 
-function Remedies({ happening }: { readonly happening: OperationsEvent }): ReactNode {
-  const incident = useHealing().incidents?.find(each => keyOf(each) === happening.key);
+function Remedies({ event }: { readonly event: OperationsEvent }): ReactNode {
+  const incident = useHealing().incidents?.find(each => keyOf(each) === event.key);
   return incident?.actions.map(remedy => (
     <RemedyItem key={remedy.id} remedy={remedy} flow={incident.flow} />
   ));
@@ -54,14 +54,17 @@ function ruleRows(answer: unknown, change: Change): ReactNode[] {
         {MODES[mode] ?? mode}: {remedy === '*' ? 'all remedies' : remedy.replaceAll('_', ' ')} for{' '}
         {flow === '*' ? 'all flows' : flow}
       </p>
-      <ActionButton {...lift} request={['PUT', ['healing', 'rules'], { flow, remedy, mode: 'default' }]} />
+      <ActionButton
+        {...lift}
+        request={['PUT', ['healing', 'rules'], { flow, remedy, mode: 'default' }]}
+      />
     </li>
   ));
 }
 
 EXTENSIONS.push({
   route: ROUTE,
-  happenings: answer => healingOf(answer).incidents?.map(parseIncident) ?? [],
+  events: answer => healingOf(answer).incidents?.map(parseIncident) ?? [],
   rules: ruleRows,
   Details: Remedies,
   Above: DeadLetterQueue,

@@ -63,7 +63,11 @@ const spacesPlugin: JupyterFrontEndPlugin<Hub> = {
         store: hub,
         view: () => <SpacesView hub={hub} />
       });
-      const options = { command: 'vgd:show-spaces', label: 'Show Shared and Group Spaces', rank: 502 };
+      const options = {
+        command: 'vgd:show-spaces',
+        label: 'Show Shared and Group Spaces',
+        rank: 502
+      };
       addSidePanel(app, panel, options, palette, restorer);
       palette?.addItem({ command: SHARE, category: CATEGORY });
     });
@@ -135,7 +139,9 @@ function addCopy(app: JupyterFrontEnd, hub: Hub): void {
       });
       if (!space) return;
       try {
-        const groupPaths = await Promise.all(paths.map(path => hub.actions.copyToGroup(space, path)));
+        const groupPaths = await Promise.all(
+          paths.map(path => hub.actions.copyToGroup(space, path))
+        );
         Notification.success(`Copied to ${space}: ${groupPaths.join(', ')}`, CONFIRMING);
       } catch (error) {
         Notification.error(reasonOf(error), { autoClose: false });

@@ -145,7 +145,6 @@ function dayLabel({ date, counts }: Day): string {
   return `${day}: ${summaries.join(', ') || 'no runs'}`;
 }
 
-
 /** Limit on both the past and the upcoming runs that are listed for a day. */
 const MAX_ROWS = 100;
 

@@ -28,7 +28,12 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
   const sharePage = useSharePage(store, 'job', job.id, permissions);
   // a trigger that follows another job has its id; show its name
   const schedule = jobs.reduce((text, other) => text.replace(other.id, other.name), when);
-  const about = [schedule, paused ? 'paused' : '', job.unapproved ? 'unapproved changes' : '', owner];
+  const about = [
+    schedule,
+    paused ? 'paused' : '',
+    job.unapproved ? 'unapproved changes' : '',
+    owner
+  ];
   const backfillPage = ['backfill', 'Backfill', () => <Backfill job={job} />] as const;
   return (
     <Item

@@ -88,7 +88,6 @@ function NoJobs(): JSX.Element {
   );
 }
 
-
 /** Page size of the job list; thousands of rows would block the page. */
 const ROWS = 20;
 

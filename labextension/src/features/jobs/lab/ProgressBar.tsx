@@ -3,7 +3,10 @@
 import type { JSX } from 'react';
 import type { Progress } from '../model/jobs.js';
 
-export function ProgressBar(props: { readonly progress: Progress; readonly of: string }): JSX.Element {
+export function ProgressBar(props: {
+  readonly progress: Progress;
+  readonly of: string;
+}): JSX.Element {
   const { done, of, text } = props.progress;
   return (
     <div className="vgd-run-progress" data-testid="progress">

@@ -166,7 +166,6 @@ function Values(props: {
   );
 }
 
-
 /** Page size of the run list. */
 const PAGE = 15;
 
@@ -196,7 +195,6 @@ export function Runs({ job }: { readonly job: Job }): JSX.Element {
     </>
   );
 }
-
 
 /** Only this many trailing characters of a log are shown; the run's folder has the full log. */
 const MAX_LOG_CHARACTERS = 100_000;

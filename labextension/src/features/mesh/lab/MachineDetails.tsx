@@ -9,7 +9,7 @@ import { clockText, latencyText, lossText, pathText, roleText } from './format.j
 
 interface DetailsProps {
   readonly machine: Machine;
-  readonly picture: MeshSnapshot;
+  readonly snapshot: MeshSnapshot;
   readonly choose: (id: string) => void;
   readonly showFlow: (name: string) => void;
 }
@@ -69,9 +69,9 @@ export function MachineDetails(props: DetailsProps): JSX.Element {
   );
 }
 
-function LinkTable({ machine, picture, choose }: DetailsProps): JSX.Element | null {
-  const byId = new Map(picture.machines.map(each => [each.id, each]));
-  const rows = picture.links
+function LinkTable({ machine, snapshot, choose }: DetailsProps): JSX.Element | null {
+  const byId = new Map(snapshot.machines.map(each => [each.id, each]));
+  const rows = snapshot.links
     .filter(({ source, target }) => source === machine.id || target === machine.id)
     .flatMap(link => {
       const other = byId.get(link.source === machine.id ? link.target : link.source);

@@ -21,8 +21,8 @@ export function MeshView({ store, openFile }: MeshProps): JSX.Element {
   const { known, lost, live, past, at, history, failure } = useSide(store);
   const [chosen, setChosen] = useState({ machine: '', flow: '' });
   const [query, setQuery] = useState('');
-  const picture = past ?? live;
-  const machine = picture.machines.find(({ id }) => id === chosen.machine);
+  const snapshot = past ?? live;
+  const machine = snapshot.machines.find(({ id }) => id === chosen.machine);
   const choose = (id: string): void => {
     setChosen({ machine: id, flow: '' });
   };
@@ -31,7 +31,7 @@ export function MeshView({ store, openFile }: MeshProps): JSX.Element {
   };
   let details = (
     <>
-      <NotableLinks picture={picture} choose={choose} />
+      <NotableLinks snapshot={snapshot} choose={choose} />
       <Changes history={history} at={at} turnTo={turnTo} />
     </>
   );
@@ -41,13 +41,13 @@ export function MeshView({ store, openFile }: MeshProps): JSX.Element {
     const showFlow = (flow: string): void => {
       setChosen({ ...chosen, flow });
     };
-    details = <MachineDetails {...{ machine, picture, choose, showFlow }} />;
+    details = <MachineDetails {...{ machine, snapshot, choose, showFlow }} />;
   }
   return (
     <div className="vgd-mesh" data-past={past !== null} data-testid="mesh">
       <div className="vgd-mesh-bar">
         {past ? <b className="vgd-mesh-then">As of {clockText(past.time)}</b> : null}
-        <Summary picture={picture} />
+        <Summary snapshot={snapshot} />
         <input
           type="search"
           placeholder="Search machines, labels, and flows"
@@ -59,12 +59,12 @@ export function MeshView({ store, openFile }: MeshProps): JSX.Element {
           }}
         />
       </div>
-      <Stage picture={picture} chosen={chosen.machine} query={query} choose={choose} />
+      <Stage snapshot={snapshot} chosen={chosen.machine} query={query} choose={choose} />
       <aside className="vgd-side vgd-mesh-details" aria-label="Details" data-testid="mesh-details">
         <ConnectionStatus
           known={known}
           lost={lost}
-          problem={[failure, ...picture.problems].join(' ').trim()}
+          problem={[failure, ...snapshot.problems].join(' ').trim()}
         />
         {chosen.flow || machine ? (
           <button
@@ -78,14 +78,18 @@ export function MeshView({ store, openFile }: MeshProps): JSX.Element {
           </button>
         ) : null}
         {details}
-        {known && !picture.has_gossip && !past && !machine ? <OneMachine /> : null}
+        {known && !snapshot.has_gossip && !past && !machine ? <OneMachine /> : null}
       </aside>
       <Timeline history={history} now={live.time} at={at} turnTo={turnTo} />
     </div>
   );
 }
 
-function Summary({ picture: { machines, links } }: { readonly picture: MeshSnapshot }): JSX.Element {
+function Summary({
+  snapshot: { machines, links }
+}: {
+  readonly snapshot: MeshSnapshot;
+}): JSX.Element {
   const count = (word: string): number =>
     machines.filter(({ role, state }) => role === word || state === word).length;
   const paths = (word: string): number => links.filter(({ state }) => state === word).length;

@@ -9,12 +9,12 @@ import { linkText } from './format.js';
 const MAX_LINKS = 8;
 
 export function NotableLinks(props: {
-  readonly picture: MeshSnapshot;
+  readonly snapshot: MeshSnapshot;
   readonly choose: (id: string) => void;
 }): JSX.Element | null {
-  const { picture, choose } = props;
-  const names = new Map(picture.machines.map(machine => [machine.id, shortName(machine)]));
-  const links = notableLinks(picture.links);
+  const { snapshot, choose } = props;
+  const names = new Map(snapshot.machines.map(machine => [machine.id, shortName(machine)]));
+  const links = notableLinks(snapshot.links);
   if (links.length === 0) return null;
   return (
     <Section title="Busy or degraded links" count={links.length} empty={null}>

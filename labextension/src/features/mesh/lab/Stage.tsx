@@ -26,13 +26,13 @@ const STEPS: Readonly<Record<string, number>> = {
 };
 
 interface StageProps {
-  readonly picture: MeshSnapshot;
+  readonly snapshot: MeshSnapshot;
   readonly chosen: string;
   readonly query: string;
   readonly choose: (id: string) => void;
 }
 
-export function Stage({ picture, chosen, query, choose }: StageProps): JSX.Element {
+export function Stage({ snapshot, chosen, query, choose }: StageProps): JSX.Element {
   const stage = useRef<HTMLDivElement>(null);
   const [{ width, height }, setSize] = useState({ width: 0, height: 0 });
   useEffect(() => {
@@ -44,13 +44,13 @@ export function Stage({ picture, chosen, query, choose }: StageProps): JSX.Eleme
       observer.disconnect();
     };
   }, []);
-  const { machines } = picture;
+  const { machines } = snapshot;
   const layout = useMemo(() => layOutMesh(machines, width, height), [machines, width, height]);
   const byId = new Map(machines.map(machine => [machine.id, machine]));
   const ordered = [...layout.places.keys()].flatMap(id => byId.get(id) ?? []);
   const stop = byId.has(chosen) ? chosen : ordered[0]?.id;
   const marks = new Map<string, string>();
-  for (const { source, target, state } of picture.links) {
+  for (const { source, target, state } of snapshot.links) {
     if (source === chosen || target === chosen)
       marks.set(source === chosen ? target : source, state);
     else if (!chosen && state !== 'up') marks.set(source, state).set(target, state);
@@ -79,7 +79,7 @@ export function Stage({ picture, chosen, query, choose }: StageProps): JSX.Eleme
           </span>
         ))}
         {layout.shape === 'ring' ? (
-          <Links picture={picture} layout={layout} chosen={chosen} />
+          <Links snapshot={snapshot} layout={layout} chosen={chosen} />
         ) : null}
         {ordered.map(machine => {
           const { x, y } = layout.places.get(machine.id) ?? { x: 0, y: 0 };
@@ -141,14 +141,14 @@ function Face(props: { readonly machine: Machine; readonly isCard: boolean }): J
 }
 
 function Links(props: {
-  readonly picture: MeshSnapshot;
+  readonly snapshot: MeshSnapshot;
   readonly layout: MeshLayout;
   readonly chosen: string;
 }): JSX.Element {
-  const { picture, layout, chosen } = props;
+  const { snapshot, layout, chosen } = props;
   const touches = ({ source, target }: MeshLink): boolean => source === chosen || target === chosen;
   // draw degraded links last, so that they are on top
-  const links = picture.links.toSorted(
+  const links = snapshot.links.toSorted(
     (a, b) => Number(b.state === 'up') - Number(a.state === 'up')
   );
   const routes = links.flatMap(link => {

@@ -32,7 +32,11 @@ export function AlertTools(props: {
       ) : null}
       <div className="vgd-side-actions">
         {acknowledgedBy === null ? (
-          <ActionButton {...buttonProps} label="Acknowledge" request={['POST', ['alerts', id, 'acknowledge'], {}]} />
+          <ActionButton
+            {...buttonProps}
+            label="Acknowledge"
+            request={['POST', ['alerts', id, 'acknowledge'], {}]}
+          />
         ) : (
           <em>acknowledged{acknowledgedBy ? ` by ${acknowledgedBy}` : ''}</em>
         )}

@@ -10,25 +10,25 @@ import { EXTENSIONS, useOperationsStore } from './store.js';
 const AT_FIRST = 6;
 
 export function EventList(props: {
-  readonly happenings: readonly OperationsEvent[];
+  readonly events: readonly OperationsEvent[];
   /** The key of the event to scroll into view. */
   readonly picked: string;
 }): JSX.Element {
-  const { happenings, picked } = props;
+  const { events, picked } = props;
   const [limit, setLimit] = useState(AT_FIRST);
-  const shown = happenings.filter((it, at) => at < limit || it.key === picked);
+  const shown = events.filter((it, at) => at < limit || it.key === picked);
   return (
     <Section
       title="Events"
-      count={happenings.length}
+      count={events.length}
       empty={
         <p className="vgd-side-empty">No alerts, incidents, or revisions in this time range.</p>
       }
     >
       {shown.map(it => (
-        <Entry key={it.key} happening={it} isPicked={it.key === picked} />
+        <Entry key={it.key} event={it} isPicked={it.key === picked} />
       ))}
-      {shown.length < happenings.length ? (
+      {shown.length < events.length ? (
         <li className="vgd-side-empty vgd-side-actions">
           <button
             type="button"
@@ -36,7 +36,7 @@ export function EventList(props: {
               setLimit(limit * 3);
             }}
           >
-            Show more ({happenings.length - shown.length})
+            Show more ({events.length - shown.length})
           </button>
         </li>
       ) : null}
@@ -44,9 +44,12 @@ export function EventList(props: {
   );
 }
 
-function Entry(props: { readonly happening: OperationsEvent; readonly isPicked: boolean }): JSX.Element {
-  const { happening, isPicked } = props;
-  const { kind, flow, title, sentence, detail, tone, start, end, alert } = happening;
+function Entry(props: {
+  readonly event: OperationsEvent;
+  readonly isPicked: boolean;
+}): JSX.Element {
+  const { event, isPicked } = props;
+  const { kind, flow, title, sentence, detail, tone, start, end, alert } = event;
   const store = useOperationsStore();
   const item = useRef<HTMLLIElement>(null);
   useEffect(() => {
@@ -86,7 +89,7 @@ function Entry(props: { readonly happening: OperationsEvent; readonly isPicked: 
       {detail ? <p>{detail}</p> : null}
       {alert && end === null ? <AlertTools alert={alert} flow={flow} /> : null}
       {EXTENSIONS.map(({ route, Details }) => (
-        <Details key={route} happening={happening} />
+        <Details key={route} event={event} />
       ))}
     </li>
   );

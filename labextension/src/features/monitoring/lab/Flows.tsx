@@ -113,14 +113,14 @@ export function Flows(): JSX.Element {
 /** For mouse users; the table serves keyboards and screen readers. */
 function Squares({ flows }: { readonly flows: readonly FlowRow[] }): JSX.Element {
   const store = useOperationsStore();
-  const { sight } = useOperations();
+  const { view } = useOperations();
   return (
     <div className="vgd-ops-squares" aria-hidden="true" data-testid="squares">
       {flows.map(({ name, health, label = health, reason }) => (
         <i
           key={name}
           data-health={health}
-          data-chosen={name === sight.flow}
+          data-chosen={name === view.flow}
           title={`${name}: ${label}. ${reason}`}
           onClick={() => {
             store.select({ flow: name });
@@ -133,10 +133,10 @@ function Squares({ flows }: { readonly flows: readonly FlowRow[] }): JSX.Element
 
 function Rows({ rows }: { readonly rows: readonly FlowRow[] }): JSX.Element {
   const store = useOperationsStore();
-  const { sight } = useOperations();
+  const { view } = useOperations();
   const flow = rows.map(it => it.name).sort();
   const name = [SERIES.inputs, SERIES.errors];
-  const trends = useRecording({ ...rangeQuery(sight), name, flow, points: '48' });
+  const trends = useRecording({ ...rangeQuery(view), name, flow, points: '48' });
   return (
     <tbody>
       {rows.map(row => (
@@ -144,9 +144,9 @@ function Rows({ rows }: { readonly rows: readonly FlowRow[] }): JSX.Element {
           <th scope="row">
             <button
               type="button"
-              aria-pressed={row.name === sight.flow}
+              aria-pressed={row.name === view.flow}
               onClick={() => {
-                store.select({ flow: row.name === sight.flow ? '' : row.name });
+                store.select({ flow: row.name === view.flow ? '' : row.name });
               }}
             >
               <i className="vgd-side-dot" />

@@ -28,9 +28,9 @@ export function OperationsView({ store }: { readonly store: OperationsStore }): 
 }
 
 function Content(): JSX.Element {
-  const { known, lost, sight, overview, alerts, missing } = useOperations();
+  const { known, lost, view, overview, alerts, missing } = useOperations();
   const problem = [...missing, ...overview.problems, ...alerts.problems].join(' ');
-  const isNew = overview.flows.length === 0 && sight.end === null;
+  const isNew = overview.flows.length === 0 && view.end === null;
   return (
     <div className="vgd-side vgd-ops" data-testid="operations">
       <TimeBar />
@@ -58,17 +58,14 @@ function Welcome(): JSX.Element {
 
 function Board(): JSX.Element {
   const store = useOperationsStore();
-  const { sight, recording, alerts, answers, history } = useOperations();
+  const { view, recording, alerts, answers, history } = useOperations();
   const [picked, setPicked] = useState('');
-  const happenings = useMemo(() => {
-    const added = EXTENSIONS.flatMap(each => each.happenings(answers[each.route]));
-    const all = [...alerts.happenings, ...added, ...history.happenings];
-    return eventsIn(all, sight.flow, recording.start, sight.end ?? Infinity);
-  }, [alerts, answers, history, sight, recording]);
-  const figure = useMemo(
-    () => timeline(sinceFirst(recording), happenings),
-    [recording, happenings]
-  );
+  const events = useMemo(() => {
+    const added = EXTENSIONS.flatMap(each => each.events(answers[each.route]));
+    const all = [...alerts.events, ...added, ...history.events];
+    return eventsIn(all, view.flow, recording.start, view.end ?? Infinity);
+  }, [alerts, answers, history, view, recording]);
+  const figure = useMemo(() => timeline(sinceFirst(recording), events), [recording, events]);
   return (
     <>
       <Tiles />
@@ -78,13 +75,13 @@ function Board(): JSX.Element {
           <section aria-label="Timeline" data-testid="time-line">
             <header>
               <h2>Timeline</h2>
-              <span>{sight.flow || 'all flows'}</span>
+              <span>{view.flow || 'all flows'}</span>
               <span className="vgd-ops-aside">Drag to zoom in on a time range</span>
             </header>
             <Plot
               figure={figure}
               height={520}
-              label={`Throughput, errors, latency, queues, and memory for ${sight.flow || 'all flows'}`}
+              label={`Throughput, errors, latency, queues, and memory for ${view.flow || 'all flows'}`}
               onStretch={(start, end) => {
                 store.select({ end, span: Math.round(end - start) });
               }}
@@ -96,7 +93,7 @@ function Board(): JSX.Element {
           {EXTENSIONS.map(({ route, Above }) => (
             <Above key={route} />
           ))}
-          <EventList happenings={happenings} picked={picked} />
+          <EventList events={events} picked={picked} />
           {EXTENSIONS.map(({ route, Below }) => (
             <Below key={route} />
           ))}

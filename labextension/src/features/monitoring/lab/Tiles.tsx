@@ -28,11 +28,11 @@ function plural(count: number, noun: string): string {
 }
 
 export function Tiles(): JSX.Element {
-  const { sight, overview, history } = useOperations();
-  const own = overview.flows.find(it => it.name === sight.flow);
-  const levels = sight.flow ? own : overview.total;
+  const { view, overview, history } = useOperations();
+  const own = overview.flows.find(it => it.name === view.flow);
+  const levels = view.flow ? own : overview.total;
   const { inputs = null, errors = null, p50_s = null, p99_s = null, queued = null } = levels ?? {};
-  const figures = sight.flow ? history.flows?.[sight.flow] : history.figures;
+  const figures = view.flow ? history.flows?.[view.flow] : history.figures;
   const { availability = null, mttr_s: mttr = null } = figures ?? {};
   const { change_failure_rate: failureRate = null, deployments_per_day: perDay = null } =
     figures ?? {};
@@ -40,7 +40,7 @@ export function Tiles(): JSX.Element {
   const { incidents = 0, failed = 0, deployments = 0 } = figures ?? {};
   const share = inputs && errors !== null ? Math.min(errors / inputs, 1) : null;
   const tiles: readonly Tile[] = [
-    healthTile(sight.flow && !own ? [] : overview.flows, own),
+    healthTile(view.flow && !own ? [] : overview.flows, own),
     [
       'Messages in',
       `${countText(inputs)} /s`,

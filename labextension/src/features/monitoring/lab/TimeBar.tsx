@@ -16,8 +16,8 @@ const SPANS = [
 
 export function TimeBar(): JSX.Element {
   const store = useOperationsStore();
-  const { sight, recording, lost } = useOperations();
-  const { flow, span, end } = sight;
+  const { view, recording, lost } = useOperations();
+  const { flow, span, end } = view;
   const move = (direction: number) => (): void => {
     store.select({ end: (end ?? Date.now() / 1000) + (direction * span) / 2 });
   };

@@ -25,11 +25,11 @@ import type * as Rest from '../../../generated/rest.js';
 export interface OperationsExtension {
   /** Polled together with the alerts, with the query parameter `since`. */
   readonly route: string;
-  happenings(answer: unknown): readonly OperationsEvent[];
+  events(answer: unknown): readonly OperationsEvent[];
   /** Rows for the section "Silences and rules". */
   rules(answer: unknown, change: Change): readonly ReactNode[];
   /** Rendered at the end of every entry in the event list. */
-  readonly Details: ComponentType<{ readonly happening: OperationsEvent }>;
+  readonly Details: ComponentType<{ readonly event: OperationsEvent }>;
   /** Sections above and below that list. */
   readonly Above: ComponentType;
   readonly Below: ComponentType;
@@ -48,7 +48,7 @@ export interface ViewFilter {
 }
 
 export interface OperationsData {
-  readonly sight: ViewFilter;
+  readonly view: ViewFilter;
   readonly overview: Overview;
   readonly recording: Recording;
   readonly alerts: Alerts;
@@ -72,11 +72,11 @@ const LONGEST_SPAN = 400 * DAY;
 
 export class OperationsStore extends SideStore<OperationsData> {
   /** Caches past metrics, which do not change and are slow to read for 500 flows. */
-  private past: { readonly sight: ViewFilter; readonly levels: Measured } | null = null;
+  private past: { readonly view: ViewFilter; readonly levels: Measured } | null = null;
 
   constructor(api: Requests) {
     const nothing = {
-      sight: { flow: '', span: 900, end: null },
+      view: { flow: '', span: 900, end: null },
       overview: { total: {}, flows: [], problems: [] },
       recording: NO_RECORDING,
       alerts: parseAlerts(),
@@ -90,13 +90,13 @@ export class OperationsStore extends SideStore<OperationsData> {
 
   /** Selects another flow or time range. An end time in the future means live. */
   select(change: Partial<ViewFilter>): void {
-    const { flow, span, end } = { ...this.getSnapshot().sight, ...change };
-    const sight = {
+    const { flow, span, end } = { ...this.getSnapshot().view, ...change };
+    const view = {
       flow,
       span: Math.min(Math.max(span, SHORTEST_SPAN), LONGEST_SPAN),
       end: end === null || end >= Date.now() / 1000 ? null : Math.max(end, 1)
     };
-    this.update({ sight });
+    this.update({ view });
     this.refresh();
   }
 
@@ -107,23 +107,23 @@ export class OperationsStore extends SideStore<OperationsData> {
 
   private async gather(): Promise<Partial<OperationsData>> {
     const before = this.getSnapshot();
-    const { sight } = before;
+    const { view } = before;
     const missing: string[] = [];
-    const since = (sight.end ?? Date.now() / 1000) - sight.span;
+    const since = (view.end ?? Date.now() / 1000) - view.span;
     const days = Math.max(HISTORY_DAYS, Math.ceil((Date.now() / 1000 - since) / DAY));
     const part = (path: string, query: Query): Promise<unknown> =>
       this.peek([path], query).catch((error: unknown) => {
         missing.push(`Cannot show ${path}: ${reasonOf(error)}`);
       });
     const [levels, alerts, ...answers] = await Promise.all([
-      this.levels(sight),
+      this.levels(view),
       part('alerts', { since: String(since) }),
       ...EXTENSIONS.map(({ route }) => part(route, { since: String(since) }))
     ]);
     // the revisions of a month are many, and seldom change
     const revisions = levels.overview.flows.reduce((sum, it) => sum + (it.revision ?? 0), 0);
     const mark = `${days} ${revisions} ${Math.floor(Date.now() / HISTORY_EVERY_MS)}`;
-    const isJudging = before.history.happenings.some(it => it.end === null);
+    const isJudging = before.history.events.some(it => it.end === null);
     const isStale = isJudging || mark !== before.historyMark || before.missing.length > 0;
     const history = isStale
       ? parseHistory((await part('history', { days: String(days) })) as Rest.History | undefined)
@@ -138,16 +138,16 @@ export class OperationsStore extends SideStore<OperationsData> {
     };
   }
 
-  private async levels(sight: ViewFilter): Promise<Measured> {
-    if (this.past?.sight === sight) return this.past.levels;
-    const { flow, end } = sight;
+  private async levels(view: ViewFilter): Promise<Measured> {
+    if (this.past?.view === view) return this.past.levels;
+    const { flow, end } = view;
     const name = [...Object.values(SERIES), ...(flow ? [NODE_ERRORS] : [])];
     const [overview, recording] = await Promise.all([
       this.peek(['operations'], end === null ? {} : { at: String(end) }),
-      this.peek(['series'], { ...rangeQuery(sight), name, flow })
+      this.peek(['series'], { ...rangeQuery(view), name, flow })
     ]);
     const levels = { overview, recording } as Measured;
-    this.past = end === null ? null : { sight, levels };
+    this.past = end === null ? null : { view, levels };
     return levels;
   }
 }

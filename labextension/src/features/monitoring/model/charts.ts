@@ -94,7 +94,7 @@ function filled(color: string): Part {
 }
 
 /** The timeline figure: events above the metric charts, on a shared time axis. */
-export function timeline(recording: Recording, happenings: readonly OperationsEvent[]): Figure {
+export function timeline(recording: Recording, events: readonly OperationsEvent[]): Figure {
   const { start, end, step, series } = recording;
   const named = (name: string): Series | undefined => series.find(it => it.name === name);
   const height = (1 - LANE) / ROWS.length;
@@ -103,7 +103,7 @@ export function timeline(recording: Recording, happenings: readonly OperationsEv
     .filter(it => it.name === NODE_ERRORS)
     .sort((a, b) => Math.max(...b.values) - Math.max(...a.values))
     .slice(0, MAX_NODES);
-  const marks = happenings.slice(0, MAX_MARKS).reverse();
+  const marks = events.slice(0, MAX_MARKS).reverse();
   const names = nodes.map(it => String(it.labels['name'])).join(', ');
   const titles = ROWS.map((row, at) =>
     at === 1 && names ? `${row.title}, in ${names}` : row.title
@@ -171,7 +171,7 @@ export function timeline(recording: Recording, happenings: readonly OperationsEv
         caption('◆ revisions   ● incidents   ▲ alerts', 1 - TITLE),
         ...titles.map((title, at) => caption(plainText(title).replaceAll('<br>', ' '), top(at)))
       ],
-      shapes: happenings
+      shapes: events
         .filter(it => it.kind !== 'alert')
         .slice(0, MAX_SHAPES)
         .map(it => across(it, start, end))
@@ -185,14 +185,14 @@ function caption(text: string, y: number): Part {
 }
 
 /** A line for a revision, a band for an incident. */
-function across(happening: OperationsEvent, start: number, end: number): Part {
-  const x0 = localText(Math.max(happening.start, start));
-  const color = TONES[happening.tone];
+function across(event: OperationsEvent, start: number, end: number): Part {
+  const x0 = localText(Math.max(event.start, start));
+  const color = TONES[event.tone];
   const place = { xref: 'x', yref: 'paper', x0, y0: 0, y1: 1 - TITLE - 0.025, layer: 'below' };
-  if (happening.kind === 'revision') {
+  if (event.kind === 'revision') {
     return { ...place, type: 'line', x1: x0, line: { color, width: 1, dash: 'dot' } };
   }
-  const x1 = localText(Math.min(happening.end ?? end, end));
+  const x1 = localText(Math.min(event.end ?? end, end));
   return { ...place, type: 'rect', x1, fillcolor: color, opacity: 0.1, line: { width: 0 } };
 }
 

@@ -21,7 +21,7 @@ export interface OperationsEvent {
 }
 
 interface WithEvents {
-  readonly happenings: readonly OperationsEvent[];
+  readonly events: readonly OperationsEvent[];
 }
 
 export type Alerts = Pick<Rest.Responses['listAlerts'], 'silences' | 'problems'> & WithEvents;
@@ -31,7 +31,7 @@ export type History = Partial<Rest.History> & WithEvents;
 export function parseAlerts(answer?: Rest.Responses['listAlerts']): Alerts {
   const { alerts = [], resolved = [], silences = [], problems = [] } = answer ?? {};
   const firing = alerts.filter(({ state }) => state === 'firing');
-  return { happenings: [...firing, ...resolved].map(parseAlert), silences, problems };
+  return { events: [...firing, ...resolved].map(parseAlert), silences, problems };
 }
 
 function parseAlert(alert: Rest.Alert): OperationsEvent {
@@ -51,7 +51,7 @@ function parseAlert(alert: Rest.Alert): OperationsEvent {
 }
 
 export function parseHistory(answer?: Rest.History): History {
-  return { ...answer, happenings: answer?.revisions.map(parseRevision) ?? [] };
+  return { ...answer, events: answer?.revisions.map(parseRevision) ?? [] };
 }
 
 function parseRevision(item: Rest.History['revisions'][number]): OperationsEvent {

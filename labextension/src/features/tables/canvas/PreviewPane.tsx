@@ -73,7 +73,11 @@ export function PreviewPane(props: PreviewState & { readonly node: string }): JS
 }
 
 /** Explains why there is no preview, with a button that loads one. */
-function Placeholder({ preview, node, reload }: PreviewState & { node: string }): JSX.Element | null {
+function Placeholder({
+  preview,
+  node,
+  reload
+}: PreviewState & { node: string }): JSX.Element | null {
   const { host } = useEditor();
   const { needs, address } = preview;
   if (preview === NO_PREVIEW) return <p className="vgd-rows-lack">Loading data…</p>;

@@ -156,7 +156,6 @@ function FilePath(props: TableInputProps): JSX.Element {
   return <SuggestInput {...props} placeholder={props.field.empty} options={files} />;
 }
 
-
 /** A value and its note. */
 type Option = readonly [string, string];
 

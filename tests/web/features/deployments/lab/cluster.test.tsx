@@ -1,10 +1,7 @@
 import { act, fireEvent, render, screen, within } from '@testing-library/react';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ClusterView } from '../../../../../labextension/src/features/deployments/lab/ClusterView.js';
-import {
-  AFTER_FAILURE_MS,
-  EVERY_MS
-} from '../../../../../labextension/src/lab/sidebar/poller.js';
+import { AFTER_FAILURE_MS, EVERY_MS } from '../../../../../labextension/src/lab/sidebar/poller.js';
 import { ClusterStore } from '../../../../../labextension/src/features/deployments/lab/store.js';
 import { FIGURES } from '../../../restSamples.js';
 

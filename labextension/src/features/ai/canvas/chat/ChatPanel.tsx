@@ -81,7 +81,11 @@ function NodeChat({ node, head }: { node: string; head: ReactNode }): JSX.Elemen
     const conversations = shownBefore.get(store) ?? new Map<string, string>();
     shownBefore.set(store, conversations);
     const ask: AskChat = (name, args = {}) =>
-      hostNow.current.ask(WRITE_REQUESTS.includes(name) ? 'node.do' : 'node.read', { node, name, args });
+      hostNow.current.ask(WRITE_REQUESTS.includes(name) ? 'node.do' : 'node.read', {
+        node,
+        name,
+        args
+      });
     const onShown = (conversation: string): void => void conversations.set(node, conversation);
     return [createChatStore({ ask, waitS: WAIT_S, onShown }), conversations] as const;
   }, [store, node]);
