@@ -1,4 +1,4 @@
-"""The results of pure nodes, kept from run to run; see `vgd_kernel.model.runtime.reuse`.
+"""Caches the results of pure nodes between runs; see `vgd_kernel.model.runtime.reuse`.
 
 A result is stored with private copies of all that it was computed from, and it is used again only
 if these are identical to what the node has now. Nothing depends on knowing what was edited, so a
@@ -38,7 +38,7 @@ _WRITING = threading.Lock()
 
 @dataclass(frozen=True, slots=True)
 class _Stamp:
-    """The state of a file; while its timestamps prove nothing, with a digest of its content."""
+    """A file's state, with a content digest if its timestamps are too recent to trust."""
 
     path: Path
     status: tuple[int, ...]
@@ -90,13 +90,11 @@ class ResultStore:
     """The results of one flow, by node and by the number of the message in its run."""
 
     def __init__(self, max_bytes: int = MAX_BYTES) -> None:
-        """Start empty."""
         self.max_bytes = max_bytes
         self._results: dict[tuple[str, int], _Result] = {}
         self._lock = threading.Lock()
 
     def get(self, slot: tuple[str, int]) -> _Result | None:
-        """Return the result in a slot."""
         return self._results.get(slot)
 
     def put(self, slot: tuple[str, int], result: _Result | None) -> None:
@@ -148,7 +146,7 @@ class RunResults:
         writes: Path | None = None,
         is_pure: Callable[[Any], bool] = lambda value: True,
     ) -> Any:
-        """Return a copy of the stored result if it is still right, or else do the work."""
+        """Return a copy of the cached result if it is still valid, or else compute it."""
         self._calls[node] += 1
         slot = node, self._calls[node]
         if slot[1] > MAX_MESSAGES:

@@ -1,4 +1,4 @@
-"""How a process finds the folder of its job's run, and the record in that folder."""
+"""Locates a job run's folder, and reads and writes its ``run.json``."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ if TYPE_CHECKING:
     from vgd_kernel.model.registry import Registry
 
 RECORD = "run.json"
-"""What ran, with which parameters, and what came of it."""
+"""The file with a run's target, parameters and outcome."""
 
 
 HISTORY = ".history"
-"""The folder, in that of a run, with what each node of its flows did."""
+"""The subfolder of a run that holds each node's recorded activity."""
 
 
 FOLDER_VARIABLE = "VGD_RUN_FOLDER"
-"""Environment variable that tells the processes of a run its folder."""
+"""The environment variable that passes a run's folder to its processes."""
 
 
 class RunHistory(Protocol):

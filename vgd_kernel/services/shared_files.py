@@ -1,7 +1,7 @@
-"""Whether the other servers have what was written to a folder; see `servers/sharing`.
+"""Waits until a folder's changes are replicated to the other servers; see `servers/sharing`.
 
-A server that shares a folder leaves a file there with the state of the folder that etcd has. So a
-process that is no server can wait for the commit of its change.
+A server that shares a folder writes a file there with the folder's state as committed in etcd, so
+that other processes can wait for their changes to be committed.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ def base_file(folder: Path, group: str) -> Path:
 
 
 def is_shared(folder: Path) -> bool:
-    """Tell whether several servers share a folder."""
+    """Return whether several servers share a folder."""
     return any(folder.glob(f"{_PREFIX}*.json"))
 
 
 def stamp_of(folder: Path) -> str:
-    """Return a text that changes whenever a file of a folder is replaced."""
+    """Return a string that changes whenever a file in a folder is replaced."""
     marks = []
     with contextlib.suppress(FileNotFoundError):
         for name in sorted(os.listdir(folder)):  # noqa: PTH208 - names are wanted
@@ -43,10 +43,10 @@ def stamp_of(folder: Path) -> str:
 
 
 def wait_until_shared(folder: Path, *, limit_s: float = LIMIT_S) -> None:
-    """Return when a majority of the servers has the files of a folder; at once with one server.
+    """Wait until a majority of the servers has a folder's files; a no-op with one server.
 
     Raises:
-        PlatformError: They do not have them in time.
+        PlatformError: The wait timed out.
     """
     until_s = time.monotonic() + limit_s
     while any(_stamp_in(base) != stamp_of(folder) for base in folder.glob(f"{_PREFIX}*.json")):

@@ -1,4 +1,4 @@
-"""What an installation has of the software that a flow uses, and how two installations differ.
+"""Describes and compares the software versions and node types of two installations.
 
 A kernel may be in another environment than the server that runs its deployments and jobs.
 """
@@ -17,7 +17,7 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
 
 VERSION = metadata.version("visualgriddev")
-"""Of the running code; the installed package may be upgraded later."""
+"""The version of the running code; the installed package may be upgraded later."""
 
 INSTALLATION_ID = hashlib.sha256(ascii((platform.node(), sys.prefix, VERSION)).encode()).hexdigest()
 

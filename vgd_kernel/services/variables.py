@@ -1,4 +1,4 @@
-"""The `Variables` of a process without a notebook, and the snapshots that it reads.
+"""Reads and writes snapshots of notebook variables, for processes without a notebook.
 
 A snapshot is ``NAME:1:DATA``, where the data is the `lossless` JSON of the value, compressed and in
 base64. Reading it unpickles nothing.
@@ -31,7 +31,7 @@ class Snapshots:
         return []
 
     def has(self, name: str) -> bool:
-        """Tell that no variable exists here."""
+        """Return False, because no variables exist here."""
         return False
 
     def read(self, name: str, snapshot: str = "") -> Any:
@@ -53,7 +53,7 @@ class Snapshots:
             ) from None
 
     def why_missing(self, name: str) -> str:
-        """Return what a flow without the variable needs."""
+        """Explain why a variable is unavailable, and how to provide it."""
         if not name:
             return "No variable is selected. Choose a notebook variable."
         return (

@@ -1,4 +1,4 @@
-"""Revisions of flow files: kept with a message, listed, brought back."""
+"""The revision history of flow files: commit with a message, list and restore."""
 
 from vgd_kernel.services.revisions.store import (
     FlowRevision,

@@ -1,8 +1,8 @@
-"""Revisions of flow files, in one SQLite file for all of a user's flows.
+"""Stores revisions of all of a user's flow files in one SQLite file.
 
-Server and notebook kernels write to the same file (write-ahead log, so they do not block each
-other); a flow is known by the absolute path of its file. Texts are kept compressed, and
-their literal secrets in the secret store.
+The server and notebook kernels share the file, with a write-ahead log so that they do not block
+each other. A flow is identified by its absolute path. Flows are compressed, and their literal
+secrets go to the secret store.
 """
 
 from __future__ import annotations
@@ -54,11 +54,11 @@ class FlowRevision:
 
     Attributes:
         number: 1, 2, ...
-        message: Why it was made.
-        author: Who made it.
+        message: The commit message.
+        author: The user who committed it.
         created: Seconds since the epoch.
-        digest: Of the canonical text; the same content has the same one.
-        nodes: Entries that stand on a tab.
+        digest: A hash of the canonical JSON.
+        nodes: The number of nodes on tabs.
     """
 
     number: int
@@ -73,7 +73,7 @@ class RevisionStore:
     """Reads and writes revisions; blocking, thread-safe, shared by processes."""
 
     def __init__(self, file: Path) -> None:
-        """Open the file, made when it is not there; the user's secret store is beside it.
+        """Open or create the file; the user's secret store is next to it.
 
         Raises:
             PlatformError: It cannot be used.
@@ -114,17 +114,10 @@ class RevisionStore:
         author: str,
         now: float,
     ) -> FlowRevision:
-        """Keep a flow as the next revision of a path.
-
-        Args:
-            path: Absolute path of the flow's file.
-            entries: Of the flow.
-            message: Why.
-            author: Who.
-            now: Seconds since the epoch.
+        """Store a flow as the next revision of an absolute path, at epoch time ``now``.
 
         Raises:
-            FlowSyntaxError: The entries are no flow.
+            FlowSyntaxError: The entries are not a valid flow.
         """
         document = FlowDocument(self._secrets.take_out(FlowDocument(entries).entries(), path))
         text = document.to_json()
@@ -173,7 +166,7 @@ class RevisionStore:
         return entries
 
     def move(self, before: str, after: str) -> None:
-        """Let the revisions follow a file that was renamed; those of an overwritten file go."""
+        """Move revisions to a file's new name, deleting those of an overwritten file."""
         if before == after:
             return
         with self._database.transaction() as connection:
@@ -199,10 +192,7 @@ class RevisionStore:
         )
 
     def move_folder(self, before: str, after: str) -> None:
-        """Let revisions follow all files of a folder that has moved.
-
-        Where a file has new ones at its new place, the old ones come before them.
-        """
+        """Move the revisions of all files in a folder, ahead of any at the new paths."""
         with self._database.transaction() as connection:
             for path in self.paths():
                 if not Path(path).is_relative_to(before):
@@ -211,7 +201,7 @@ class RevisionStore:
                 (last,) = connection.execute(
                     "SELECT max(number) FROM flow_revision WHERE path = ?", (path,)
                 ).fetchone()
-                # by way of negative numbers, since each is there once at any moment
+                # renumber through negative numbers, so that each stays unique
                 connection.execute(
                     "UPDATE flow_revision SET number = -number - ? WHERE path = ?", (last, place)
                 )
@@ -223,5 +213,4 @@ class RevisionStore:
                 )
 
     def close(self) -> None:
-        """Close the file."""
         self._database.close()

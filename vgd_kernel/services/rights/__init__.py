@@ -1,4 +1,4 @@
-"""Who has which role."""
+"""User roles and permissions."""
 
 from vgd_kernel.services.rights.config import LocalUser, RightsSettings
 

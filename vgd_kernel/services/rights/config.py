@@ -1,4 +1,4 @@
-"""Settings of rights: who has which role where no JupyterHub says it."""
+"""Settings for local users and their roles."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ Roles = Annotated[tuple[str, ...], BeforeValidator(_several), AfterValidator(_kn
 
 
 class LocalUser(BaseModel):
-    """Somebody who may use the API with name and password; a table ``[[rights.users]]``."""
+    """A user who logs in to the API with a password; a ``[[rights.users]]`` table."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
@@ -38,7 +38,7 @@ class LocalUser(BaseModel):
 
 
 class RightsSettings(BaseModel):
-    """Who may do what."""
+    """Assigns roles to users and groups."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
@@ -58,7 +58,7 @@ class RightsSettings(BaseModel):
 
     @property
     def has_editors(self) -> bool:
-        """Whether somebody may change this server's flows, but not its jobs."""
+        """Whether any user may change this server's flows but not its jobs."""
         named = (*self.roles.values(), *(user.roles for user in self.users))
         roles = (*named, self.default_roles) if named else ()
         return any(

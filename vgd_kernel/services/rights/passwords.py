@@ -1,10 +1,10 @@
-"""Passwords that are kept as hashes of bcrypt."""
+"""Verifies passwords against bcrypt hashes."""
 
 from __future__ import annotations
 
 
 def password_matches(password: str, hashed: str) -> bool:
-    """Tell whether a password has a hash; takes its time, so call it in a thread."""
+    """Return whether a password matches a hash. It is slow, so call it in a thread."""
     import bcrypt  # only log-ins need it
 
     data = password.encode()[:72]  # bcrypt's longest; other implementations cut silently

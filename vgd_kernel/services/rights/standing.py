@@ -1,7 +1,8 @@
-"""Whose jobs may still run: a job goes on when its owner is away, and ends with the owner's right.
+"""Tracks which job owners have lost the permission to run jobs.
 
-A JupyterHub tells roles only of who asks something. So what somebody had when they asked last is
-what counts; a file remembers who may run nothing any more.
+Jobs keep running while their owner is away, but JupyterHub reports a user's roles only with a
+request. So the permissions at the last request count, and a file lists the users who lacked this
+one.
 """
 
 from __future__ import annotations
@@ -21,10 +22,9 @@ logger = logging.getLogger(__name__)
 
 
 class Standing:
-    """Remembers who has lost the right to run jobs."""
+    """Records the users who may no longer run jobs."""
 
     def __init__(self, folder: Path, settings: RightsSettings) -> None:
-        """Read what a state folder remembers."""
         self._file = folder / "may-run-nothing.json"
         self._settings = settings
         try:
@@ -33,7 +33,7 @@ class Standing:
             self._without = set()
 
     def note(self, username: str, permissions: Collection[str]) -> None:
-        """Take note of what somebody may do who has just asked something."""
+        """Record a user's permissions, as seen in a request."""
         lacks = NEEDED not in permissions
         if lacks == (username in self._without):
             return

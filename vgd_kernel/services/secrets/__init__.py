@@ -1,6 +1,6 @@
-"""Secrets of flows: stored beside the flows, never in them.
+"""Flow secrets, which are stored separately from the flows.
 
-- `secret_store`: the encrypted file. `intake`: how literal secrets get there, by every way in.
+- `secret_store`: the encrypted file. `intake`: moves literal secrets into it.
 - `credentials` and `cipher`: Node-RED's credentials file and its encryption.
 - `external`, `files` and `vault_api`: secrets that stay in variables, files or Vault.
 """

@@ -1,8 +1,8 @@
-"""How Node-RED encrypts credentials: AES-256-CTR, keyed by the SHA-256 of a secret text.
+"""Node-RED's credential encryption: AES-256-CTR, keyed by the SHA-256 of a secret.
 
-The file holds ``{"$": IV + TEXT}``: 32 hex digits of the initial vector, then base64. The cipher
-has no check sum; a wrong secret shows in a text that is not JSON.
-Source: Node-RED, ``nodes/credentials.js``.
+The file holds ``{"$": IV + TEXT}``: the initialization vector as 32 hex digits, then base64. There
+is no checksum, so a wrong secret shows up as invalid JSON. Source: Node-RED,
+``nodes/credentials.js``.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ _VECTOR_BYTES = 16
 
 
 def encrypt(secret: str, values: Mapping[str, Any]) -> dict[str, Any]:
-    """Return credentials encrypted, with a fresh initial vector."""
+    """Encrypt credentials with a new initialization vector."""
     vector = secrets.token_bytes(_VECTOR_BYTES)
     encrypted = _apply(secret, vector, write_json(values))
     return {MARK: vector.hex() + base64.b64encode(encrypted).decode()}
 
 
 def decrypt(secret: str, data: Mapping[str, Any]) -> dict[str, Any] | None:
-    """Return the credentials of `encrypt`, None when the secret is another one."""
+    """Decrypt credentials; None if the secret is wrong."""
     text = str(data[MARK])
     try:
         vector = bytes.fromhex(text[: 2 * _VECTOR_BYTES])
@@ -43,7 +43,6 @@ def decrypt(secret: str, data: Mapping[str, Any]) -> dict[str, Any] | None:
 
 
 def is_encrypted(data: Mapping[str, Any]) -> bool:
-    """Tell whether credentials are encrypted."""
     return MARK in data and len(data) == 1
 
 

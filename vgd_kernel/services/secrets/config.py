@@ -1,4 +1,4 @@
-"""Settings of secrets that lie elsewhere."""
+"""Settings for external secrets in variables, files and Vault."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ from vgd_kernel.model.units.times import Seconds
 
 
 class SecretSettings(BaseModel):
-    """What a secret may refer to. Nothing is allowed by default: who sets a secret can use it."""
+    """The sources that secrets may refer to.
+
+    None is allowed by default, because anyone who can set a secret can use it.
+    """
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 

@@ -1,11 +1,11 @@
-"""The credentials of a runtime: taken out of flows that come in, never handed out again.
+"""Extracts and stores a runtime's node credentials, as Node-RED does.
 
-What a deployment brings in an entry's ``credentials`` updates what is known: a field that is not
-there and ``__PWRD__`` keep the old value, an empty text removes it. Entries of unknown types keep
-whatever they bring. Source: Node-RED, ``nodes/credentials.js``.
+An entry's ``credentials`` update the stored ones: an absent field or ``__PWRD__`` keeps the old
+value, and an empty string removes it. Unknown types keep all their fields. Source: Node-RED,
+``nodes/credentials.js``.
 
-Unlike Node-RED, this also takes the other literal secrets, such as a password in a URL. They are
-kept with the credentials, under the names of their references.
+Unlike Node-RED, this also extracts other literal secrets, such as a password in a URL, and stores
+them under the names of their references.
 """
 
 from __future__ import annotations
@@ -30,17 +30,16 @@ _LITERAL = "$secret"
 
 
 class CredentialSet:
-    """Node id to credentials.
+    """Credentials by node ID.
 
     Attributes:
-        values: All of them.
-        dirty: They differ from what was saved.
-        referring: Ids of the entries that have references or marks of secrets.
-        from_store: Gives such an entry what the user's secret store has for it.
+        values: The credentials.
+        dirty: Whether they differ from what was saved.
+        referring: IDs of the entries that have secret references or marks.
+        from_store: Adds such an entry's secrets from the user's secret store.
     """
 
     def __init__(self, registry: Registry, values: Mapping[str, Any] | None = None) -> None:
-        """Take what was saved; the registry tells which fields a type has."""
         self._registry = registry
         self.values: dict[str, Any] = dict(values or {})
         self.dirty = False
@@ -48,25 +47,23 @@ class CredentialSet:
         self.from_store: Callable[[Entry], Entry] = lambda entry: entry
 
     def copy(self) -> CredentialSet:
-        """Return a copy that can be given up when a deployment fails."""
+        """Return a copy that can be discarded if a deployment fails."""
         made = CredentialSet(self._registry, copy.deepcopy(self.values))
         made.dirty, made.referring = self.dirty, set(self.referring)
         made.from_store = self.from_store
         return made
 
     def replace(self, values: Mapping[str, Any]) -> None:
-        """Put whole credentials in place of those of the same nodes."""
+        """Replace all credentials of the given nodes."""
         for id, given in values.items():
             if self.values.get(id) != given:
                 self.values[id] = given
                 self.dirty = True
 
     def take(self, entries: Iterable[Entry], *, forget: bool = True) -> list[Entry]:
-        """Return entries without credentials, which are kept here.
+        """Store the entries' credentials, and return copies without them.
 
-        Args:
-            entries: As they came in; not changed.
-            forget: Drop the credentials of nodes that are not among the entries.
+        With ``forget``, drop the credentials of nodes that are not among the entries.
         """
         taken = list(entries)
         for index in [i for i, entry in enumerate(taken) if "credentials" in entry]:
@@ -146,7 +143,7 @@ class CredentialSet:
         return cls.credential_fields if issubclass(cls, NodeWithCredentials) else {}
 
     def shown(self, kind: str, id: str) -> dict[str, Any]:
-        """Return what an editor may see: texts, and of passwords whether there is one."""
+        """Return what an editor may see: text values, and whether each password is set."""
         values = self.values.get(id)
         if values is None:
             return {}

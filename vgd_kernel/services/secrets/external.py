@@ -1,13 +1,10 @@
-"""Secrets that lie elsewhere: in a variable, in a file, or in Vault.
+"""Resolves references to secrets in environment variables, files and Vault.
 
-The whole value of such a secret is a reference::
+The entire value of such a secret is a reference: ``${env:DB_PASSWORD}``,
+``${file:/run/secrets/db}`` or ``${vault:secret/data/plant/db#password}``.
 
-    ${env:DB_PASSWORD}
-    ${file:/run/secrets/db}
-    ${vault:secret/data/plant/db#password}
-
-Only the reference is stored and backed up. It is looked up whenever a run or a copy of a deployment
-starts, by the process that starts it; workers get the value as they get any secret.
+Only the reference is stored and backed up. The process that starts a run or replica resolves it
+each time, and workers receive the value like any other secret.
 """
 
 from __future__ import annotations
@@ -33,12 +30,12 @@ _Documents = dict[str, Mapping[str, Any]]
 
 
 class ExternalSecrets:
-    """Puts values in the place of references."""
+    """Replaces references with their values."""
 
     def __init__(
         self, settings: SecretSettings, environment: Callable[[], Mapping[str, str]]
     ) -> None:
-        """Take what is allowed, and what returns the variables that flows may see."""
+        """``environment`` returns the variables that flows may see."""
         self._settings = settings
         self._environment = environment
         self._vault: VaultApi | None = None
@@ -49,7 +46,7 @@ class ExternalSecrets:
         Raises:
             PlatformError: A reference is not allowed or leads nowhere; names it and its node.
         """
-        documents: _Documents = {}  # one reading, so that name and password are of one version
+        documents: _Documents = {}  # read once, so that a name and password have the same version
         return [
             self._entry(entry, documents) if "credentials" in entry or "env" in entry else entry
             for entry in entries
@@ -112,7 +109,7 @@ class ExternalSecrets:
     def _file(self, path: Path) -> str:
         try:
             real = path.resolve()
-        except (OSError, RuntimeError):  # links that lead in a circle
+        except (OSError, RuntimeError):  # a symbolic link loop
             real = Path()
         folders = [Path(each).resolve() for each in listed(self._settings.secret_folders)]
         if not path.is_absolute() or not any(real.is_relative_to(each) for each in folders):

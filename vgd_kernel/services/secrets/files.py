@@ -1,4 +1,4 @@
-"""A file that holds one secret, as Docker, Kubernetes, systemd or an editor has written it."""
+"""Reads a secret from a file, as written by Docker, Kubernetes, systemd or an editor."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.encodings import marked_encoding
 
 MOST_BYTES = 1 << 20
-"""Of one secret; Kubernetes has the same limit."""
+"""Maximum size of one secret; the same as in Kubernetes."""
 
 
 def read_secret(path: Path) -> str:
-    """Return its text, without the line break at its end.
+    """Return a file's text without its trailing line break.
 
     Raises:
-        PlatformError: It is no such file.
+        PlatformError: The file is missing, unreadable, empty, too large or not text.
     """
     try:
         if not path.is_file():  # reading a pipe would never end

@@ -1,15 +1,15 @@
-"""Decides where the literal secrets of a flow are stored, and what the flow says instead. No I/O.
+"""Replaces a flow's literal secrets with marks and references, and assigns their keys. No I/O.
 
 Credentials and ``cred`` variables leave a *mark*, which forms understand: ``vgd.secrets`` has their
-names, and ``vgd.secretsOf`` their *place* in the store. A secret inside another field leaves a
-reference (`vgd_kernel.model.security.literal_secrets`).
+names, and ``vgd.secretsOf`` their *place* (key) in the store. A secret inside another field leaves
+a reference (`vgd_kernel.model.security.literal_secrets`).
 
-A place is never overwritten here. The same values in the same scope find their place again, and
-other values get a new one, so each revision keeps its own password. The name of a place is random:
-it says nothing about the value, and the stores of two machines can be merged.
+A place is never overwritten here. The same values in the same scope reuse their place, and other
+values get a new one, so each revision keeps its own password. Place names are random, so they
+reveal nothing and the stores of two machines can be merged.
 
-Secrets that are typed into a form are stored under the id of their node, and take precedence over
-literal ones. Literal ones take precedence over those that were moved earlier.
+Secrets typed into a form are stored under their node's ID and take precedence over literal ones,
+which take precedence over those that were moved earlier.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ class Intake:
     def __init__(
         self, stored: Mapping[str, Mapping[str, str]], scope: str, registry: Registry
     ) -> None:
-        """Take what is stored; ``scope`` names the file or deployment."""
+        """``scope`` identifies the file or deployment."""
         self._stored = stored
         self._scope = hashlib.sha256(scope.encode("utf-8", "surrogatepass")).hexdigest()[:6]
         self._registry = registry
@@ -145,12 +145,12 @@ def unmarked(entry: Entry, names: Collection[str]) -> Entry:
 
 
 def has_moved_mark(entry: Mapping[str, Any]) -> bool:
-    """Tell whether an entry is marked with secrets that were not typed into its form."""
+    """Return whether an entry's marked secrets were moved rather than typed into its form."""
     return bool(marked(entry)) and place_of(entry) != entry["id"] and "@" in place_of(entry)
 
 
 def has_moved_secrets(entry: Mapping[str, Any]) -> bool:
-    """Tell whether literal secrets were taken out of an entry."""
+    """Return whether literal secrets were moved out of an entry."""
     return has_moved_mark(entry) or bool(references_in(entry))
 
 
@@ -178,7 +178,7 @@ def outline(entries: list[Entry], registry: Registry) -> list[Entry]:
 
 
 def _is_flat(entry: Entry) -> bool:
-    """Tell whether all credentials fit a place, which holds strings; a community node's may not."""
+    """Return whether all credentials are strings; a community node's may not be."""
     own = entry.get("credentials") or {}
     if entry["type"] == "global-config" and isinstance(own, Mapping):
         own = own.get("map", own)

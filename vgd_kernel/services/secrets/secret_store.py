@@ -1,17 +1,16 @@
-"""Secrets by node id, encrypted in one file of the user.
+"""Stores a user's secrets by node ID in one encrypted file.
 
-An entry that has secrets holds only their names, under ``vgd.secrets``. They are put into a copy of
-the entry when a run starts, and nobody gets them back otherwise. The file is encrypted as
-Node-RED's credentials are (`cipher`), with a key that is made once and readable by the user alone:
-that keeps secrets out of backups and searches of the flows' folders, not from who can read the
-user's whole home. Kernels and the server of a user share the file; writers take turns by a lock.
+An entry holds only the names of its secrets, under ``vgd.secrets``. The values are added to a copy
+of the entry when a run starts, and are not otherwise returned. The file is encrypted like
+Node-RED's credentials (`cipher`), with a generated key that only the user can read. That keeps
+secrets out of backups and searches of flow folders, but not from anyone who can read the user's
+home directory. Kernels and the server share the file, with a lock for writers.
 
-Every flow that is saved, deployed or kept as a revision passes `SecretStore.take_out` first; see
+Every flow that is saved, deployed or committed first passes through `SecretStore.take_out`; see
 `intake`.
 
-The secrets of a deleted node stay: undo, a revision, a copy of the flow file or a deployment may
-bring the node back or run it, and nobody can know of all of them. Who wants one gone removes it in
-the form of the node, or by ``vgd secret rm``.
+A deleted node's secrets are retained, because an undo, revision, file copy or deployment may still
+need them. Users remove them in the node's form or with ``vgd secret rm``.
 """
 
 from __future__ import annotations
@@ -59,17 +58,14 @@ _Stored = Mapping[str, Mapping[str, str]]
 
 
 class SecretStore:
-    """Keeps the secrets of one user."""
+    """The secrets of one user."""
 
     def __init__(
         self, folder: Path, registry: Registry, external: ExternalSecrets | None = None
     ) -> None:
-        """Prepare.
+        """The folder is created on the first write.
 
-        Args:
-            folder: It is made when something is kept.
-            registry: Knows the types.
-            external: Fetches the secrets that are references; without it they stay such.
+        Without ``external``, references to external secrets stay unresolved.
         """
         self._external = external
         self.folder = folder
@@ -85,11 +81,7 @@ class SecretStore:
         return {node: sorted(values) for node, values in sorted(self._read().items())}
 
     def set(self, node: str, values: Mapping[str, str] | None) -> None:
-        """Keep secrets of a node; those that are not named stay, an empty text removes one.
-
-        Args:
-            node: Its id.
-            values: By name; None removes all.
+        """Update a node's secrets by name. An empty string removes one, and None removes all.
 
         Raises:
             PlatformError: They cannot be read or written; nothing was changed.
@@ -104,7 +96,7 @@ class SecretStore:
                 self._write(kept)
 
     def copy(self, nodes: Mapping[str, str]) -> dict[str, list[str]]:
-        """Give nodes the secrets of those that they are copies of.
+        """Copy secrets to duplicated nodes.
 
         Args:
             nodes: Id of the copy to id of the original; they may be the same.
@@ -124,10 +116,10 @@ class SecretStore:
         return {copy: sorted(values) for copy, values in copied.items()}
 
     def give(self, entries: Iterable[Entry]) -> list[Entry]:
-        """Return entries with the secrets that they are marked to have, as a run takes them.
+        """Return entries with their marked and referenced secrets filled in, for a run.
 
         Raises:
-            PlatformError: The secrets cannot be read, or one that lies elsewhere cannot be had.
+            PlatformError: The store cannot be read, or an external secret is unavailable.
         """
         with_own = self._with_references(self._with_own(entries))
         return with_own if self._external is None else self._external.resolve(with_own)
@@ -232,7 +224,7 @@ class SecretStore:
         return result
 
     def with_variables(self, variables: Mapping[str, str]) -> dict[str, str]:
-        """Return variables with the values of their references; those that are lost stay such."""
+        """Resolve the references in variables, leaving missing ones unresolved."""
         if not references_in(variables):
             return dict(variables)
         kept: _Stored = {}
@@ -244,7 +236,7 @@ class SecretStore:
         return resolved
 
     def used_by(self, entries: Iterable[Entry]) -> dict[str, dict[str, str]]:
-        """Return the stored secrets that entries name, by what `set` knows them."""
+        """Return the stored secrets that entries use, keyed as for `set`."""
         given = list(entries)
         places = {*references_in(given), *(place_of(entry) for entry in given if marked(entry))}
         kept = self._read() if places else {}
@@ -261,7 +253,7 @@ class SecretStore:
         ]
 
     def missing(self, entries: Iterable[Mapping[str, Any]]) -> list[Problem]:
-        """Return a finding for each entry that names a secret which is not here.
+        """Return a problem for each entry that needs a secret that is not stored.
 
         Raises:
             PlatformError: The secrets cannot be read.
@@ -276,7 +268,7 @@ class SecretStore:
         return self._read() if all((self.folder / n).exists() for n in (_FILE, _KEY)) else None
 
     def replace(self, values: Mapping[str, Mapping[str, str]]) -> None:
-        """Keep these secrets in place of all. Hold `locked`."""
+        """Replace all secrets. Hold `locked`."""
         self._write(values)
 
     def _read(self) -> dict[str, dict[str, str]]:

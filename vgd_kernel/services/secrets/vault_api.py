@@ -1,13 +1,13 @@
-"""Reads the key-value engines of HashiCorp Vault, versions 1 and 2, by its HTTP API.
+"""Reads HashiCorp Vault's key-value engines, versions 1 and 2, through its HTTP API.
 
-A path is the one of the API and of policies, after ``/v1/``: version 2 has ``data/`` behind the
-engine's mount path. Leases are not renewed, so engines that make short-lived secrets do not fit.
+Paths are as in the API and in policies, after ``/v1/``; version 2 has ``data/`` after the mount
+path. Leases are not renewed, so engines with short-lived secrets are not supported.
 
 A standby that cannot forward a request redirects it to the active node. Like Vault's own client
 (``api/client.go``), this follows one redirect, and none from HTTPS to HTTP.
 
-While Vault is sealed or out of reach, the answer that this process had last stands in: a copy that
-moves to another worker should not depend on it. A refusal ends that.
+While Vault is sealed or unreachable, the last response is used, so that a replica can still move to
+another worker. A rejection clears that cached value.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ logger = logging.getLogger(__name__)
 
 
 class _AwayError(PlatformError):
-    """Vault cannot answer now."""
+    """Vault is temporarily unavailable."""
 
 
 class _StatusError(PlatformError):
@@ -56,14 +56,14 @@ class _StatusError(PlatformError):
 
 
 class _RefusedError(_StatusError):
-    """Vault does not take the token for this."""
+    """Vault rejected the token for this request."""
 
 
 class VaultApi:
-    """One Vault; every method raises a `PlatformError` that holds no secret."""
+    """A Vault client. Methods raise a `PlatformError` that contains no secret."""
 
     def __init__(self, settings: SecretSettings) -> None:
-        """Check the settings; nothing is asked yet."""
+        """Validate the settings without contacting Vault."""
         if not _is_private(_parse(settings.vault_address)):
             raise PlatformError(
                 f"Invalid VGD_VAULT_ADDRESS {settings.vault_address!r}. Ask the server's "
@@ -202,7 +202,7 @@ def _origin(url: httpx.URL) -> str:
 
 
 def _is_private(url: httpx.URL) -> bool:
-    """Tell whether nobody on the network can read what is sent to a URL."""
+    """Return whether a URL uses HTTPS or a loopback address."""
     return bool(url.host) and (
         url.scheme == "https" or (url.scheme == "http" and is_loopback(url.host))
     )

@@ -1,1 +1,1 @@
-"""Who a process is, whom it believes, and what others may ask of it."""
+"""Mutual TLS for a cluster: the certificate authority, identities and role checks."""

@@ -1,7 +1,7 @@
-"""The authority of a cluster: makes certificates, takes them back, lets new machines in by tokens.
+"""A cluster's certificate authority: issues and revokes certificates and enrollment tokens.
 
-It is a folder of the user who runs the server. `vgd ca` and the server use it at the same time and
-take turns by a lock; the server notices a new revocation list by its file.
+Its data is a folder of the user who runs the server. `vgd ca` and the server share it through a
+lock, and the server watches the revocation list's file.
 """
 
 from __future__ import annotations
@@ -65,11 +65,11 @@ _INVALID_TOKEN = f"the token is unknown, already used or expired, or was revoked
 
 
 class RevokedError(PeerError):
-    """Who asks was a member, and its certificates were taken back."""
+    """The requesting peer's certificates were revoked."""
 
 
 class Authority:
-    """Signs for one domain.
+    """The certificate authority of one domain.
 
     Attributes:
         known_names: Returns names that are in use, even if their certificates are long forgotten.
@@ -100,15 +100,10 @@ class Authority:
     def create(
         cls, folder: Path, *, domain: str = "vgd", clock: Callable[[], float] = time.time
     ) -> Self:
-        """Make a new authority.
-
-        Args:
-            folder: Where it is kept; must hold none yet.
-            domain: First part of all names.
-            clock: Wall clock in seconds.
+        """Create an authority in a folder; ``domain`` is the first part of all names.
 
         Raises:
-            PlatformError: There is one already, or the folder cannot be written.
+            PlatformError: One already exists, or the folder cannot be written.
         """
         check_name(domain)
         if (folder / KEY).exists():
@@ -144,12 +139,12 @@ class Authority:
 
     @property
     def address(self) -> str:
-        """Where new machines join, ``host:port``; empty before a server listened for them."""
+        """The enrollment endpoint as ``host:port``; empty until a server has listened."""
         file = self._folder / _ADDRESS
         return file.read_text("utf-8") if file.exists() else ""
 
     def note_address(self, address: str) -> None:
-        """Remember where new machines join, for the tokens."""
+        """Record the enrollment endpoint, for use in tokens."""
         write_private(self._folder / _ADDRESS, address.encode())
 
     def wait_until_shared(self) -> None:
@@ -174,17 +169,12 @@ class Authority:
         hosts: Iterable[str] = (),
         lifetime_s: float = LIFETIME_S,
     ) -> Identity:
-        """Make an identity in a folder.
+        """Write a new identity to a folder, replacing any that is there.
 
-        Args:
-            name: Who will use it.
-            role: What it may do.
-            folder: Where to write it; an identity that is there is replaced.
-            hosts: Host names and addresses for the certificate.
-            lifetime_s: How long it is valid.
+        ``hosts`` are the host names and addresses for the certificate.
 
         Raises:
-            PlatformError: The name cannot stand in a certificate, or the folder not be written.
+            PlatformError: The name is invalid, or the folder cannot be written.
         """
         key = new_key()
         certificate = self.sign(
@@ -215,11 +205,11 @@ class Authority:
         hosts: Iterable[str] = (),
         lifetime_s: float = LIFETIME_S,
     ) -> bytes:
-        """Return a certificate (PEM) for a request (PEM); names and role are ours to give.
+        """Sign a PEM request with the given name and role, and return the PEM certificate.
 
         Raises:
             PeerError: The request is damaged or not signed by its own key.
-            PlatformError: The name cannot stand in a certificate.
+            PlatformError: The name is invalid.
         """
         with self._changing():
             ledger, certificate = self._sign(self._read(), request, name, role, hosts, lifetime_s)
@@ -272,18 +262,18 @@ class Authority:
         return self.sign(request, peer.name, peer.role, hosts=newest.hosts, lifetime_s=lifetime_s)
 
     def renew_absent(self, certificate: bytes, request: bytes) -> bytes:
-        """Return a certificate for a worker that was away; empty when its own is young enough.
+        """Renew a returning worker's certificate; empty if renewal is not due yet.
 
-        The request is signed by the key of the old certificate, and the new one is for that key:
-        it is of no use to anybody who only repeats what he has overheard.
+        The request must be signed by the old certificate's key, and the new certificate is for that
+        key, so replaying a request gains nothing.
 
         Args:
-            certificate: The one that it has, as PEM; it may have expired up to `GRACE_S` ago.
-            request: For the same key, as PEM.
+            certificate: Its current PEM certificate, which may have expired up to `GRACE_S` ago.
+            request: A PEM request for the same key.
 
         Raises:
-            RevokedError: It was revoked.
-            PeerError: It is no worker of ours, another has taken its name, or it was away too long.
+            RevokedError: The certificate was revoked.
+            PeerError: The worker is unknown, its name was reassigned, or the grace period is over.
         """
         try:
             old, asked = (
@@ -313,13 +303,10 @@ class Authority:
         return self.renew(request, peer) if half_life_s(old) <= self._clock() else b""
 
     def revoke(self, name: str) -> int:
-        """Take back all certificates and tokens of a name.
-
-        Returns:
-            How many there were.
+        """Revoke all certificates and tokens of a name, and return their number.
 
         Raises:
-            PeerError: There is none.
+            PeerError: There are none.
         """
         with self._changing():
             ledger, changed = self._read().with_revoked(name, self._clock())

@@ -1,4 +1,4 @@
-"""X.509 documents: pure functions of keys, names and times, by the library ``cryptography``."""
+"""Builds and inspects X.509 certificates, requests and revocation lists; no I/O."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ LONG_CURVE_OID = x509.ObjectIdentifier("2.25.27770906205757099752576801125157692
 """The same UUID as one number (ITU-T X.667), as in older certificates; read, never written."""
 
 SKEW = timedelta(hours=1)
-"""Certificates are valid from before they are made: clocks differ. Let's Encrypt takes an hour."""
+"""Certificates are backdated by this much for clock skew, as Let's Encrypt does."""
 
 AUTHORITY_LIFETIME = timedelta(days=3650)
 
@@ -39,7 +39,7 @@ def new_key() -> ec.EllipticCurvePrivateKey:
 
 
 def key_to_pem(key: ec.EllipticCurvePrivateKey) -> bytes:
-    """Return a private key as it is kept in a file."""
+    """Encode a private key as unencrypted PEM."""
     return key.private_bytes(
         serialization.Encoding.PEM,
         serialization.PrivateFormat.PKCS8,
@@ -50,12 +50,11 @@ def key_to_pem(key: ec.EllipticCurvePrivateKey) -> bytes:
 def to_pem(
     document: x509.Certificate | x509.CertificateSigningRequest | x509.CertificateRevocationList,
 ) -> bytes:
-    """Return a document as text."""
     return document.public_bytes(serialization.Encoding.PEM)
 
 
 def make_root(key: ec.EllipticCurvePrivateKey, domain: str, now: datetime) -> x509.Certificate:
-    """Return the certificate of an authority, signed by itself."""
+    """Return an authority's self-signed certificate."""
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, f"VisualGridDev {domain}")])
     usage = _usage(authority=True)
     return (
@@ -74,7 +73,7 @@ def make_root(key: ec.EllipticCurvePrivateKey, domain: str, now: datetime) -> x5
 
 
 def make_request(key: ec.EllipticCurvePrivateKey) -> x509.CertificateSigningRequest:
-    """Return a request for a certificate: the public halves of both keys; names are given."""
+    """Return a signing request with the TLS and CURVE public keys, and no names."""
     public = from_z85(derive_curve_keys(key).public)
     curve = x509.UnrecognizedExtension(CURVE_OID, _OCTETS + public)
     builder = x509.CertificateSigningRequestBuilder().subject_name(x509.Name([]))
@@ -91,16 +90,10 @@ def make_certificate(
     now: datetime,
     lifetime: timedelta,
 ) -> x509.Certificate:
-    """Return a certificate for what a request asks.
+    """Issue a certificate for a request whose signature was already checked.
 
-    Args:
-        request: Whose keys; its signature was checked.
-        peer: The name that it gets; ``serial`` is its number.
-        hosts: Host names and addresses that it is valid for, for programs that look at them.
-        root: Certificate of the authority.
-        root_key: Key of the authority.
-        now: When it is made.
-        lifetime: How long it is valid.
+    ``peer`` gives its name and serial number. ``hosts`` are host names and addresses, for programs
+    that verify them.
     """
     names: list[x509.GeneralName] = [x509.UniformResourceIdentifier(peer.uri)]
     curve = x509.UnrecognizedExtension(CURVE_OID, _curve_extension(request.extensions))
@@ -170,7 +163,7 @@ def number_of(revocations: x509.CertificateRevocationList) -> int:
 
 
 def peer_of_certificate(certificate: x509.Certificate) -> Peer | None:
-    """Return who a certificate is for; None when there is no name of ours in it."""
+    """Return a certificate's subject, or None if it has no VGD name."""
     try:
         names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:
@@ -187,12 +180,12 @@ def curve_key_of(certificate: x509.Certificate) -> bytes:
 
 
 def has_long_oid(certificate: x509.Certificate) -> bool:
-    """Tell whether a certificate is of the older kind, which Go programs refuse."""
+    """Return whether a certificate has the legacy OID, which Go programs reject."""
     return any(extension.oid == LONG_CURVE_OID for extension in certificate.extensions)
 
 
 def half_life_s(certificate: x509.Certificate) -> float:
-    """Return the wall-clock time when a certificate is to be renewed; an older kind at once."""
+    """Return the wall-clock time when renewal is due; 0 with the legacy OID."""
     if has_long_oid(certificate):
         return 0.0
     begin, end = certificate.not_valid_before_utc + SKEW, certificate.not_valid_after_utc
@@ -217,7 +210,7 @@ def _curve_extension(extensions: x509.Extensions) -> bytes:
 
 
 def at(time_s: float) -> datetime:
-    """Return a wall-clock time as these documents want it."""
+    """Convert epoch seconds to a UTC datetime without fractions."""
     return datetime.fromtimestamp(int(time_s), UTC)
 
 

@@ -1,9 +1,8 @@
-"""TLS contexts that let in only peers of certain roles.
+"""Mutual TLS contexts that accept only peers with certain roles.
 
-OpenSSL checks chain, times and revocation, and tells the other side by a TLS alert. What it does
-not know is the role: that is looked at when the handshake ends, before a byte is handed to anybody.
-The `ssl` module has a place for it, the classes of a context's sockets and objects, so asyncio,
-tornado (which is Dask) and plain sockets are checked alike.
+OpenSSL checks the chain, dates and revocation, and reports failures with a TLS alert. The role is
+checked here when the handshake completes, before any data is delivered. The check is in the
+context's socket and object classes, so it covers asyncio, Tornado (Dask) and plain sockets.
 """
 
 from __future__ import annotations
@@ -26,27 +25,25 @@ logger = logging.getLogger(__name__)
 Connection = ssl.SSLSocket | asyncio.StreamWriter
 
 CheckTime = Callable[[Peer, float, float], str]
-"""Gets a peer, and when its certificate begins and ends; returns why it is refused, or nothing."""
+"""Takes a peer and its certificate's validity period; returns a rejection reason or ""."""
 
 _NO_CHECK_TIME = 0x200000
 """OpenSSL's X509_V_FLAG_NO_CHECK_TIME, which the `ssl` module does not name."""
 
 
 class Connections:
-    """Open connections, as long as somebody has them, and their peers."""
+    """A weak registry of open connections and their peers."""
 
     def __init__(self) -> None:
-        """Begin with none."""
         self._peers: WeakKeyDictionary[Connection, Peer] = WeakKeyDictionary()
-        self._lock = threading.Lock()  # a worker's pulse has a thread of its own
+        self._lock = threading.Lock()  # a worker's heartbeat runs in another thread
 
     def add(self, connection: Connection, peer: Peer) -> None:
-        """Remember a connection."""
         with self._lock:
             self._peers[connection] = peer
 
     def cut(self, is_revoked: Callable[[Peer], bool]) -> None:
-        """Break off the connections of some peers."""
+        """Abort the connections of matching peers."""
         with self._lock:
             found = [entry for entry, peer in self._peers.items() if is_revoked(peer)]
         for connection in found:
@@ -62,9 +59,9 @@ class RoleContext(ssl.SSLContext):
     """A context for mutual TLS.
 
     Attributes:
-        owner: Role of this process.
-        roles: Which peers are let in.
-        connections: Where those that were are remembered; asyncio's are by `Identity.watch`.
+        owner: The role of this process.
+        roles: The accepted peer roles.
+        connections: Registers accepted sockets; `Identity.watch` registers asyncio streams.
         check_time: Set by `check_times_by`.
     """
 
@@ -74,7 +71,7 @@ class RoleContext(ssl.SSLContext):
     check_time: CheckTime | None = None
 
     def check_times_by(self, check: CheckTime) -> None:
-        """Have a function judge the dates in certificates; OpenSSL still checks all the rest."""
+        """Replace OpenSSL's check of certificate dates with a function."""
         self.check_time = check
         self.verify_flags |= _NO_CHECK_TIME
 
@@ -94,10 +91,10 @@ class _CheckedObject(ssl.SSLObject):
 
 
 def make_context(roles: Collection[Role], connections: Connections, *, server: bool) -> RoleContext:
-    """Return a context without keys for one end of connections.
+    """Return a client or server context without keys.
 
-    Host names are not compared: workers move between addresses, and the name in the certificate
-    says who they are. Sessions are not resumed, since that would leave out the checks.
+    Host names are not verified, because workers change addresses and the certificate's name
+    identifies them. Session resumption is disabled, because it would skip the checks.
     """
     context = RoleContext(ssl.PROTOCOL_TLS_SERVER if server else ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
@@ -114,7 +111,7 @@ def make_context(roles: Collection[Role], connections: Connections, *, server: b
 
 
 def peer_of(connection: ssl.SSLObject | ssl.SSLSocket) -> Peer:
-    """Return who is at the other end of a connection, made with a context of an `Identity`."""
+    """Return the peer of a connection that uses an `Identity`'s context."""
     peer = Peer.from_tls(connection.getpeercert() or {})
     assert peer is not None, "the handshake lets nobody in without a name"
     return peer

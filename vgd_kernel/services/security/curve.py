@@ -1,7 +1,7 @@
-"""CURVE keys of pyzmq, derived from the private key of an identity.
+"""Derives pyzmq's CURVE keys from an identity's private key.
 
-One secret serves both TLS and CURVE: the CURVE key comes from it by HKDF (RFC 5869), so it need not
-be kept, and whoever has the certificate knows its public half, since it stands in there.
+The CURVE key is derived with HKDF (RFC 5869), so it need not be stored. Its public half is included
+in the certificate.
 """
 
 from __future__ import annotations

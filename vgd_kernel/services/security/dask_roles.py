@@ -1,13 +1,10 @@
-"""Roles on Dask's connections: a worker's certificate cannot act as a client.
+"""Enforces roles on Dask connections, so that a worker's certificate cannot act as a client.
 
-For Dask any valid certificate may do everything, which is to run code on every machine. What a
-peer asks is the ``op`` of its messages, so those are compared with its role. The place is the TLS
-backend of Dask's own registry: it alone sees a connection before the first message is unpacked.
-That matters since every message may hold pickles, in other words code; from a worker the scheduler
-takes none.
+In Dask, any valid certificate can run code on every machine. This module checks the ``op`` of each
+message against the peer's role. It replaces Dask's TLS backend, the only place that sees a message
+before it is unpacked. Any message may contain pickles, so the scheduler accepts none from a worker.
 
-Between workers results travel as pickles, so a worker trusts those whose results it takes, as with
-any Dask cluster.
+Workers exchange results as pickles, so they still trust each other, as in any Dask cluster.
 """
 
 from __future__ import annotations
@@ -54,7 +51,7 @@ WORKER_TO_SCHEDULER = frozenset(
         "request-refresh-who-has", "steal-response", "close-stream",
     }
 )  # fmt: skip
-"""What `distributed.Worker` asks of its scheduler, but for what changes other workers."""
+"""The operations that `distributed.Worker` sends, except those that affect other workers."""
 
 WORKER_TO_WORKER = frozenset({"get_data", "shuffle_receive", "close"})
 """Results of tasks; nothing that runs code."""
@@ -64,22 +61,21 @@ _PICKLED = b"__Pickled__"
 
 
 def may_ask(sender: Role, receiver: Role, op: str) -> bool:
-    """Tell whether one role may ask something of another."""
+    """Return whether one role may send an operation to another."""
     if sender != "worker":
         return op != "register-worker"
     return op in (WORKER_TO_SCHEDULER if receiver == "server" else WORKER_TO_WORKER)
 
 
 class RoleComm(TLS):
-    """A connection whose messages are compared with the roles of both ends.
+    """A Dask connection that checks each message against the roles of both sides.
 
-    One with a context that is not of an `Identity` is as Dask has it.
+    It behaves like a plain TLS connection unless its context comes from an `Identity`.
     """
 
     stream: Any
 
     def __init__(self, stream: Any, *arguments: Any, **options: Any) -> None:
-        """Take an open TLS stream; see ``distributed.comm.tcp.TCP``."""
         super().__init__(stream, *arguments, **options)
         context = stream.socket.context
         self._guarded = isinstance(context, RoleContext)
@@ -91,8 +87,7 @@ class RoleComm(TLS):
         """Return the next message.
 
         Raises:
-            CommClosedError: The connection is closed; also when the peer asked what its role may
-                not, after it was told so.
+            CommClosedError: The connection is closed, or the peer sent a forbidden operation.
         """
         if not self._guarded:
             return await super().read(deserializers)
@@ -112,7 +107,7 @@ class RoleComm(TLS):
         """Send a message.
 
         Raises:
-            CommClosedError: The connection is closed, or somebody poses as the scheduler.
+            CommClosedError: The connection is closed, or the peer is impersonating the scheduler.
         """
         if self._guarded and self._peer.role != "server":
             for op in _TO_SCHEDULER_ALONE.intersection(_ops(msg)):
@@ -135,12 +130,12 @@ class RoleComm(TLS):
             self.stream, self._closed = None, True
             convert_stream_closed_error(self, error)
             raise
-        except BaseException:  # nobody knows what was read: the stream cannot be used again
+        except BaseException:  # a partial read leaves the stream unusable
             self.abort()
             raise
 
     async def _refuse(self, op: str) -> NoReturn:
-        """Tell the peer in the way that its side of Dask reads, and close."""
+        """Send an error in the form that the peer's Dask expects, and close."""
         role = "worker" if op == "register-worker" else "client"
         text = (
             f"the {self._peer} is not allowed to {op}: this requires the role {role}. Create an "
@@ -196,7 +191,7 @@ def dask_security(identity: Identity) -> Any:
 
 
 def has_roles(security: Any) -> bool:
-    """Tell whether a worker's connections have roles, so that its tasks cannot be clients."""
+    """Return whether a worker's connections have roles, so its tasks cannot be clients."""
     return isinstance(security, _RoleSecurity)
 
 

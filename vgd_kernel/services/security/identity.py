@@ -1,7 +1,7 @@
-"""The identity of a process: a folder with a private key and what an authority says about it.
+"""A process's TLS identity: a folder with its private key, certificate and revocation list.
 
-Certificate and revocation list may be replaced while everything runs: contexts that were handed out
-take the new ones, the private key (and so the CURVE key) stays.
+The certificate and revocation list can be replaced at run time, and existing contexts pick up the
+new ones. The private key, and so the CURVE key, stays the same.
 """
 
 from __future__ import annotations
@@ -46,22 +46,22 @@ KEY, CERTIFICATE, AUTHORITY, REVOKED = FILES = (
 )
 
 DOORS = "doors"
-"""File beside them: where servers renew certificates, a ``host:port`` on each line."""
+"""The file that lists the enrollment endpoints for renewal, one ``host:port`` per line."""
 
 MOST_DOORS = 8
 
 
 class Identity:
-    """Who this process is, and whom it believes.
+    """This process's credentials, and the authority that it trusts.
 
     Attributes:
-        folder: Where it is kept.
-        key: Private key.
-        certificate: What the authority says about us.
-        authority: Certificate of the authority.
-        revoked: Certificates that the authority has taken back.
-        peer: Our own name and role.
-        curve: Keys for pyzmq; their public half stands in the certificate.
+        folder: The identity's folder.
+        key: The private key.
+        certificate: This process's certificate.
+        authority: The authority's certificate.
+        revoked: The revocation list.
+        peer: This process's name and role.
+        curve: Keys for pyzmq; the public one is in the certificate.
     """
 
     key: EllipticCurvePrivateKey
@@ -97,12 +97,12 @@ class Identity:
 
     @property
     def is_revoked(self) -> bool:
-        """Whether the authority has taken our certificate back."""
+        """Whether this certificate was revoked."""
         return self._is_revoked(self.certificate.serial_number)
 
     @property
     def problem(self) -> str:
-        """Why nobody will talk to us, with what to do; empty when there is no reason."""
+        """Why peers would reject this certificate, with advice; empty if it is valid."""
         mend = "Run `vgd ca token` on the server's machine, and join again with the new token."
         if self.is_revoked:
             return f"the certificate of the {self.peer} was revoked. {mend}"
@@ -134,19 +134,19 @@ class Identity:
 
     @property
     def due_s(self) -> float:
-        """Wall-clock time when a new certificate should be asked for: after half its life."""
+        """The wall-clock time when renewal is due, at half the certificate's lifetime."""
         return half_life_s(self.certificate)
 
     @property
     def doors(self) -> list[str]:
-        """Where servers renew certificates, ``host:port``; the one that was named last first."""
+        """The enrollment endpoints as ``host:port``, most recently recorded first."""
         try:
             return (self.folder / DOORS).read_text("utf-8", "replace").split()
         except OSError:
             return []
 
     def note_doors(self, addresses: Iterable[str]) -> None:
-        """Remember where servers renew certificates; a full disk keeps those of before."""
+        """Record enrollment endpoints; if the write fails, the old list stays."""
         before = self.doors
         doors = list(dict.fromkeys([*filter(None, addresses), *before]))[:MOST_DOORS]
         if doors != before:
@@ -154,14 +154,12 @@ class Identity:
                 write_private(self.folder / DOORS, "\n".join(doors).encode())
 
     def require(self, role: Role, *, may_be_expired: bool = False) -> None:
-        """Refuse to be used by a process that needs another role, or a valid certificate.
+        """Check that the identity has a role and a valid certificate.
 
-        Args:
-            role: What the process is.
-            may_be_expired: It can work without others until its certificate is renewed.
+        ``may_be_expired`` is for a process that can run offline until its certificate is renewed.
 
         Raises:
-            PlatformError: Says what to do.
+            PlatformError: The check failed; the message says what to do.
         """
         if self.role != role:
             raise PlatformError(
@@ -177,11 +175,11 @@ class Identity:
         return to_pem(make_request(self.key))
 
     def server_context(self, *roles: Role) -> RoleContext:
-        """Return a context for a listener that lets in peers of these roles."""
+        """Return a listener context that accepts peers with these roles."""
         return self._context(roles, server=True)
 
     def open_context(self) -> ssl.SSLContext:
-        """Return a context for a listener that lets in anybody and asks for no certificate."""
+        """Return a listener context that requires no client certificate."""
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.minimum_version = ssl.TLSVersion.TLSv1_3
         self._equip(context)
@@ -193,11 +191,11 @@ class Identity:
         return self._context(roles, server=False)
 
     def mesh_context(self, *, server: bool) -> RoleContext:
-        """Return a context for the mesh, where workers without a server outlast their certificates.
+        """Return a context for the mesh, with a grace period for expired certificates.
 
-        A worker that no server has renewed in time takes another's expired certificate for as long
-        as a server would renew it, so that their tables go on merging. It takes none that had
-        expired before its own certificate or its revocation list was made: a list leaves those out.
+        A worker that is overdue for renewal accepts another worker's expired certificate for as
+        long as a server would renew it, so that their tables keep merging. It rejects any that
+        expired before its own certificate or revocation list was issued, because lists omit those.
         """
         return self._context(("worker", "server"), server=server, grace=self.role == "worker")
 
@@ -232,10 +230,10 @@ class Identity:
         context.load_verify_locations(self.folder / REVOKED)
 
     def watch(self, writer: asyncio.StreamWriter) -> tuple[Peer, bytes]:
-        """Break a connection off when its peer is revoked.
+        """Register a connection to be aborted if its peer is revoked.
 
         Returns:
-            Who that is, and the public CURVE key in its certificate.
+            The peer, and the public CURVE key in its certificate.
         """
         connection = writer.get_extra_info("ssl_object")
         peer = peer_of(connection)
@@ -244,15 +242,14 @@ class Identity:
         return peer, curve_key_of(certificate)
 
     def cut(self, names: Collection[str]) -> None:
-        """Break off the connections of peers by their names.
+        """Abort the connections of peers by name.
 
-        A connection may be older than the certificate that was revoked: then its number says
-        nothing.
+        A connection may predate the revoked certificate, so serial numbers are not enough.
         """
         self._connections.cut(lambda peer: peer.name in names)
 
     def take(self, *, certificate: bytes = b"", revoked: bytes = b"") -> None:
-        """Take a new certificate or revocation list (PEM) in place of the old one.
+        """Install a new PEM certificate or revocation list.
 
         Raises:
             PeerError: It is not from our authority, or not for our key.
@@ -274,7 +271,7 @@ class Identity:
         self.refresh()
 
     def refresh(self) -> bool:
-        """Take up files that were changed; tell whether any was. Break off who is revoked now."""
+        """Reload changed files and disconnect revoked peers; return whether any changed."""
         seen = self._look()
         if seen == self._seen:
             return False
@@ -286,10 +283,10 @@ class Identity:
         return True
 
     def check(self, certificate: x509.Certificate) -> Peer:
-        """Return who a certificate is for.
+        """Validate a certificate and return its subject.
 
         Raises:
-            PeerError: Our authority did not make it, it has expired, or was revoked.
+            PeerError: It is from another authority, expired or revoked.
         """
         try:
             certificate.verify_directly_issued_by(self.authority)

@@ -1,4 +1,4 @@
-"""What an authority remembers: certificates that it made, and tokens that it gave out."""
+"""The certificate authority's record of issued certificates and enrollment tokens."""
 
 from __future__ import annotations
 
@@ -12,22 +12,22 @@ import msgspec
 from vgd_kernel.services.security.names import Peer, Role
 
 GRACE_S = 90 * 24 * 3600.0
-"""How long after its end a worker's certificate can still be renewed, and so has to be revocable: a
-device may be switched off for a season."""
+"""How long after expiry a worker's certificate can be renewed, and so must stay revocable. A device
+may be switched off for a season."""
 
 
 @dataclass(frozen=True, slots=True)
 class Issued:
-    """A certificate; times are wall-clock seconds.
+    """An issued certificate; times are wall-clock seconds.
 
     Attributes:
-        name: Whom it is for.
-        role: What the owner may do.
-        serial: Its number, hexadecimal.
-        hosts: Host names and addresses in it.
-        issued_s: When it was made.
-        expires_s: When it ends.
-        revoked_s: When it was taken back, None when it was not.
+        name: Its subject's name.
+        role: Its subject's role.
+        serial: Its serial number, in hexadecimal.
+        hosts: Its host names and addresses.
+        issued_s: The time of issue.
+        expires_s: The time of expiry.
+        revoked_s: The time of revocation, or None.
         key: SHA-256 of its public key; empty in ledgers of older versions.
     """
 
@@ -49,15 +49,15 @@ class Issued:
 
 @dataclass(frozen=True, slots=True)
 class Invitation:
-    """A token that was given out.
+    """An enrollment token.
 
     Attributes:
-        digest: SHA-256 of its secret; the secret itself is kept nowhere.
-        name: Whom the certificate will be for; with `uses`, the prefix of their names.
-        role: What the owner may do.
-        expires_s: When it ends.
-        uses: How many workers a shared token admits; None for the token of one name.
-        keys: SHA-256 of each admitted public key, by which a retry is recognized.
+        digest: SHA-256 of its secret, which is not stored.
+        name: The name for the certificate; with `uses`, the prefix of the names.
+        role: The role for the certificate.
+        expires_s: The time of expiry.
+        uses: How many workers a shared token admits; None for a single-name token.
+        keys: SHA-256 of each admitted public key, for recognizing retries.
     """
 
     digest: str
@@ -86,7 +86,7 @@ class Invitation:
 
 @dataclass(frozen=True, slots=True)
 class Ledger:
-    """All of it."""
+    """An immutable record of one domain's certificates and tokens."""
 
     domain: str
     issued: tuple[Issued, ...] = ()
@@ -95,12 +95,12 @@ class Ledger:
     def with_issued(
         self, peer: Peer, hosts: tuple[str, ...], key: str, *, now: float, until: float
     ) -> Self:
-        """Return the ledger with one more certificate, without those that count no more."""
+        """Return the ledger with a new certificate, and without obsolete ones."""
         entry = Issued(peer.name, peer.role, f"{peer.serial:x}", hosts, now, until, key=key)
         return replace(self, issued=(*self._alive(now), entry))
 
     def with_revoked(self, name: str, now_s: float) -> tuple[Self, int]:
-        """Return the ledger with all certificates and tokens of a name taken back; how many."""
+        """Revoke a name's certificates and tokens; return the new ledger and their number."""
         alive = {entry.serial for entry in self._alive(now_s)}
         issued = tuple(
             replace(entry, revoked_s=now_s)

@@ -1,4 +1,4 @@
-"""Who somebody is: the name and role in a certificate.
+"""Peer names and roles in certificates.
 
 The name is a URI in the manner of SPIFFE (https://spiffe.io/docs/latest/spiffe-about):
 ``spiffe://DOMAIN/ROLE/NAME``.
@@ -21,13 +21,13 @@ _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
 
 @dataclass(frozen=True, slots=True)
 class Peer:
-    """What a certificate says about its owner.
+    """The subject of a certificate.
 
     Attributes:
-        domain: Whose names these are; one for each authority.
-        role: What the owner may do.
-        name: Unique in its domain and role.
-        serial: Number of the certificate, for revocation.
+        domain: The trust domain; one per authority.
+        role: Determines what the peer may do.
+        name: Unique within its domain and role.
+        serial: The certificate's serial number, for revocation.
     """
 
     domain: str
@@ -37,7 +37,7 @@ class Peer:
 
     @property
     def uri(self) -> str:
-        """The name as it stands in the certificate."""
+        """The SPIFFE URI in the certificate."""
         return f"spiffe://{self.domain}/{self.role}/{self.name}"
 
     def __str__(self) -> str:
@@ -46,7 +46,7 @@ class Peer:
 
     @classmethod
     def from_uri(cls, uri: str, serial: int = 0) -> Self | None:
-        """Read a name; None when it is not one of ours."""
+        """Parse a SPIFFE URI; None if it is not a VGD name."""
         scheme, _, path = uri.partition("://")
         domain, role, name = (*path.split("/"), "", "", "")[:3]
         if scheme != "spiffe" or role not in ROLES or uri.count("/") != 4:
@@ -55,7 +55,7 @@ class Peer:
 
     @classmethod
     def from_tls(cls, certificate: Mapping[str, Any]) -> Self | None:
-        """Read what ``getpeercert()`` returns; None when there is no name of ours in it."""
+        """Parse the result of ``getpeercert()``; None if it has no VGD name."""
         serial = int(certificate.get("serialNumber", "0"), 16)
         for kind, text in certificate.get("subjectAltName", ()):
             if kind == "URI" and (peer := cls.from_uri(text, serial)) is not None:
@@ -64,10 +64,10 @@ class Peer:
 
 
 def check_name(text: str) -> str:
-    """Return a name that may stand in a certificate.
+    """Validate a name for use in a certificate, and return it.
 
     Raises:
-        PlatformError: It may not.
+        PlatformError: It is invalid.
     """
     if not _NAME.fullmatch(text):
         raise PlatformError(

@@ -1,4 +1,4 @@
-"""Why a TLS connection failed, in words, with what to do."""
+"""Explains failed TLS handshakes in plain language."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _THEIRS = {
     "issuer": "its certificate is from another authority",
     "self-signed": "its certificate is from another authority",
 }
-"""What OpenSSL's `verify_message` contains, when we refuse the other side."""
+"""Explanations by OpenSSL's `verify_message`, for when this side rejects the peer."""
 
 _OURS = {
     "ALERT_CERTIFICATE_EXPIRED": (
@@ -31,15 +31,11 @@ _OURS = {
     "CERTIFICATE_REQUIRED": "it requires a certificate, but none was presented",
     "WRONG_VERSION_NUMBER": "it does not use TLS",
 }
-"""What the name of OpenSSL's reason contains, when the other side refuses us."""
+"""Explanations by OpenSSL's reason name, for when the peer rejects this side."""
 
 
 def tls_reason(error: BaseException) -> str:
-    """Return why a connection failed when it was for TLS, else an empty text.
-
-    Args:
-        error: What was raised; its causes are looked at, too.
-    """
+    """Explain the TLS failure in an error or its causes; empty if there is none."""
     found: BaseException | None = error
     while found is not None and not isinstance(found, ssl.SSLError):
         # tornado keeps what ended a stream in `real_error`
@@ -67,12 +63,10 @@ class HandshakeLog(logging.Filter):
     """
 
     def __init__(self) -> None:
-        """Begin with nothing logged."""
         super().__init__()
         self._logged_s: dict[tuple[str, str], float] = {}
 
     def filter(self, record: logging.LogRecord) -> bool:
-        """Return whether a record is logged."""
         if not str(record.msg).startswith("SSL Error on") or not isinstance(record.args, tuple):
             return True
         *_, peer, error = record.args

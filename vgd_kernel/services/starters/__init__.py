@@ -1,8 +1,8 @@
-"""Starter flows: complete flows that a person chooses on an empty document or in the launcher.
+"""Starter flows: complete examples that users pick on an empty canvas or in the launcher.
 
-Each is a YAML file in this folder; its name, without the number that orders it, is the starter's.
-`Starter` says what it holds. The data are those that dependencies ship, and are written beside the
-flow as ordinary files, so that a person sees where their own go.
+Each is a YAML file in this folder (see `Starter`), named after the starter with a number that
+orders it. Sample data comes from dependencies and is written next to the flow as ordinary files, so
+that users see where their own data goes.
 """
 
 from __future__ import annotations
@@ -21,24 +21,24 @@ from pydantic import BaseModel, ConfigDict
 from vgd_kernel.model.registry import Registry
 
 FOLDER = "starter-data"
-"""Where the files of all starters lie, beside the flow."""
+"""The folder next to the flow that holds the files of all starters."""
 
 
 class Starter(BaseModel):
-    """One starter.
+    """One starter flow.
 
     Attributes:
-        title: For its card, and the label of its tab.
-        summary: What a person will see.
-        icon: One of the canvas.
-        panel: The panel that opens with it; empty: none.
-        needs: What it needs beside libraries, such as a model.
+        title: The title of its card, and the label of its tab.
+        summary: What the user will see.
+        icon: The name of a canvas icon.
+        panel: The panel that opens with it, if any.
+        needs: Its requirements besides libraries, such as a model.
         extra: The extra of visualgriddev that it needs.
-        modules: Modules by which that extra is known to be installed.
+        modules: Modules whose presence shows that the extra is installed.
         datasets: Plotly's data sets that it reads, as ``NAME.csv``.
         manuals: Packages whose descriptions it reads, as ``manuals/NAME.md``.
-        notebooks: By file name, the cells: the first is Markdown, the second has the parameters.
-        nodes: Entries without their tab, and without the fields that a new node has anyway.
+        notebooks: Cells by file name; the first is Markdown, the second has the parameters.
+        nodes: Entries without their tab and without default fields.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -56,7 +56,7 @@ class Starter(BaseModel):
     nodes: list[dict[str, Any]]
 
     def card(self) -> dict[str, str]:
-        """Return what a person chooses by; ``install`` is the command that is lacking here."""
+        """Return the card's fields; ``install`` is the command for a missing extra."""
         is_lacking = any(find_spec(module) is None for module in self.modules)
         return {
             **self.model_dump(include={"title", "summary", "icon", "panel", "needs"}),
@@ -77,7 +77,7 @@ class Starter(BaseModel):
         return entries
 
     def files(self) -> dict[str, str]:
-        """Return the texts of its files, by their paths from the flow's folder."""
+        """Return the contents of its files, by path relative to the flow's folder."""
         files = {f"{name}.csv": _dataset(name) for name in self.datasets}
         files |= {f"manuals/{name}.md": _description(name) for name in self.manuals}
         files |= {name: _notebook(cells) for name, cells in self.notebooks.items()}

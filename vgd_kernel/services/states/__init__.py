@@ -1,1 +1,1 @@
-"""State folders and the folders that they belong to: found again after a move, offered, taken."""
+"""Matches state folders to their project folders, including after a move."""

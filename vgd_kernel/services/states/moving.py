@@ -1,7 +1,7 @@
-"""Lets a state folder follow its folder: at the start of a server, or when somebody says so.
+"""Reattaches a state folder to a moved project folder, at server start or on request.
 
-The state folder is renamed after the folder's new path, so one of several servers gets it and a
-crash loses nothing: paths are corrected before, and correcting them again changes nothing.
+The state folder is renamed after the new path, so only one of several servers gets it. A crash
+loses nothing, because stored paths are corrected first and the correction is idempotent.
 """
 
 from __future__ import annotations
@@ -31,30 +31,30 @@ from vgd_kernel.system.files import CAN_MOVE_OPEN_FILES, locked
 from vgd_kernel.system.sqlite import Database, lock
 
 MOST_OFFERED = 3
-"""So many lines are read; the command lists all."""
+"""Maximum candidates to log; ``vgd state list`` shows all."""
 
 logger = logging.getLogger(__name__)
 
 
 class StateError(PlatformError):
-    """A state folder cannot be taken."""
+    """A state folder cannot be adopted."""
 
 
 def settle(state: Path, folder: Path, revisions: Path) -> None:
-    """Have a folder's state where a server will look for it, before that opens it.
+    """Prepare a folder's state before the server opens it.
 
-    State of a folder that was moved here is taken; what may be meant, too, is offered in the log.
+    If the folder was moved here, its state is adopted; uncertain candidates are logged.
 
     Args:
-        state: The state folder; nothing may be there yet.
-        folder: Whose it is to be.
-        revisions: The file of the revisions of flow files, which knows them by their paths.
+        state: The state folder, which may not exist yet.
+        folder: The project folder.
+        revisions: The revision database, which identifies flow files by path.
 
     Raises:
         PlatformError: A file cannot be read or written.
     """
     folder = folder.resolve()
-    # a state folder that somebody has named belongs to whichever folder names it
+    # an explicitly configured state folder belongs to whichever folder configures it
     by_name = state.name == name_of_state(folder)
     with _alone(state.parent if by_name else state):
         if read_state(state) is None and by_name:
@@ -67,16 +67,10 @@ def settle(state: Path, folder: Path, revisions: Path) -> None:
 
 
 def take(name: str, state: Path, folder: Path, revisions: Path) -> KeptState:
-    """Give a folder the state folder of a name; the one that it has is set aside.
-
-    Args:
-        name: Of a state folder beside the folder's own.
-        state: See `settle`.
-        folder: See `settle`.
-        revisions: See `settle`.
+    """Adopt the state folder ``name`` for a folder, renaming its current one; see `settle`.
 
     Raises:
-        StateError: There is none of this name, or somebody uses it.
+        StateError: There is none with this name, or it is in use.
     """
     folder = folder.resolve()
     with _alone(state.parent):
@@ -99,7 +93,7 @@ def take(name: str, state: Path, folder: Path, revisions: Path) -> KeptState:
 
 
 def look_around(state: Path, folder: Path, revisions: Path) -> list[KeptState]:
-    """Return the state folders beside one in which something is kept; see `settle`."""
+    """Return the non-empty state folders next to ``state``; see `settle`."""
     files: tuple[str, ...] = ()
     if revisions.exists():
         with contextlib.closing(RevisionStore(revisions)) as store:
@@ -108,7 +102,7 @@ def look_around(state: Path, folder: Path, revisions: Path) -> list[KeptState]:
 
 
 def _look_for(state: Path, folder: Path, revisions: Path) -> None:
-    """Take the state that is certain to belong to a folder; name others that may."""
+    """Adopt the state that certainly belongs to a folder, or else log the candidates."""
     others = [each for each in look_around(state, folder, revisions) if each.path != state]
     standings = [(each.standing(folder), each) for each in others]
     best = max((standing for standing, _ in standings), default=Standing.USED)
@@ -127,7 +121,7 @@ def _look_for(state: Path, folder: Path, revisions: Path) -> None:
         each
         for standing, each in standings
         if standing is not Standing.USED and not each.origin.set_aside
-        # of a folder that nobody noted, only files can tell that it is this one
+        # without a recorded origin, only the files can identify the folder
         if each.origin.path or each.resembles(folder)
     ]
     for each in offered[:MOST_OFFERED]:
@@ -158,7 +152,7 @@ def _look_for(state: Path, folder: Path, revisions: Path) -> None:
 
 @contextlib.contextmanager
 def _alone(folder: Path) -> Iterator[None]:
-    """Let no other server look for state in a folder meanwhile."""
+    """Lock a folder against other servers that are looking for state."""
     with locked(folder / "moving.lock"):
         yield
 
@@ -212,7 +206,8 @@ def _correct(state: Path, before: Path, after: Path, revisions: Path) -> None:
 
 def correct_runs(state: Path, before: Path, after: Path) -> None:
     """Correct the paths of runs below a folder that has moved; no server may use the state."""
-    if not (state / DATABASE).exists() or is_replica(state):  # that one changes by the log alone
+    # a replica changes only through the log
+    if not (state / DATABASE).exists() or is_replica(state):
         return
     with contextlib.closing(Database(state / DATABASE, MIGRATIONS)) as database:
         rows = database.read(

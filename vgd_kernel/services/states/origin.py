@@ -1,8 +1,8 @@
-"""What a state folder remembers of the folder that it belongs to.
+"""Records the project folder that a state folder belongs to.
 
-The name of a state folder holds a hash of that folder's path, which nobody can read back. So each
-server notes the path beside its state, with what tells the folder after a move: its number in the
-file system, which a rename keeps, and names of files in it, which a backup keeps.
+A state folder's name contains only a hash of that folder's path. So each server records the path,
+along with two things that identify the folder after a move: its inode, which survives a rename, and
+some file names, which survive a backup.
 """
 
 from __future__ import annotations
@@ -19,19 +19,19 @@ from vgd_kernel.system.files import write_private
 FILE = "folder.json"
 
 MOST_NAMES = 50
-"""So many names tell a folder from others; a folder may hold many thousands."""
+"""The number of file names to record; a folder may hold many thousands."""
 
 
 @dataclass(frozen=True, slots=True)
 class Origin:
-    """The folder of a state folder, as it was when a server last started there.
+    """A state folder's project folder, as of the last server start.
 
     Attributes:
-        path: Of the folder; empty: not known.
-        device: The file system that it lies on.
-        inode: Its number there; the next folder may get it when this one is gone.
-        names: Of some files in it.
-        set_aside: Another state took the place of this one; it is taken back by name alone.
+        path: Its path; empty if unknown.
+        device: The device number of its file system.
+        inode: Its inode, which may be reused after it is deleted.
+        names: The names of some of its files.
+        set_aside: Whether another state replaced this one, so it is adopted only by name.
     """
 
     path: str = ""
@@ -41,13 +41,13 @@ class Origin:
     set_aside: bool = False
 
     def is_object(self, folder: Path) -> bool:
-        """Tell whether a folder is the same one for the file system."""
+        """Return whether a folder has the recorded device and inode."""
         status = folder.stat()
         return self.inode != 0 and (self.device, self.inode) == (status.st_dev, status.st_ino)
 
 
 def describe(folder: Path) -> Origin:
-    """Return what tells a folder from others."""
+    """Return the identifying details of a folder."""
     status = folder.stat()
     visible = (each.name for each in folder.iterdir() if not each.name.startswith("."))
     names = tuple(itertools.islice(visible, MOST_NAMES))
@@ -55,7 +55,7 @@ def describe(folder: Path) -> Origin:
 
 
 def read_origin(state: Path) -> Origin:
-    """Return what a state folder remembers; one of before remembers nothing."""
+    """Return a state folder's recorded origin; empty for those of older releases."""
     try:
         fields = json.loads((state / FILE).read_text(encoding="utf-8"))
         return Origin(**{**fields, "names": tuple(fields["names"])})
@@ -64,7 +64,7 @@ def read_origin(state: Path) -> Origin:
 
 
 def write_origin(state: Path, origin: Origin) -> None:
-    """Have a state folder remember its folder."""
+    """Record a state folder's origin."""
     if origin != read_origin(state):
         write_private(state / FILE, json.dumps(asdict(origin), ensure_ascii=False).encode())
 
@@ -76,6 +76,6 @@ def name_of_state(folder: Path) -> str:
 
 
 def folder_among(state: Path, files: Iterable[str]) -> str:
-    """Return the folder of a state folder that lies above one of some files; empty: none does."""
+    """Return the ancestor of these files whose hash matches a state folder, or ""."""
     above = (folder for file in files for folder in Path(file).parents)
     return next((str(each) for each in above if name_of_state(each) == state.name), "")

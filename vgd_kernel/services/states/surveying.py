@@ -1,4 +1,4 @@
-"""Which state folders there are, what is in them, and whether they fit a folder."""
+"""Lists state folders, summarizes their contents and rates how well they match a folder."""
 
 from __future__ import annotations
 
@@ -17,32 +17,31 @@ DATABASE = "vgd.sqlite"
 
 
 class Standing(IntEnum):
-    """How a state folder stands to a folder; from `NAMESAKE` on it is certain to be its own."""
+    """How well a state folder matches a folder; `NAMESAKE` and above count as certain."""
 
     USED = 0
-    """It belongs to another folder, which is there."""
+    """It belongs to another folder that still exists."""
     FREE = 1
-    """Its folder is gone, or nobody knows it; little or nothing says that it is this one."""
+    """Its folder is gone or unknown, and little suggests that it is this one."""
     NAMESAKE = 2
     """Its folder is gone; this one has the same name and most of its files."""
     SAME = 3
-    """Its folder is gone; this one is the same object with most of its files, or has runs of its
-    jobs in it."""
+    """Its folder is gone; this one has its inode and most of its files, or runs of its jobs."""
     OWN = 4
-    """It says that it belongs to this folder."""
+    """It records this folder as its origin."""
 
 
 @dataclass(frozen=True, slots=True)
 class KeptState:
-    """A state folder in which something is kept.
+    """A summary of a state folder that has jobs or deployments.
 
     Attributes:
-        path: Where it lies.
+        path: The state folder.
         origin: The folder that it belongs to.
-        jobs: How many jobs it has.
-        deployments: How many deployments.
-        targets: What its jobs run, as paths below its folder.
-        runs: Folders of its jobs' last runs, likewise; their names occur once in the world.
+        jobs: The number of jobs.
+        deployments: The number of deployments.
+        targets: The files that its jobs run, relative to its folder.
+        runs: The relative folders of its latest job runs, whose names are globally unique.
     """
 
     path: Path
@@ -53,25 +52,24 @@ class KeptState:
     runs: tuple[str, ...]
 
     def __str__(self) -> str:
-        """Say what is in it."""
         jobs = f"{self.jobs} job{'s' * (self.jobs != 1)}"
         return f"{jobs} and {self.deployments} deployment{'s' * (self.deployments != 1)}"
 
     def standing(self, folder: Path) -> Standing:
-        """Tell whether it belongs to a folder, whose path is resolved."""
+        """Rate how well it matches a folder, given as a resolved path."""
         if self.origin.set_aside:
             return Standing.FREE
         if self.origin.path == str(folder):
             return Standing.OWN
         if self.is_used():
             return Standing.USED
-        if not self.origin.path:  # it may be somewhere
+        if not self.origin.path:  # its folder may still exist
             return Standing.FREE
         marks = {*self.targets, *self.origin.names}
         present = sum((folder / mark).exists() for mark in marks)
         if any((folder / run).exists() for run in self.runs):
             return Standing.SAME
-        if 2 * present <= len(marks):  # a number alone may be that of a folder that is gone
+        if 2 * present <= len(marks):  # an inode alone may have been reused
             return Standing.FREE
         if self.origin.is_object(folder):
             return Standing.SAME
@@ -79,14 +77,14 @@ class KeptState:
         return Standing.NAMESAKE if is_namesake else Standing.FREE
 
     def resembles(self, folder: Path) -> bool:
-        """Tell whether a folder has something of what the state is about."""
+        """Return whether a folder has any of its job targets or runs."""
         return any((folder / mark).exists() for mark in (*self.targets, *self.runs))
 
     def is_used(self) -> bool:
-        """Tell whether the folder that it belongs to is there and has no other state.
+        """Return whether its folder still exists and has no other state.
 
-        One that was made anew in the place of the folder has none of its files. One that was
-        copied together with its home has the original of this state.
+        A folder that was recreated at the same path has none of its files. If the home directory
+        was copied too, the folder already has the original of this state.
         """
         before = Path(self.origin.path)
         if not self.origin.path or self.origin.set_aside or not before.is_dir():
@@ -98,7 +96,7 @@ class KeptState:
         return not any(self._others(before))
 
     def _others(self, folder: Path) -> Iterator[Path]:
-        """Yield states that lie to a folder as this one does to its copy."""
+        """Yield states at the same relative path under the folder's ancestors."""
         parts = self.path.parts
         for above in folder.parents:
             for length in range(3, len(parts)):  # visualgriddev/servers/NAME and more
@@ -108,13 +106,10 @@ class KeptState:
 
 
 def survey(states: Path, folder: Path, files: tuple[str, ...] = ()) -> list[KeptState]:
-    """Return the state folders in which something is kept, in order of name.
+    """Return the non-empty state folders in ``states``, sorted by name.
 
-    Args:
-        states: Folder that they lie in.
-        folder: One that asks: records of runs in it tell where those ran.
-        files: Paths of files that are known to the user's platform, which may lie in a folder
-            that a state remembers by its hash alone.
+    For states without a recorded origin, run records in ``folder`` and the known paths in ``files``
+    are used to recover it from the hash.
     """
     paths = sorted(each.parent for each in states.glob(f"*/{DATABASE}"))
     read = (_read(path, folder, files) for path in paths)
@@ -122,7 +117,7 @@ def survey(states: Path, folder: Path, files: tuple[str, ...] = ()) -> list[Kept
 
 
 def read_state(path: Path) -> KeptState | None:
-    """Return what is kept in a state folder; None: nothing, or no server can read it."""
+    """Summarize a state folder; None if it is empty or unreadable."""
     try:
         with opened(path / DATABASE, access="rw") as connection:
             jobs = connection.execute("SELECT body FROM scheduled_job").fetchall()

@@ -1,4 +1,4 @@
-"""What survives a restart: one SQLite file with deployments, their journals, jobs and runs."""
+"""The server's persistent store: one SQLite file with deployments, journals, jobs and runs."""
 
 from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.services.store.config import StoreSettings

@@ -10,7 +10,7 @@ from vgd_kernel.model.units.times import Seconds
 
 
 class StoreSettings(BaseModel):
-    """Where and how much is kept."""
+    """The location, retention and replication of the server's state."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 

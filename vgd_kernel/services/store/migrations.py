@@ -1,4 +1,4 @@
-"""The schema of the server's store, as the steps that lead to it.
+"""The schema migrations of the server's store.
 
 The steps of all features form one numbered list, because a file has one version. A new table is one
 more script at the end.
@@ -84,7 +84,7 @@ MIGRATIONS: tuple[str, ...] = (
     ) STRICT;
     """,
     "ALTER TABLE revision ADD COLUMN strict INTEGER NOT NULL DEFAULT 0",
-    # a deployment runs as copies, each with an epoch, a worker and a state of its own
+    # a deployment runs as replicas ("copy"), each with its own epoch, worker and state
     """
     CREATE TABLE copy (
         id TEXT PRIMARY KEY,
@@ -127,7 +127,7 @@ MIGRATIONS: tuple[str, ...] = (
     ALTER TABLE revision ADD COLUMN placement TEXT NOT NULL DEFAULT '{}';
     ALTER TABLE deployment ADD COLUMN replicas TEXT NOT NULL DEFAULT '{}';
     """,
-    # a job is what `JobPlan` says, as JSON, with what is asked by the clock beside it
+    # a job is a `JobPlan` as JSON, with separate columns for its schedule
     """
     CREATE TABLE scheduled_job (
         id TEXT PRIMARY KEY,

@@ -1,4 +1,4 @@
-"""The store as a whole: the database, its tables, and the lock that says whose it is."""
+"""Opens a state folder: its database, its tables and its ownership lock."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.system.sqlite import Database, Sequencer, lock
 
 SEAT = Path("servers", "seat.json")
-"""Lies in the state folder of a server that is one of several."""
+"""A file that exists in the state folder of a replicated server."""
 
 TableT = TypeVar("TableT")
 
@@ -37,7 +37,7 @@ class Store:
         *,
         sequencer: Sequencer | None = None,
     ) -> None:
-        """Open a state folder, made when it is not there.
+        """Open or create a state folder.
 
         Args:
             folder: The state folder.
@@ -72,11 +72,11 @@ class Store:
 
     @property
     def written(self) -> int:
-        """How many transactions were kept; while it stays the same, so does what was read."""
+        """The number of committed transactions; cached reads are valid while it is unchanged."""
         return self._database.written
 
     def cluster_id(self) -> str:
-        """Return what tells this state from that of other servers; made at the first call."""
+        """Return this cluster's unique ID, creating it on the first call."""
         if rows := self._database.read("SELECT id FROM cluster"):
             return str(rows[0][0])
         id = secrets.token_hex(8)
@@ -85,11 +85,11 @@ class Store:
         return id
 
     def sequence_by(self, sequencer: Sequencer | None) -> None:
-        """Commit on several servers from now on; with None, here alone."""
+        """Commit through a sequencer from now on, or only locally with None."""
         self._database.sequence_by(sequencer)
 
     def close(self) -> None:
-        """Close the files and give the folder free."""
+        """Close the database and release the folder."""
         self._database.close()
         self._lock.close()
 
@@ -109,5 +109,5 @@ def _hold(folder: Path) -> sqlite3.Connection:
 
 
 def is_replica(folder: Path) -> bool:
-    """Tell whether a state folder belongs to one of several servers."""
+    """Return whether a state folder belongs to one of several servers."""
     return (folder / SEAT).exists()

@@ -1,1 +1,1 @@
-"""pandas tables in a form in which they can travel to other processes."""
+"""Serializes pandas tables for transfer to other processes."""

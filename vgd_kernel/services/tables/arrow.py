@@ -1,8 +1,7 @@
-"""pandas tables as an Arrow IPC stream, whose big buffers are those of the table: not copied.
+"""Converts pandas tables to and from Arrow IPC streams, without copying large buffers.
 
-Arrow has a form for what pandas and pyarrow know: texts, numbers with holes, times with zones,
-categories, lists and structures of an ``ArrowDtype``. Columns of any Python objects stand beside
-the stream, as they do without Arrow.
+Arrow represents strings, nullable numbers, times with zones, categories, and the lists and structs
+of an ``ArrowDtype``. Columns of other Python objects are sent next to the stream, as without Arrow.
 """
 
 from __future__ import annotations
@@ -28,19 +27,17 @@ _ARROW, _TEXTS_WITH_NAN = "arrow", "object with NaN"
 
 @cache
 def knows_arrow() -> bool:
-    """Tell whether this process can read tables as Arrow; does not import it."""
+    """Return whether pyarrow is installed, without importing it."""
     return find_spec("pyarrow") is not None
 
 
 def to_arrow(value: Any, write: Callable[[Any], Any] = column_apart) -> tuple[list[Any], list[Any]]:
-    """Return a DataFrame or Series as what `take_apart` makes, and the parts of a stream.
+    """Return a DataFrame or Series as `take_apart` does, plus the parts of a stream.
 
-    Args:
-        value: The table.
-        write: Returns what stands for a column that Arrow has no form for.
+    ``write`` encodes the columns that Arrow cannot represent.
 
     Raises:
-        TypeError: It is neither.
+        TypeError: The value is neither.
     """
     arrays: list[Any] = []
     names: list[str] = []
@@ -59,12 +56,9 @@ def to_arrow(value: Any, write: Callable[[Any], Any] = column_apart) -> tuple[li
 def from_arrow(
     parts: list[Any], stream: Sequence[Any], read: Callable[[Any], Any] = column_together
 ) -> Any:
-    """Return the DataFrame or Series of `to_arrow`.
+    """Rebuild a DataFrame or Series from the two results of `to_arrow`.
 
-    Args:
-        parts: The first thing that it returned.
-        stream: The second one; the buffers may have become one or many others.
-        read: Returns the column for what ``write`` made.
+    The stream may have been split differently in transit. ``read`` is the inverse of ``write``.
     """
     import numpy
     import pyarrow
@@ -110,7 +104,7 @@ def _to_array(series: Any) -> tuple[str, Any]:
 
 
 def _to_series(kind: str, array: Any, memory: Any, address: int) -> Any:
-    """Return the column of an array that lies in some memory; NumPy's columns stay there."""
+    """Convert an Arrow array to a Series; NumPy columns are views of ``memory``."""
     import numpy
     import pandas
 
@@ -150,7 +144,7 @@ def _stream(arrays: list[Any], names: list[str]) -> list[Any]:
 
 
 class _Parts:
-    """A file that keeps what is written to it, without copying what is big."""
+    """A file object that collects written buffers without copying large ones."""
 
     closed = False
 
@@ -159,7 +153,6 @@ class _Parts:
         self._small: list[Any] = []
 
     def write(self, data: Any) -> int:
-        """Keep some bytes, or a buffer of Arrow."""
         size = len(data)
         if size < TOGETHER_BYTES:
             self._small.append(data)
@@ -182,4 +175,4 @@ class _Parts:
         """Do nothing: nothing waits."""
 
     def close(self) -> None:
-        """Do nothing: what was written is still wanted."""
+        """Do nothing, because the parts are still needed."""

@@ -1,7 +1,7 @@
-"""pandas tables taken apart into what can travel, and put together again.
+"""Splits pandas tables into serializable columns, and rebuilds them.
 
-Without pyarrow at both ends a table goes as columns of arrays: neither pandas nor Dask bring
-pyarrow along. With it most columns go as an Arrow IPC stream (`arrow`).
+Neither pandas nor Dask depends on pyarrow, so tables are sent as column arrays unless both sides
+have it. If they do, most columns are sent as an Arrow IPC stream (`arrow`).
 """
 
 from __future__ import annotations
@@ -47,14 +47,10 @@ def column_together(column: list[Any]) -> Any:
 
 
 def take_apart(value: Any, write: Callable[[Any], Any] = column_apart) -> list[Any]:
-    """Return a DataFrame or Series as lists, texts and what stands for its columns.
-
-    Args:
-        value: The table.
-        write: Returns what stands for a column (``pandas.Series``), those of the index included.
+    """Split a DataFrame or Series into lists; ``write`` encodes each column and index level.
 
     Raises:
-        TypeError: It is neither.
+        TypeError: The value is neither.
     """
     import pandas
 
@@ -75,12 +71,7 @@ def take_apart(value: Any, write: Callable[[Any], Any] = column_apart) -> list[A
 
 
 def put_together(parts: list[Any], read: Callable[[Any], Any] = column_together) -> Any:
-    """Return the DataFrame or Series that `take_apart` took apart.
-
-    Args:
-        parts: What it returned.
-        read: Returns the column for what stands for it, with memory of its own.
-    """
+    """Rebuild the result of `take_apart`; ``read`` decodes a column into its own memory."""
     import pandas
 
     kind, names, names_of_columns, columns, index, names_of_index, length = parts

@@ -1,1 +1,1 @@
-"""What every process reports about itself: its log, its metrics, and the port that serves them."""
+"""Logs and metrics that every process reports, and the port that serves the metrics."""

@@ -17,7 +17,7 @@ _RECEIVER = re.compile(
 
 
 class TelemetrySettings(BaseModel):
-    """How metrics, logs, traces and alerts leave the platform."""
+    """Export settings for metrics, logs, traces and alerts."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 

@@ -1,4 +1,4 @@
-"""Samples in Prometheus's text format, version 0.0.4."""
+"""Formats metric samples in Prometheus's text format, version 0.0.4."""
 
 from __future__ import annotations
 

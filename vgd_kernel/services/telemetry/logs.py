@@ -1,4 +1,4 @@
-"""Logs as one JSON object per line, for whatever gathers the standard output of processes."""
+"""JSON Lines logging to standard output, for log collectors."""
 
 from __future__ import annotations
 
@@ -26,10 +26,9 @@ _logs_deployments = threading.Event()  # in a text log the flows would drown the
 
 
 class JsonLines(logging.Formatter):
-    """``time``, ``level``, ``logger``, ``text``, and what `about` has added."""
+    """Formats ``time``, ``level``, ``logger``, ``text`` and the fields from `about` as JSON."""
 
     def format(self, record: logging.LogRecord) -> str:
-        """Return a record as one line."""
         line = {
             "time": record.created,
             "level": record.levelname.lower(),
@@ -53,19 +52,19 @@ def fields_of(record: logging.LogRecord) -> Mapping[str, Any]:
 
 
 def json_handler() -> logging.Handler:
-    """Return what writes JSON lines to the standard output."""
+    """Return a handler that writes JSON lines to standard output."""
     handler = logging.StreamHandler(sys.stdout)
     handler.setFormatter(JsonLines())
     return handler
 
 
 def log_deployments(*, on: bool) -> None:
-    """Have the log lines of deployments in the log of this process too, or not."""
+    """Set whether this process's log includes the log lines of deployments."""
     (_logs_deployments.set if on else _logs_deployments.clear)()
 
 
 def log_deployment_line(flow: str, line: Mapping[str, Any]) -> None:
-    """Log a line that the journal of a deployment has got."""
+    """Log a line from a deployment's journal."""
     if _logs_deployments.is_set():
         level = LEVELS.get(line["level"], logging.INFO)
         _deployments.log(level, "%s", line["text"], extra=about({**line, "flow": flow}))

@@ -1,8 +1,8 @@
-"""The one table of metrics; the endpoint, the reference and the dashboards come from it.
+"""Defines all metrics; the endpoint, the reference and the dashboards are generated from it.
 
-It has the metrics of every run and process, and those of the features' ``metrics`` parts.
-Series are labelled by flow and node, never by message or run. Counters that have the label
-``revision`` start at 0 with each revision, also when a copy takes it in place.
+It includes the features' ``metrics`` parts. Series are labeled by flow and node, never by message
+or run. Counters with a ``revision`` label restart at 0 with each revision, even in an in-place
+update.
 """
 
 from __future__ import annotations
@@ -94,6 +94,6 @@ def metric_of(sample_name: str) -> Metric | None:
 
 
 def is_counter(sample_name: str) -> bool:
-    """Tell whether samples of this name only grow."""
+    """Return whether samples with this name only increase."""
     metric = _BY_SAMPLE.get(sample_name)
     return sample_name.endswith("_total") if metric is None else metric.kind != "gauge"

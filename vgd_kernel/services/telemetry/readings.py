@@ -1,6 +1,6 @@
-"""What a process reads of itself and its runs, as plain data, and the samples that are made of it.
+"""Reads a process's resource usage, and converts process and run readings to metric samples.
 
-A reading travels over the link from a worker to its server; it is a tenth of its samples.
+Workers send readings to the server, because a reading is a tenth of the size of its samples.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _BOUNDS = (*(f"{bound:g}" for bound in LATENCY_BOUNDS_S), "+Inf")
 
 
 def read_process(cgroup: Path = CGROUP) -> dict[str, float]:
-    """Return what this process takes and may take, by the name of the metric."""
+    """Return this process's resource usage and limits, by metric name."""
     import psutil  # type: ignore[import-untyped]  # it has no types
 
     machine, resident = psutil.virtual_memory(), psutil.Process().memory_info().rss
@@ -80,7 +80,7 @@ def process_samples(worker: str, values: Mapping[str, float]) -> list[Sample]:
 
 
 def run_samples(labels: Mapping[str, str], reading: Json) -> Iterator[Sample]:
-    """Yield the samples of what the meter of a run has read, with the labels of its copy."""
+    """Yield the samples for a run's meter reading, with its replica's labels."""
     nodes = reading["nodes"].values()
     yield Sample("vgd_copy_counted_seconds", labels, reading["counted_s"])
     yield Sample("vgd_flow_inputs_total", labels, reading["inputs"])

@@ -1,4 +1,4 @@
-"""Samples of one moment, and what their counters grew by since the moment before."""
+"""Snapshots of metric samples, and the increases of counters between snapshots."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from vgd_kernel.services.telemetry.metrics import is_counter
 SeriesKey = tuple[str, frozenset[tuple[str, str]]]
 
 REMEMBERED_S = 600.0
-"""A counter that is missing for no longer goes on from its last value when it comes back."""
+"""A counter that reappears within this time continues from its last value."""
 
 
 class Sample(NamedTuple):
@@ -26,7 +26,7 @@ class Sample(NamedTuple):
 
     @property
     def key(self) -> SeriesKey:
-        """What tells its series from all others."""
+        """The unique identifier of its series."""
         return self.name, frozenset(self.labels.items())
 
 
@@ -35,10 +35,10 @@ class Snapshot:
     """All metrics at one moment. Methods take labels that a series must have.
 
     Attributes:
-        time_s: By the wall clock, which may jump.
-        samples: Counters and buckets are cumulative, as Prometheus has them.
-        elapsed_s: Since the snapshot before, by a clock that does not jump; 0 in the first.
-        increases: Each counter and bucket with what it grew by in that time.
+        time_s: Wall-clock time, which may jump.
+        samples: Counters and buckets are cumulative, as in Prometheus.
+        elapsed_s: Monotonic time since the previous snapshot; 0 in the first.
+        increases: The increase of each counter and bucket in that time.
     """
 
     time_s: float
@@ -64,7 +64,7 @@ class Snapshot:
         return sum(sample.value for sample in samples) if samples else None
 
     def increase(self, name: str, /, **labels: str) -> float:
-        """Return what counters grew by since the snapshot before, in sum."""
+        """Return the total increase of matching counters since the previous snapshot."""
         return sum(sample.value for sample in self._increases.select(name, labels))
 
     def rate(self, name: str, /, **labels: str) -> float:
@@ -72,7 +72,7 @@ class Snapshot:
         return self.increase(name, **labels) / self.elapsed_s if self.elapsed_s else 0.0
 
     def buckets(self, name: str, /, **labels: str) -> dict[float, float]:
-        """Return how many durations of a histogram came since, up to each rising bound."""
+        """Return the increase of a histogram's cumulative buckets, by ascending bound."""
         counts: defaultdict[float, float] = defaultdict(float)
         for sample in self._increases.select(f"{name}_bucket", labels):
             counts[float(sample.labels["le"])] += sample.value
@@ -103,7 +103,7 @@ class _Index:
 
 
 def quantile(share: float, buckets: Mapping[float, float]) -> float | None:
-    """Return what a share (0 to 1) of the values does not exceed, None without values.
+    """Return a quantile (0 to 1) of a histogram, or None if it is empty.
 
     It is interpolated within its bucket, as by Prometheus's ``histogram_quantile``.
 
@@ -133,7 +133,6 @@ class Differences:
     """Turns the counters of successive snapshots into increases."""
 
     def __init__(self) -> None:
-        """Start without a snapshot before."""
         self._last: dict[SeriesKey, tuple[float, float]] = {}
         self._starts: dict[tuple[str, str], float] = {}
         self._now_s = 0.0
@@ -151,7 +150,7 @@ class Differences:
             before, _ = self._last.get(key, (None, 0.0))
             if copy in restarted:
                 before = 0.0
-            elif before is None:  # what it counted before anybody looked is not news
+            elif before is None:  # counts from before the first observation are not an increase
                 is_old = copy in adopted or not elapsed_s or name in _NEVER_FROM_ZERO
                 before = value if is_old else 0.0
             increases.append(Sample(name, labels, value - before if value >= before else value))
@@ -164,7 +163,7 @@ class Differences:
     def _copies(
         self, samples: Sequence[Sample], elapsed_s: float
     ) -> tuple[set[tuple[str, str]], set[tuple[str, str]]]:
-        """Return the copies that began to count since, and those that did long before."""
+        """Return the replicas that just restarted, and new ones that started long ago."""
         restarted, adopted, starts = set(), set(), {}
         for name, labels, counted_s in samples:
             if name == "vgd_copy_counted_seconds":
@@ -179,6 +178,6 @@ class Differences:
 
 
 _LATE_S = 5.0
-"""A copy counts while its nodes start, which may take so long before it is first measured."""
+"""A replica counts while its nodes start, up to this long before its first measurement."""
 
 _NEVER_FROM_ZERO = frozenset({"vgd_copy_starts_total", "vgd_worker_cpu_seconds_total"})

@@ -1,4 +1,4 @@
-"""Compression for the module ``zlib`` of JavaScript functions: at once, and in pieces."""
+"""One-shot and streaming compression for the ``zlib`` module of JavaScript functions."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ _NO_BROTLI = {
     "error": {"message": "Decompression failed", "code": "ERR__ERROR_FORMAT", "errno": -1}
 }
 _FINISH = 4
-"""``Z_FINISH``, the last of the numbers that say how much must come out."""
+"""The flush mode ``Z_FINISH``."""
 
 
 def _damaged(error: zlib.error) -> dict[str, Any]:
@@ -20,14 +20,14 @@ def _damaged(error: zlib.error) -> dict[str, Any]:
 
 
 def _without_time(packed: bytes) -> bytes:
-    """Return what gzip gave with the head that Node.js writes: no time, made on Unix."""
+    """Return gzip data with the header that Node.js writes: no timestamp, and Unix as the OS."""
     return packed[:4] + bytes(4) + packed[8:9] + b"\x03" + packed[10:]
 
 
 def _brotli(name: str, data: bytes, how: Mapping[str, Any]) -> dict[str, Any]:
-    """Compress by Brotli (RFC 7932), or undo it."""
+    """Compress or decompress with Brotli (RFC 7932)."""
     try:
-        import brotli  # only who asks needs it
+        import brotli  # optional, and rarely needed
     except ModuleNotFoundError:
         message = "Brotli is not installed. Run: pip install brotli"
         return {"error": {"message": message, "code": "ERR_FEATURE_UNAVAILABLE_ON_PLATFORM"}}
@@ -45,14 +45,14 @@ def _brotli(name: str, data: bytes, how: Mapping[str, Any]) -> dict[str, Any]:
 
 
 _BROTLI = {"0": 0, "1": 11, "2": 22}
-"""Node.js's numbers of mode, quality and window, with their usual values."""
+"""Node.js's parameter numbers for mode, quality and window, with their defaults."""
 
 _WINDOWS = {"gzip": 31, "gunzip": 31, "deflate": 15, "inflate": 15, "unzip": 47}
-"""Size of the window as zlib wants it, which also says what stands around the data."""
+"""zlib's ``wbits``, which also selects the header and trailer format."""
 
 
 def compression(name: str, data: bytes, how: Mapping[str, Any]) -> dict[str, Any]:
-    """Do what a function of ``zlib`` does; return its ``value`` or the ``error``."""
+    """Run a ``zlib`` function and return its ``value`` or ``error``."""
     if name == "crc32":
         return {"value": zlib.crc32(data, how["start"])}
     if name.startswith("brotli"):
@@ -73,10 +73,10 @@ def compression(name: str, data: bytes, how: Mapping[str, Any]) -> dict[str, Any
 
 
 class _Worker(Protocol):
-    """Takes one piece after the other."""
+    """A streaming compressor or decompressor."""
 
     def take(self, data: bytes, flush: int) -> dict[str, Any]:
-        """Return what comes out, as ``value`` or ``error``."""
+        """Process a chunk and return its ``value`` or ``error``."""
 
 
 class _Packer:
@@ -115,7 +115,7 @@ class _Unpacker:
 
 
 class _Whole:
-    """Brotli, whose pieces are kept until the last one is there."""
+    """A Brotli stream, which buffers its chunks until the last one."""
 
     def __init__(self, name: str, how: Mapping[str, Any]) -> None:
         self._name, self._how, self._all = name, how, b""
@@ -126,23 +126,17 @@ class _Whole:
 
 
 class Compressions:
-    """What the streams of one isolate have begun, by their numbers."""
+    """The open compression streams of one isolate, by number."""
 
     def __init__(self) -> None:
-        """Start with none."""
         self._open: dict[int, _Worker] = {}
 
     def take(
         self, number: int, name: str, data: bytes, flush: int | None, how: Mapping[str, Any]
     ) -> dict[str, Any]:
-        """Return what a further piece of a stream gives.
+        """Process a stream's next chunk with the ``zlib`` function ``name``.
 
-        Args:
-            number: Of the stream.
-            name: What it does, as the function of ``zlib``.
-            data: The piece.
-            flush: How much must come out now, by zlib's numbers; None when the stream is over.
-            how: Its options.
+        ``flush`` is a zlib flush mode, or None to close the stream. ``how`` holds its options.
         """
         if flush is None:
             self._open.pop(number, None)

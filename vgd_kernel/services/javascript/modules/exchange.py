@@ -1,4 +1,4 @@
-"""Agreed secrets for the module ``crypto`` of JavaScript functions: Diffie-Hellman."""
+"""Diffie-Hellman and ECDH key exchange for the ``crypto`` module of JavaScript functions."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from vgd_kernel.services.javascript.modules.keys import curve_of, loaded
 
 
 def point(curve: str, private: bytes | None) -> Reply:
-    """Return a private key as a number's bytes and its public point; without one, new ones."""
+    """Return an EC private key and its public point, generating the key if none is given."""
     from cryptography.hazmat.primitives.asymmetric import ec
 
     used = curve_of(curve)
@@ -48,7 +48,7 @@ def converted_point(curve: str, data: bytes, compressed: bool) -> Reply:
 
 
 def agreed_point(curve: str, private: bytes, other: bytes) -> Reply:
-    """Return the secret that a private key and somebody's public point have in common."""
+    """Return the ECDH shared secret of a private key and a peer's public point."""
     from cryptography.hazmat.primitives.asymmetric import ec
 
     own = ec.derive_private_key(int.from_bytes(private), curve_of(curve))
@@ -56,7 +56,7 @@ def agreed_point(curve: str, private: bytes, other: bytes) -> Reply:
 
 
 def agreed_keys(private: str, public: str) -> Reply:
-    """Return the secret that two keys have in common."""
+    """Return the shared secret of two PEM keys."""
     from cryptography.hazmat.primitives.asymmetric import ec
 
     own, other = loaded(private), loaded(public)
@@ -79,7 +79,7 @@ def prime(bits: int) -> Reply:
 
 
 def power(base: bytes, exponent: bytes | None, modulus: bytes) -> Reply:
-    """Return a power by a modulus and its exponent; without one, by a new one."""
+    """Return a modular power and its exponent, which is random if none is given."""
     used = exponent or secrets.token_bytes(len(modulus))
     divisor = int.from_bytes(modulus)
     found = pow(int.from_bytes(base), int.from_bytes(used), divisor)

@@ -1,6 +1,6 @@
-"""Files for the module ``fs`` of JavaScript functions.
+"""File operations for the ``fs`` module of JavaScript functions.
 
-They work with the rights of this process, as in Node-RED; the setting ``code_files`` forbids it.
+They use this process's permissions, as in Node-RED; the ``code_files`` setting disables them.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _FLAGS |= {
     f"{kind[0]}x{kind[1:]}": flags | os.O_EXCL for kind, flags in _FLAGS.items() if kind[0] != "r"
 }
 _CALLS = {"read": "open", "write": "open", "readdir": "scandir", "copy": "copyfile", "rm": "lstat"}
-"""Calls of the system that Node.js names where they are not called as its function."""
+"""The system call that Node.js names in errors, where it differs from the function name."""
 
 
 def _open(path: str, flags: str | int, mode: int) -> int:
@@ -156,7 +156,7 @@ _FILES: dict[str, Callable[..., Any]] = {
 
 
 def files(name: str, *given: Any) -> dict[str, Any]:
-    """Do what a function of ``fs`` does; return its ``value`` or the ``error``."""
+    """Run an ``fs`` function and return its ``value`` or ``error``."""
     try:
         return {"value": _FILES[name](*given)}
     except OSError as error:

@@ -1,7 +1,4 @@
-"""Keys as JSON (JWK) for the module ``crypto`` of JavaScript functions.
-
-Source of the names: RFC 7518, section 6; RFC 8037, section 2.
-"""
+"""JSON Web Key conversion; the names follow RFC 7518, section 6, and RFC 8037, section 2."""
 
 from __future__ import annotations
 
@@ -32,7 +29,7 @@ def _text(value: int | bytes, length: int = 0) -> str:
 
 
 def key_of_jwk(jwk: Mapping[str, str]) -> Reply:
-    """Return the text (PEM) of a key."""
+    """Convert a JWK to PEM."""
     from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa, x25519
 
     key: Any
@@ -68,7 +65,7 @@ def key_of_jwk(jwk: Mapping[str, str]) -> Reply:
 
 
 def jwk_of_key(text: str) -> Reply:
-    """Return a key, given as text (PEM), as JWK."""
+    """Convert a PEM key to a JWK."""
     key = loaded(text)
     private = key if hasattr(key, "private_bytes") else None
     public = key if private is None else key.public_key()

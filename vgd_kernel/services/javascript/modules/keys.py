@@ -15,10 +15,10 @@ _PSS = 6
 
 
 def loaded(text: str, passphrase: str | None = None) -> Any:
-    """Return a key of a text.
+    """Load a key from PEM.
 
     Raises:
-        CipherError: It holds none.
+        CipherError: The string contains no valid key.
     """
     from cryptography import x509
     from cryptography.hazmat.primitives import serialization
@@ -63,7 +63,7 @@ def written(key: Any, type: str, format: str = "pem") -> Any:
 
 
 def _facts(key: Any) -> Reply:
-    """Return what a key object of the module ``crypto`` tells of itself."""
+    """Return the type and details that a ``KeyObject`` reports."""
     public = key.public_key() if hasattr(key, "public_key") else key
     kind = _kind(key)
     details: Reply = {}
@@ -77,7 +77,7 @@ def _facts(key: Any) -> Reply:
 
 
 def converted(text: str, type: str, format: str, passphrase: str | None = None) -> Reply:
-    """Return a key in another form; the type ``public`` gives the public one of a private one."""
+    """Convert a key to another format; the type ``public`` derives the public key."""
     key = loaded(text, passphrase)
     if type == "public":
         key, type = (key.public_key() if hasattr(key, "public_key") else key), "spki"
@@ -171,7 +171,7 @@ def signed(data: bytes, name: str | None, text: str, how: Mapping[str, Any]) -> 
 def verified(
     data: bytes, signature: bytes, name: str | None, text: str, how: Mapping[str, Any]
 ) -> Reply:
-    """Tell whether a signature is that of data."""
+    """Verify a signature."""
     from cryptography.exceptions import InvalidSignature
 
     key = loaded(text, how["passphrase"])

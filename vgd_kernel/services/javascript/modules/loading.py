@@ -1,4 +1,4 @@
-"""Which scripts and Python functions make up each module, and how the two talk to each other."""
+"""Loads the scripts of each Node.js module, and dispatches their calls to Python."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def script(folder: str) -> str:
 
 
 def functions(folder: str) -> Functions:
-    """Return what the scripts of a folder may ask for. An isolate gets nothing else."""
+    """Return the only Python functions that a folder's scripts may call."""
     match folder:
         case "crypto":
             return _CRYPTO

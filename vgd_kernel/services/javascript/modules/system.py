@@ -1,4 +1,4 @@
-"""The module ``os`` of Node.js for function nodes: what machine and system this is."""
+"""Machine and system information for the ``os`` module of JavaScript functions."""
 
 from __future__ import annotations
 
@@ -116,9 +116,9 @@ _SYSTEM: dict[str, Callable[[], Any]] = {
 }
 
 SYSTEM_NAMES = tuple(sorted(_SYSTEM.keys() - {"errno", "signals"}))
-"""Functions of the module; the others are told by ``os.constants``."""
+"""The module's functions; the other entries feed ``os.constants``."""
 
 
 def system(name: str) -> Any:
-    """Return what a function of the module tells."""
+    """Call an ``os`` function."""
     return _SYSTEM[name]()

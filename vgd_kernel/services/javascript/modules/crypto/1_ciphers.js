@@ -35,7 +35,7 @@ const encoded = (found, encoding) =>
   encoding === undefined || encoding === null || encoding === 'buffer'
     ? found
     : found.toString(encoding);
-// Of the streams that these objects are in Node.js, the part that needs no events.
+// The subset of these objects' Node.js stream interface that needs no events.
 class Streamlike {
   #encoding;
   setEncoding(encoding) {
@@ -90,7 +90,7 @@ class Hash extends Streamlike {
 }
 const known = name => ask('digest', name, null, Buffer.alloc(0)) !== null;
 
-// -- ciphers: the host works on all that came so far, and what is new of its answer is handed out -----------
+// Ciphers: Python reprocesses all input so far, and only the new output is returned.
 const told = (found, Kinds = {}) => {
   if (found.code === undefined) return found;
   if (found.code === 'unsupported') throw unsupported(found.message);
@@ -139,7 +139,7 @@ class Cipher {
     if (last && found.tag) this.#tag = found.tag;
     return fresh;
   }
-  // Texts come whole: what is no full character of an encoding waits for more.
+  // An incomplete character is held back until more data arrives.
   #shown(found, encoding, last) {
     if (!encoding || encoding === 'buffer') return found;
     this.#decoder ??= new modules.string_decoder.StringDecoder(encoding);
@@ -207,7 +207,7 @@ class KeyObject {
     return this.type === other.type && Buffer.from(this.#held).equals(Buffer.from(other.#held));
   }
 }
-// Bytes of a key (DER) as text; those of RSA's own form are private when a version stands before the numbers.
+// Convert a DER key to PEM. A PKCS#1 key is private if a version precedes its numbers.
 function pem({ key, type }) {
   const secret = key.indexOf(Buffer.from([2, 1, 0])) === (key[1] > 128 ? (key[1] & 127) + 2 : 2),
     pkcs1 = secret ? 'RSA PRIVATE KEY' : 'RSA PUBLIC KEY';

@@ -3,7 +3,7 @@
 
 const { Buffer, ERRNO, encodingOf, fault, isArrayBuffer, isBytes, later, mustBe, promised, soon } =
   globalThis.__parts;
-// What the host tells of an error of the system becomes what Node.js throws.
+// Convert a system error from Python into the error that Node.js throws.
 function work(kind, ...args) {
   const { value, error } = ask(kind, ...args);
   if (error)
@@ -206,7 +206,7 @@ const fs = {
   promises: {}
 };
 Object.assign(fs, { F_OK: 0, X_OK: 1, W_OK: 2, R_OK: 4 });
-// What is done at once is done later, too: with a callback, and as a promise.
+// Each synchronous function also has a callback form and a promise form.
 for (const [name, call] of Object.entries(sync)) {
   fs[name + 'Sync'] = call;
   fs.promises[name] = async (...args) => call(...args);

@@ -1,8 +1,8 @@
-// Files in pieces.
+// File streams: createReadStream and createWriteStream.
 
-// In pieces, by the module stream, which is there as soon as somebody calls.
+// These use the stream module, which is loaded by the time they are called.
 const { modules } = globalThis.__parts;
-const streams = new WeakMap(); // those of files, to the names of their classes
+const streams = new WeakMap(); // file streams, to their class names
 for (const name of ['ReadStream', 'WriteStream'])
   fs[name] = {
     [name]: class {
@@ -14,7 +14,7 @@ for (const name of ['ReadStream', 'WriteStream'])
       }
     }
   }[name];
-// The file of a stream: opened once the code that runs is through, closed with the stream.
+// A stream's file opens after the current code returns, and closes with the stream.
 const opening = (path, { fd, flags, mode, autoClose = true }) => ({
   construct(done) {
     try {

@@ -22,7 +22,7 @@ class AssertionError extends Error {
 }
 const lines = value =>
   inspect(value, { depth: 1000, compact: false, sorted: true, breakLength: Infinity }).split('\n');
-// Lines that only one has, marked, among those that both have: the longest common part of both.
+// A line diff, based on the longest common subsequence.
 function difference(a, b) {
   const most = Array.from({ length: a.length + 1 }, () => new Array(b.length + 1).fill(0)),
     out = [];

@@ -1,6 +1,6 @@
-// The module stream of Node.js for function nodes: what is written and read in pieces.
-// Source of names, events and errors: Node.js 24, documentation of "Stream". Packages look into `_readableState` and
-// `_writableState`, which therefore hold the state under the names of Node.js.
+// The stream module's base: shared state, errors and destruction. Names, events and errors follow
+// the Node.js 24 documentation of "Stream". Packages inspect `_readableState` and `_writableState`,
+// so these use Node.js's field names.
 
 const { Buffer, fault, isBytes, modules, mustBe, promised } = globalThis.__parts,
   EventEmitter = modules.events,
@@ -10,7 +10,7 @@ const mostOf = objects => (objects ? 16 : 65536);
 const destroyedError = what =>
   fault(Error, 'ERR_STREAM_DESTROYED', 'Cannot call ' + what + ' after a stream was destroyed');
 
-// The old class, which packages inherit by util.inherits: a function.
+// The legacy Stream class; a function, so that packages can extend it with util.inherits.
 function Stream(options) {
   EventEmitter.call(this, options);
 }
@@ -30,7 +30,7 @@ Stream.prototype.pipe = function (target, options) {
   return target;
 };
 
-// -- states, and what both ends have ---------------------------------------------------------------------------
+// State shared by the readable and writable sides.
 const statesOf = stream => [stream._readableState, stream._writableState].filter(Boolean);
 const commonState = (options, end) => {
   const objectMode = Boolean(options.objectMode || options[end + 'ObjectMode']);
@@ -88,7 +88,7 @@ function close(stream, error, call) {
     done(wrong);
   }
 }
-// What went wrong ends a stream; one that stays only tells of it.
+// An error destroys the stream; without autoDestroy, it is only emitted.
 function fail(stream, error, sync = false) {
   if (stream.destroyed) return;
   if (statesOf(stream).some(state => state.autoDestroy)) {
@@ -134,7 +134,7 @@ const ending = {
 };
 const CONSTRUCTED = Symbol('constructed');
 const METHODS = ['read', 'write', 'writev', 'final', 'destroy', 'construct', 'transform', 'flush'];
-// Takes methods from options; a stream that has to be made ready first waits with all that it is given.
+// Takes methods from the options. A stream with `construct` buffers its input until that finishes.
 function begin(stream, options) {
   for (const name of METHODS)
     if (typeof options[name] === 'function') stream['_' + name] = options[name];

@@ -1,6 +1,6 @@
-// What is read.
+// The readable side of streams.
 
-// Makes bytes or text of what is pushed, in the encoding that a reader wants.
+// Convert a pushed chunk to bytes or a string, in the reader's encoding.
 const wrongPiece = value =>
   mustBe('chunk', 'of type string or an instance of Buffer, TypedArray, or DataView', value);
 function pieceOf(state, value, encoding) {

@@ -1,4 +1,4 @@
-// What is written.
+// The writable side of streams.
 
 const nothing = () => {};
 function hand(stream, state, together, count, piece, encoding, call) {
@@ -51,7 +51,7 @@ function written(stream, state, error) {
   if (sync) soon(after);
   else after();
 }
-// Hands on what waited: all at once where a stream takes that.
+// Write the buffered chunks, in one batch if the stream supports it.
 function work(stream, state) {
   if (state.corked || state.working || state.writing || state.destroyed || !state.constructed)
     return;
@@ -71,7 +71,7 @@ function work(stream, state) {
   }
   state.working = false;
 }
-// Tells those who wait that it was in vain.
+// Fail the callbacks of pending writes.
 function drop(state) {
   if (state.writing) return;
   for (const { chunk, callback } of state.buffered.splice(0)) {

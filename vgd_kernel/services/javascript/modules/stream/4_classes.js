@@ -1,4 +1,4 @@
-// The classes, and how one stream is led into another.
+// The stream classes, and pipe.
 
 const piping = {
   pipe(target, options) {
@@ -60,7 +60,7 @@ const piping = {
     for (const one of gone) one.emit('unpipe', this, { cleaned: false });
     return this;
   },
-  // Reads a stream of the old kind.
+  // Wraps a legacy stream.
   wrap(old) {
     let paused = false;
     old.on('data', piece => {
@@ -129,7 +129,7 @@ const Transform = kind(
     Duplex.call(this, options);
     this._readableState.sync = false;
     this._goes = null;
-    // A stream that has a _final of its own tells what is left all the same.
+    // A stream with its own _final still flushes its remaining output.
     this.on('prefinish', () => {
       if (this._final !== flushed) flushed.call(this);
     });
@@ -224,7 +224,7 @@ Readable.from = (values, options) => {
     }
   });
 };
-// These streams as those of the web, which packages have, and the other way round.
+// Conversions to and from web streams.
 Readable.toWeb = stream => globalThis.ReadableStream.from(stream);
 Readable.fromWeb = (stream, options) => Readable.from(stream, { objectMode: false, ...options });
 Writable.toWeb = stream =>

@@ -1,8 +1,8 @@
-// Several streams together: finished, pipeline, compose, and what a stream has in common with arrays.
+// Stream utilities: finished, pipeline, compose, and the array-like methods.
 
 const premature = () => fault(Error, 'ERR_STREAM_PREMATURE_CLOSE', 'Premature close');
 const isStream = value => typeof value?.pipe === 'function' || typeof value?.write === 'function';
-// Calls once a stream has ended, at the sides that are asked for; one that tells of its closing is waited for.
+// Calls back when the requested sides of a stream have ended, waiting for 'close' if it emits that.
 function finished(stream, options, back) {
   if (typeof options === 'function') [options, back] = [{}, options];
   const [reader, writer] = [stream._readableState, stream._writableState];
@@ -62,7 +62,7 @@ const abortError = signal =>
   });
 async function* pieces(stream, { destroyOnReturn = true } = {}) {
   let wake = () => {},
-    state, // undefined while it goes on, then null or an error
+    state, // undefined while running, then null or an error
     failed = false;
   const next = () => wake();
   stream.on('readable', next);
@@ -94,8 +94,8 @@ async function* pieces(stream, { destroyOnReturn = true } = {}) {
   }
 }
 
-// Leads each stage into the next: streams, iterables, and functions that take one and give one. Returns what the last
-// one gives, and what is known when all is through.
+// Pipes each stage into the next: streams, iterables, and functions between iterables. Returns the
+// last stage's output and the final outcome.
 function chain(stages, { end = true, signal } = {}) {
   const streams = new Set(),
     waits = [];
@@ -198,7 +198,7 @@ const promises = {
 finished[promised] = promises.finished;
 pipeline[promised] = promises.pipeline;
 
-// One stream that is written into at its head and read at its end.
+// One duplex stream that writes to the first stage and reads from the last.
 function joined(head, tail) {
   const made = new Duplex({
     objectMode: true,
