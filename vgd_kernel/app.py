@@ -229,8 +229,8 @@ class Platform:
             PlatformError: Another process holds the state folder, or it cannot be read.
         """
         # a process that only runs flows starts without these
-        from vgd_kernel.services.rights.standing import Standing
-        from vgd_kernel.services.states.moving import settle
+        from vgd_kernel.services.rights.job_owners import JobOwners
+        from vgd_kernel.services.states.relocation import settle
         from vgd_kernel.services.store import Store
 
         self.settings, self.root, self.options = settings, root.resolve(), options
@@ -240,7 +240,7 @@ class Platform:
         self.store = Store(folder, sequencer=sequencer)
         self.revisions = open_revisions(settings)
         self.secrets = SecretStore(secrets_folder(settings), installed(), _external(settings))
-        self.standing = Standing(folder, settings.rights)
+        self.standing = JobOwners(folder, settings.rights)
         self.servers: Callable[[], list[dict[str, Any]]] = list
         self._services: dict[type, Any] = {}
         self._hooks: list[Hooks] = [part.setup(self) for part in parts("server")]

@@ -11,7 +11,7 @@ from vgd_kernel.cli.terminal import say
 from vgd_kernel.model.errors import PlatformError
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.states.surveying import KeptState
+    from vgd_kernel.services.states.discovery import StateSummary
 
 NAME = "state"
 HELP = "list the stored jobs and deployments by folder, and reassign them after a folder has moved"
@@ -41,7 +41,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb, and print the resulting list."""
-    from vgd_kernel.services.states.moving import look_around, take
+    from vgd_kernel.services.states.relocation import list_states, take
     from vgd_kernel.settings import read_settings, revisions_file, state_folder
 
     folder = Path(arguments.folder or ".").resolve()
@@ -63,13 +63,13 @@ def run(arguments: argparse.Namespace) -> int:
             "jobs": each.jobs,
             "deployments": each.deployments,
         }
-        for each in look_around(state, folder, revisions)
+        for each in list_states(state, folder, revisions)
     ]
     print_rows(rows, ("name", "folder", "standing", "jobs", "deployments"), as_json=arguments.json)
     return 0
 
 
-def _standing(state: KeptState, as_json: bool) -> str:
+def _standing(state: StateSummary, as_json: bool) -> str:
     if state.origin.set_aside:
         return "set aside" if as_json else "replaced"  # scripts read the JSON value
     if state.is_used():

@@ -47,15 +47,15 @@ def differences(kernel: Software, server: Software) -> Iterator[str]:
     if "version" not in server:
         yield f"an earlier VisualGridDev (here: {kernel['version']})"
     else:
-        ours, theirs = (
+        local, remote = (
             {"VisualGridDev": each["version"], "Python": each["python"], **each["modules"]}
             for each in (kernel, server)
         )
-        for name, version in ours.items():
-            if name not in theirs:
+        for name, version in local.items():
+            if name not in remote:
                 yield f"no {name} (here: {version})"
-            elif theirs[name] != version:
-                yield f"{name} {theirs[name]} (here: {version})"
+            elif remote[name] != version:
+                yield f"{name} {remote[name]} (here: {version})"
     for name in sorted(_types(kernel).keys() - _types(server).keys()):
         yield f'no node type "{name}"'
 
@@ -64,15 +64,15 @@ def misreadings(entries: Iterable[Entry], kernel: Software, server: Software) ->
     """Yield what the server would run differently without reporting an error."""
     our_types, their_types = _types(kernel), _types(server)
     for entry in entries:
-        ours, theirs = our_types.get(entry["type"]), their_types.get(entry["type"])
-        if ours is None or theirs is None or entry.get("d") or "package" in ours | theirs:
+        local, remote = our_types.get(entry["type"]), their_types.get(entry["type"])
+        if local is None or remote is None or entry.get("d") or "package" in local | remote:
             continue  # Node-RED's community nodes have their own checks
         node = f'node "{entry.get("name") or entry["id"]}" ({entry["type"]})'
-        if ours.get("qualified") != theirs.get("qualified"):
-            yield f"it would run {node} as {theirs.get('qualified', 'the built-in type')}"
+        if local.get("qualified") != remote.get("qualified"):
+            yield f"it would run {node} as {remote.get('qualified', 'the built-in type')}"
             continue
-        for field, default in ours["defaults"].items():
-            if field not in theirs["defaults"] and entry.get(field, default) != default:
+        for field, default in local["defaults"].items():
+            if field not in remote["defaults"] and entry.get(field, default) != default:
                 yield f'it would ignore the field "{field}" of {node}'
 
 

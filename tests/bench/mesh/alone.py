@@ -31,7 +31,7 @@ from vgd_kernel.features.deployments.worker.status_file import read_reports
 from vgd_kernel.features.edge.table_model import Schema
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.model.distribution.placement import Placement
-from vgd_kernel.services.contexts.value_file import ValueFile
+from vgd_kernel.services.contexts.sqlite_store import ValueFile
 from vgd_kernel.services.security.authority import LIFETIME_S, Authority
 from vgd_kernel.services.security.identity import Identity
 from vgd_kernel.settings import identity_folder, security_folder

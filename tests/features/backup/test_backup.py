@@ -38,8 +38,8 @@ from vgd_kernel.model.errors import PeerError
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.security.authority import Authority
-from vgd_kernel.services.states.moving import settle
 from vgd_kernel.services.states.origin import read_origin
+from vgd_kernel.services.states.relocation import settle
 from vgd_kernel.services.store import Store
 from vgd_kernel.settings import Settings
 from vgd_kernel.system.host import is_root

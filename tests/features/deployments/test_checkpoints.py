@@ -23,7 +23,7 @@ from vgd_kernel.model import Node, NodeSpec, Registry, installed
 from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.model.net.mqtt import MqttMessage, MqttOptions
 from vgd_kernel.services import exact
-from vgd_kernel.services.contexts.value_file import ValueFile
+from vgd_kernel.services.contexts.sqlite_store import ValueFile
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
 from vgd_kernel.services.security.curve import CurveKeys
 from vgd_kernel.testing.nodered.fixtures import Broker

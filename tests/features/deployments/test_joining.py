@@ -13,7 +13,7 @@ from ports import closed_port
 from vgd_kernel.features.deployments.enrollment import SCHEDULER, EnrollmentEndpoint, join
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.services.security.authority import Authority
-from vgd_kernel.services.security.contexts import peer_of
+from vgd_kernel.services.security.tls_contexts import peer_of
 
 
 @pytest.fixture

@@ -4,12 +4,12 @@ import pytest
 
 from vgd_kernel.model.rights import ROLES
 from vgd_kernel.services.rights import LocalUser, RightsSettings
-from vgd_kernel.services.rights.standing import Standing
+from vgd_kernel.services.rights.job_owners import JobOwners
 
 
 @pytest.fixture
 def standing(tmp_path):
-    return Standing(tmp_path, RightsSettings())
+    return JobOwners(tmp_path, RightsSettings())
 
 
 def test_who_has_never_asked_may_run_jobs(standing):
@@ -18,7 +18,7 @@ def test_who_has_never_asked_may_run_jobs(standing):
 
 def test_what_somebody_had_when_they_asked_last_counts_and_outlives_a_restart(standing, tmp_path):
     standing.note("ada", ROLES["viewer"])
-    again = Standing(tmp_path, RightsSettings())
+    again = JobOwners(tmp_path, RightsSettings())
     assert "ada" in again.refusal("ada")
     again.note("ada", ROLES["runner"])
     assert again.refusal("ada") is None
@@ -26,7 +26,7 @@ def test_what_somebody_had_when_they_asked_last_counts_and_outlives_a_restart(st
 
 def test_roles_of_the_settings_come_first(tmp_path):
     eve = LocalUser(username="eve", password="$2b$", roles=("viewer",))
-    standing = Standing(tmp_path, RightsSettings(users=(eve,), roles={"ben": ("runner",)}))
+    standing = JobOwners(tmp_path, RightsSettings(users=(eve,), roles={"ben": ("runner",)}))
     standing.note("ben", ())
     assert standing.refusal("ben") is None
     assert "jobs:run" in standing.refusal("eve")

@@ -14,7 +14,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.dask_roles import dask_security, may_ask
-from vgd_kernel.services.security.reasons import tls_reason
+from vgd_kernel.services.security.handshake_errors import tls_reason
 
 pytestmark = pytest.mark.integration
 

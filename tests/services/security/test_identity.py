@@ -11,8 +11,8 @@ import zmq
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.certificates import curve_key_of, to_pem
-from vgd_kernel.services.security.contexts import peer_of
 from vgd_kernel.services.security.identity import Identity
+from vgd_kernel.services.security.tls_contexts import peer_of
 
 DAY_S = 24 * 3600.0
 

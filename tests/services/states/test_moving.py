@@ -15,8 +15,8 @@ from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.revisions import RevisionStore
-from vgd_kernel.services.states.moving import StateError, look_around, settle, take
 from vgd_kernel.services.states.origin import FILE, name_of_state
+from vgd_kernel.services.states.relocation import StateError, list_states, settle, take
 from vgd_kernel.services.store import Store
 
 RUN = "runs/report-20261224-093855-e476"
@@ -147,7 +147,7 @@ def test_what_fits_but_not_for_certain_is_offered_and_can_be_taken(home, caplog)
     assert f"`vgd state take {name}`" in caplog.text
     take(name, home.state_of(other), other, home.revisions)
     assert home.names(other) == ["morning", "plant"]
-    assert [each.path for each in look_around(home.state_of(other), other, home.revisions)] == [
+    assert [each.path for each in list_states(home.state_of(other), other, home.revisions)] == [
         home.state_of(other)
     ]
 
@@ -173,7 +173,7 @@ def test_state_whose_place_was_taken_is_set_aside_and_can_be_had_again(home):
     shutil.rmtree(work)
     take(name_of_state(work), home.state_of(other), other, home.revisions)
     assert home.names(other) == ["morning", "plant"]
-    around = look_around(home.state_of(other), other, home.revisions)
+    around = list_states(home.state_of(other), other, home.revisions)
     (aside,) = (each for each in around if each.origin.set_aside)
     take(aside.path.name, home.state_of(other), other, home.revisions)
     assert home.names(other) == ["mill"]

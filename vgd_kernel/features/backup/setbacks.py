@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from vgd_kernel.features.backup.targets import Target
-from vgd_kernel.services.states.surveying import DATABASE
+from vgd_kernel.services.states.discovery import DATABASE
 from vgd_kernel.system.sqlite import opened
 
 _STORES = (DATABASE, f"*/state/{DATABASE}", f"servers/*/{DATABASE}")

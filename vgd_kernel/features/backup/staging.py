@@ -23,8 +23,8 @@ from vgd_kernel.features.hub.spaces.home import Account, find_account
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.revisions import RevisionStore
 from vgd_kernel.services.states import origin
-from vgd_kernel.services.states.moving import correct_runs
-from vgd_kernel.services.states.surveying import DATABASE
+from vgd_kernel.services.states.discovery import DATABASE
+from vgd_kernel.services.states.relocation import correct_runs
 from vgd_kernel.system import posix
 from vgd_kernel.system.host import is_root
 from vgd_kernel.system.sqlite import lock

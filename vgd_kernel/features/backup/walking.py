@@ -9,7 +9,7 @@ from pathlib import Path
 
 from vgd_kernel.features.backup.contents import Source
 from vgd_kernel.features.backup.manifest import ARCHIVE_NAME
-from vgd_kernel.services.states.surveying import DATABASE
+from vgd_kernel.services.states.discovery import DATABASE
 
 STAGE = ".vgd-restoring"
 """The staging folder of a restore."""

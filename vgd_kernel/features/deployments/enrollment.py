@@ -41,7 +41,7 @@ from vgd_kernel.model.errors import PeerError, PlatformError, VgdError
 from vgd_kernel.services.cluster.mesh_config import MeshSettings, own_address
 from vgd_kernel.services.security.authority import SECRET_BYTES, Authority, RevokedError
 from vgd_kernel.services.security.certificates import key_to_pem, make_request, new_key, to_pem
-from vgd_kernel.services.security.identity import DOORS, KEY, Identity, keep_identity
+from vgd_kernel.services.security.identity import ENDPOINTS_FILE, KEY, Identity, save_identity
 from vgd_kernel.services.security.names import Peer
 from vgd_kernel.system.files import write_private
 from vgd_kernel.system.retry import backoff_s
@@ -206,7 +206,7 @@ async def join(
         }
         answer = await _send_secret(address, proxy, root, request)
         with _writing(folder):
-            keep_identity(
+            save_identity(
                 folder,
                 key=key_to_pem(key),
                 certificate=answer["certificate"].encode(),
@@ -215,7 +215,7 @@ async def join(
             )
             write_private(folder / SCHEDULER, answer["scheduler"].encode())
             write_private(folder / JOINED_BY, digest)
-            write_private(folder / DOORS, address.encode())
+            write_private(folder / ENDPOINTS_FILE, address.encode())
             pending.unlink()
 
     await _keep_trying(attempt, address, patience_s, pending)

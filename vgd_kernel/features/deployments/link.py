@@ -20,7 +20,7 @@ from vgd_kernel.model.errors import FlowError, VgdError, WorkerLostError
 from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard
 from vgd_kernel.services.network.tunnel import Streams, enter_tunnel, open_tunnel
-from vgd_kernel.services.security.reasons import JOIN, tls_reason
+from vgd_kernel.services.security.handshake_errors import JOIN, tls_reason
 from vgd_kernel.system.rpc import PendingRequests
 from vgd_kernel.system.tasks import awake_timeout, cancel_and_wait
 

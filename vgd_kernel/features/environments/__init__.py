@@ -2,7 +2,7 @@
 
 A *python environment* node declares them. A *bundle* is the lock and the hashes of the files; a
 revision names its bundle by hash. The flow's Python nodes run in processes that see the environment
-first (`services.confinement.environment_nodes`).
+first (`services.confinement.confined_node`).
 
 - `index` resolves requirements into one of the `locks`, which is valid for every platform, and
   downloads its wheels. Only the machine that locks needs an index.

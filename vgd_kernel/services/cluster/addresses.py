@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.net.loopback import is_loopback
-from vgd_kernel.services.security.reasons import JOIN
+from vgd_kernel.services.security.handshake_errors import JOIN
 from vgd_kernel.system.http import LOOPBACK
 
 if TYPE_CHECKING:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import marshal
 import math
+import os
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, get_args
@@ -13,9 +14,13 @@ from vgd_kernel.engine.execution.sandbox_guard import PolicyGuard
 from vgd_kernel.model import UNDEFINED, Context, Message, Timer
 from vgd_kernel.model.context import ContextStore, Scope
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.python.code_analysis import python_paths
+from vgd_kernel.model.python.environment import Installation
+from vgd_kernel.model.runtime.folders import folder_of
 from vgd_kernel.model.runtime.pipeline import Pipeline, Ticket
 from vgd_kernel.model.security.confinement import NodeCode, Policy, SandboxError
 from vgd_kernel.model.security.guard import guard_of
+from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.telemetry.events import LogLevel, StatusFill, StatusShape
 from vgd_kernel.nodes.function._python_code import compile_code, is_body
 from vgd_kernel.nodes.function._python_display import PLOTLY
@@ -24,9 +29,11 @@ from vgd_kernel.services.confinement.file_requests import FileRequests
 from vgd_kernel.services.confinement.frames import MESSAGE
 from vgd_kernel.services.confinement.layers import level_of
 from vgd_kernel.services.confinement.meter import limit_error
+from vgd_kernel.services.confinement.objects import ColumnCodec, OuterCodec
 from vgd_kernel.services.confinement.supervisor import Promise, Supervisor, error_of
 from vgd_kernel.services.confinement.zygotes import Zygote
 from vgd_kernel.services.interrupts import interruptible
+from vgd_kernel.system.process import describe_exit
 from vgd_kernel.system.signals import INTERRUPT
 
 MAX_TIMERS = 10_000
@@ -303,3 +310,54 @@ class ConfinedNode(Supervisor, Pipeline):
 
 def _one_of(choices: Any, value: Any, default: str) -> Any:
     return value if value in get_args(choices) else default
+
+
+class ConfinedEnvironmentNode(ConfinedNode):
+    """Runs the code in a sandbox that can read the flow's environment."""
+
+    codec_class = ColumnCodec
+
+    def _opening(self) -> dict[str, Any]:
+        own = self._ctx.service(Installation)
+        environment = {"packages": own.packages, "modules": own.modules, "names": list(own.names)}
+        return {**super()._opening(), "environment": environment}
+
+
+class TrustedEnvironmentNode(ConfinedEnvironmentNode):
+    """Runs the code with the platform's permissions and without limits.
+
+    Attributes:
+        variables: The environment variables of its process.
+    """
+
+    codec_class, is_limited, loading = OuterCodec, False, "loading its code"
+    variables: Mapping[str, str]
+
+    def _opening(self) -> dict[str, Any]:
+        opening, folder = super()._opening(), folder_of(self._ctx.service)
+        path, environment = str(folder.path.absolute()), opening["environment"]
+        environment.update(modules=environment["modules"] or path, folder=path)
+        variables = dict(self.variables)
+        if packages := environment["packages"]:  # for the programs that the code starts
+            for name, first in (("PATH", f"{packages}/bin"), ("PYTHONPATH", packages)):
+                variables[name] = os.pathsep.join(filter(None, (first, variables.get(name))))
+        directory = folder.for_code(python_paths(self._code.source).paths).directory
+        former = {str(old): list(kinds) for old, kinds in getattr(folder, "former", {}).items()}
+        place = {"path": path, "directory": str(directory.absolute()), "former": former}
+        return {**opening, "folder": path, "trusted": {**place, "variables": variables}}
+
+    def _opened(self) -> None:
+        self._is_marked = True  # it is not shown as sandboxed
+        super()._opened()
+
+    def _do_print(self, text: str) -> None:
+        super()._do_print(text)
+        with suppress(OSError, ValueError):  # a closed output must not end the node
+            print(redact(text), flush=True)  # noqa: T201 - as in a node without an environment
+
+    def _do_display(self, bundle: Mapping[str, Any]) -> None:
+        self._ctx.display(dict(bundle))
+
+    def _cause_of_death(self, code: int | None) -> SandboxError:
+        how = "was lost" if code is None else describe_exit(code, explain_signal=True)
+        return SandboxError(f"The node's process {how}. A new one takes over.", "crash")

@@ -14,12 +14,12 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.python.environment import installation_of
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.confinement import NodeCode, Policy
-from vgd_kernel.services.confinement.confined_node import ConfinedNode
-from vgd_kernel.services.confinement.context_lock import ContextLock
-from vgd_kernel.services.confinement.environment_nodes import (
+from vgd_kernel.services.confinement.confined_node import (
     ConfinedEnvironmentNode,
+    ConfinedNode,
     TrustedEnvironmentNode,
 )
+from vgd_kernel.services.confinement.context_lock import ContextLock
 from vgd_kernel.services.confinement.layers import WITHOUT_FORK, Layers, refusal
 from vgd_kernel.services.confinement.supervisor import Supervisor
 from vgd_kernel.services.confinement.view import View

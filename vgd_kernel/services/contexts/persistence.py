@@ -32,7 +32,7 @@ from vgd_kernel.engine.state.custody import Custody
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.runtime.context_stores import REPLICATED
 from vgd_kernel.services.contexts.encoding import decode, encode
-from vgd_kernel.services.contexts.value_file import ValueFile
+from vgd_kernel.services.contexts.sqlite_store import ValueFile
 from vgd_kernel.services.contexts.write_behind import LONGEST_TURN_S, describe_failure
 from vgd_kernel.system.sqlite import lock
 from vgd_kernel.system.tasks import cancel_and_wait

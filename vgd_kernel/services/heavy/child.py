@@ -15,8 +15,7 @@ import threading
 from queue import SimpleQueue
 from typing import IO, Any
 
-from vgd_kernel.services.heavy.pickling import Parts, pack, unpack
-from vgd_kernel.services.heavy.pipe import read, write
+from vgd_kernel.services.heavy.pickling import Parts, pack, read_parts, unpack, write_parts
 from vgd_kernel.services.heavy.work import load_work, perform
 from vgd_kernel.system.signals import INTERRUPT, handle_signal
 
@@ -29,17 +28,17 @@ def main() -> None:
     with open(os.devnull, "rb") as nothing:  # noqa: PTH123 - a device
         os.dup2(nothing.fileno(), 0)
     os.dup2(2, 1)
-    sys.path[:] = unpack(read(requests))
+    sys.path[:] = unpack(read_parts(requests))
     waiting: SimpleQueue[Parts] = SimpleQueue()
     threading.Thread(target=_listen, args=(requests, waiting), daemon=True).start()
     while True:
-        write(answers, _answer(waiting.get()))
+        write_parts(answers, _answer(waiting.get()))
 
 
 def _listen(requests: IO[bytes], waiting: SimpleQueue[Parts]) -> None:
     with contextlib.suppress(EOFError, OSError):
         while True:
-            waiting.put(read(requests))
+            waiting.put(read_parts(requests))
     os._exit(0)  # the parent is gone
 
 

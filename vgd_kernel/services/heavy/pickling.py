@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import io
 import pickle
+import struct
 import sys
 from collections.abc import Callable, Sequence
-from typing import Any, SupportsIndex
+from typing import IO, Any, SupportsIndex
 
 import cloudpickle  # type: ignore[import-untyped]  # it has no types
 
@@ -130,3 +131,40 @@ class Packed:
 
 class NoArrowError(Exception):
     """A value that was packed for a reader with pyarrow came to one without."""
+
+
+# Sends pickled parts over a pipe: their count, their sizes, then their contents.
+
+
+def write_parts(stream: IO[bytes], parts: Parts) -> None:
+    """Send parts.
+
+    Raises:
+        OSError: The reader has closed the pipe.
+    """
+    stream.write(struct.pack(f"<{len(parts) + 1}Q", len(parts), *map(len, parts)))
+    for part in parts:
+        stream.write(part)
+    stream.flush()
+
+
+def read_parts(stream: IO[bytes]) -> Parts:
+    """Wait for parts; their buffers may be written to.
+
+    Raises:
+        EOFError: The other end has closed.
+    """
+    (count,) = struct.unpack("<Q", _exactly(stream, 8))
+    sizes = struct.unpack(f"<{count}Q", _exactly(stream, 8 * count))
+    return [_exactly(stream, size) for size in sizes]
+
+
+def _exactly(stream: IO[bytes], size: int) -> bytearray:
+    data = bytearray(size)
+    view, filled = memoryview(data), 0
+    while filled < size:
+        count = stream.readinto(view[filled:])  # type: ignore[attr-defined]  # a buffered reader
+        if not count:
+            raise EOFError
+        filled += count
+    return data

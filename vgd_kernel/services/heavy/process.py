@@ -7,8 +7,7 @@ import sys
 from typing import Any
 
 from vgd_kernel.model.errors import NodeMemoryError
-from vgd_kernel.services.heavy.pickling import pack, pack_message, unpack
-from vgd_kernel.services.heavy.pipe import read, write
+from vgd_kernel.services.heavy.pickling import pack, pack_message, read_parts, unpack, write_parts
 from vgd_kernel.system.process import BROKEN_PIPE, PIPE, signal_child, spawn
 from vgd_kernel.system.signals import INTERRUPT
 
@@ -33,7 +32,7 @@ class WorkProcess:
         assert self._process.stdin is not None
         assert self._process.stdout is not None
         self._requests, self._answers = self._process.stdin, self._process.stdout
-        write(self._requests, pack(sys.path))
+        write_parts(self._requests, pack(sys.path))
 
     def call(self, work: bytes, value: Any) -> Any:
         """Run the pickled function ``work`` on ``value`` and return its result.
@@ -45,8 +44,8 @@ class WorkProcess:
         """
         request = pack_message((work, value))
         try:
-            write(self._requests, request)
-            answer = read(self._answers)
+            write_parts(self._requests, request)
+            answer = read_parts(self._answers)
         except (EOFError, OSError):
             self.has_ended = True
             code = self._process.wait()

@@ -22,12 +22,11 @@ from vgd_kernel.model.errors import (
     PlatformError,
 )
 from vgd_kernel.model.services import JavaScript
-from vgd_kernel.services.javascript.address_space import address_space_problem
 from vgd_kernel.services.javascript.direct import DirectV8
 from vgd_kernel.services.javascript.libraries import load_library, part
 from vgd_kernel.services.javascript.native import Native, native
 from vgd_kernel.services.javascript.posted import PostedV8
-from vgd_kernel.services.javascript.v8 import V8, EndedError, missing
+from vgd_kernel.services.javascript.v8 import V8, EndedError, address_space_problem, missing
 from vgd_kernel.services.javascript.watchdog import Watchdog
 
 MEMORY_LIMIT_BYTES = 256 * 2**20

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Protocol
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.system.address_space import address_limit_bytes
 
 FLAGS = ("--single-threaded", "--no-memory-protection-keys")
 """mini-racer's default flag, and one that lets threads older than V8 run its code."""
@@ -87,3 +88,20 @@ class V8(Protocol):
 
     def close(self) -> None:
         """Terminate any call and free the isolate."""
+
+
+V8_BYTES = 1_600_000_000_000
+"""Address space that V8 reserves, at most; it uses little of it. Without it V8 ends the process."""
+
+
+def address_space_problem() -> str:
+    """Return why JavaScript cannot run here, as a sentence; empty when it can."""
+    limit = address_limit_bytes()
+    if limit >= V8_BYTES:
+        return ""
+    return (
+        f"JavaScript cannot run: this process is limited to {limit / 1000000000.0:.0f} GB of "
+        "address space (ulimit -v), and V8 reserves 1,600 GB, although it uses little of it. "
+        "Limit memory with `ulimit -d`, systemd's MemoryMax or the container instead, or write "
+        "functions in Python."
+    )

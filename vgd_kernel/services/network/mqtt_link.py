@@ -9,8 +9,8 @@ from typing import Any
 
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.network import mqtt_packets as packets
+from vgd_kernel.services.network.mqtt_limits import reason as reason_of
 from vgd_kernel.services.network.mqtt_properties import read_properties
-from vgd_kernel.services.network.mqtt_reasons import reason as reason_of
 
 _REFUSALS = {
     1: "Connection refused: Unacceptable protocol version",

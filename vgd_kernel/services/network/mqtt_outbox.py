@@ -21,9 +21,14 @@ from typing import Literal
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.model.net.mqtt import Done, MqttMessage
 from vgd_kernel.services.network import mqtt_packets as packets
-from vgd_kernel.services.network.mqtt_limits import MAX_ID, BrokerLimits
-from vgd_kernel.services.network.mqtt_reasons import OVER_MESSAGES, REFUSED, UNKNOWN_PACKET_ID
-from vgd_kernel.services.network.mqtt_reasons import reason as reason_of
+from vgd_kernel.services.network.mqtt_limits import (
+    MAX_ID,
+    OVER_MESSAGES,
+    REFUSED,
+    UNKNOWN_PACKET_ID,
+    BrokerLimits,
+)
+from vgd_kernel.services.network.mqtt_limits import reason as reason_of
 
 WAITING_LIMIT = 1000
 """Queue length at which publishing fails while disconnected, or pauses while connected."""

@@ -12,10 +12,9 @@ from dataclasses import dataclass, field
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.model.net.mqtt import Done, MqttMessage, MqttSubscription
 from vgd_kernel.services.network import mqtt_packets as packets
-from vgd_kernel.services.network.mqtt_limits import MAX_ID, BrokerLimits, allowed
+from vgd_kernel.services.network.mqtt_limits import MAX_ID, REFUSED, BrokerLimits, allowed, reason
 from vgd_kernel.services.network.mqtt_outbox import Outbox
 from vgd_kernel.services.network.mqtt_packets import Packet
-from vgd_kernel.services.network.mqtt_reasons import REFUSED, reason
 
 
 @dataclass(frozen=True, slots=True)

@@ -36,10 +36,10 @@ def decrypt(secret: str, data: Mapping[str, Any]) -> dict[str, Any] | None:
     try:
         vector = bytes.fromhex(text[: 2 * _VECTOR_BYTES])
         plain = _apply(secret, vector, base64.b64decode(text[2 * _VECTOR_BYTES :]))
-        found = read_json(plain, "the text")
+        values = read_json(plain, "the text")
     except (ValueError, binascii.Error, FlowSyntaxError):
         return None
-    return found if isinstance(found, dict) else None
+    return values if isinstance(values, dict) else None
 
 
 def is_encrypted(data: Mapping[str, Any]) -> bool:

@@ -48,16 +48,16 @@ class CredentialSet:
 
     def copy(self) -> CredentialSet:
         """Return a copy that can be discarded if a deployment fails."""
-        made = CredentialSet(self._registry, copy.deepcopy(self.values))
-        made.dirty, made.referring = self.dirty, set(self.referring)
-        made.from_store = self.from_store
-        return made
+        clone = CredentialSet(self._registry, copy.deepcopy(self.values))
+        clone.dirty, clone.referring = self.dirty, set(self.referring)
+        clone.from_store = self.from_store
+        return clone
 
     def replace(self, values: Mapping[str, Any]) -> None:
         """Replace all credentials of the given nodes."""
-        for id, given in values.items():
-            if self.values.get(id) != given:
-                self.values[id] = given
+        for id, incoming in values.items():
+            if self.values.get(id) != incoming:
+                self.values[id] = incoming
                 self.dirty = True
 
     def take(self, entries: Iterable[Entry], *, forget: bool = True) -> list[Entry]:
@@ -68,10 +68,10 @@ class CredentialSet:
         taken = list(entries)
         for index in [i for i, entry in enumerate(taken) if "credentials" in entry]:
             entry = taken[index] = dict(taken[index])
-            given = entry.pop("credentials")
-            if isinstance(given, Mapping) and given:
-                self._update(entry, given)
-                taken[index] = unmarked(entry, secrets_of({**entry, "credentials": given}))
+            incoming = entry.pop("credentials")
+            if isinstance(incoming, Mapping) and incoming:
+                self._update(entry, incoming)
+                taken[index] = unmarked(entry, secrets_of({**entry, "credentials": incoming}))
         taken, references = self._take_literals(taken)
         if self.values and forget:
             ids = {entry["id"] for entry in taken} | references
@@ -107,32 +107,32 @@ class CredentialSet:
             for entry in entries
         ]
 
-    def _update(self, entry: Entry, given: Mapping[str, Any]) -> None:
+    def _update(self, entry: Entry, incoming: Mapping[str, Any]) -> None:
         old = self.values.get(entry["id"], {})
         kind = entry["type"]
         if kind == _GLOBAL:
-            new = {"map": _updated_map(_mapping(old.get("map")), _mapping(given.get("map")))}
+            new = {"map": _updated_map(_mapping(old.get("map")), _mapping(incoming.get("map")))}
         else:
-            new = self._updated(kind, dict(old), given)
+            new = self._updated(kind, dict(old), incoming)
         if new != old:
             self.values[entry["id"]] = new
             self.dirty = True
 
     def _updated(
-        self, kind: str, values: dict[str, Any], given: Mapping[str, Any]
+        self, kind: str, values: dict[str, Any], incoming: Mapping[str, Any]
     ) -> dict[str, Any]:
         fields = self.fields(kind)
-        for name in given if fields is None else fields:
-            value = given.get(name)
+        for name in incoming if fields is None else fields:
+            value = incoming.get(name)
             secret = fields is None or fields[name] == "password"
-            if name not in given or (secret and value == KEPT):
+            if name not in incoming or (secret and value == KEPT):
                 continue
             if value is None or not str(value).strip():
                 values.pop(name, None)
             else:
                 values[name] = value
         if kind.startswith("subflow"):
-            values = {name: value for name, value in values.items() if name in given}
+            values = {name: value for name, value in values.items() if name in incoming}
         return values
 
     def fields(self, kind: str) -> Mapping[str, str] | None:
@@ -164,9 +164,9 @@ class CredentialSet:
         """Return entries with their credentials, as a run takes them."""
         if not self.values and not self.referring:
             return list(entries)
-        return [self._given(entry) for entry in entries]
+        return [self._with_credentials(entry) for entry in entries]
 
-    def _given(self, entry: Entry) -> Entry:
+    def _with_credentials(self, entry: Entry) -> Entry:
         values = self.values.get(entry["id"])
         if entry["id"] in self.referring:
             entry = self.from_store(replace_references(entry, self._literal))
@@ -175,24 +175,24 @@ class CredentialSet:
             return entry
         secrets = _mapping(values.get("map")) if entry["type"] == _GLOBAL else values
         env = entry.get("env")
-        made = {**entry, "credentials": values}
+        filled = {**entry, "credentials": values}
         if isinstance(env, list):
-            made["env"] = [_with_secret(pair, secrets) for pair in env]
-        return made
+            filled["env"] = [_with_secret(pair, secrets) for pair in env]
+        return filled
 
 
 def _mapping(value: Any) -> Mapping[str, Any]:
     return value if isinstance(value, Mapping) else {}
 
 
-def _updated_map(old: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any]:
+def _updated_map(old: Mapping[str, Any], incoming: Mapping[str, Any]) -> dict[str, Any]:
     """Return the secrets of a global-config node: those that are still named."""
-    names = [name for name in given if not name.startswith("has_") and given[name]]
+    names = [name for name in incoming if not name.startswith("has_") and incoming[name]]
     return {
         key: value
         for name in names
         for key, value in (
-            (name, old[name] if given[name] == KEPT and name in old else given[name]),
+            (name, old[name] if incoming[name] == KEPT and name in old else incoming[name]),
             (f"has_{name}", True),
         )
     }

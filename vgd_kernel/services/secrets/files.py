@@ -7,7 +7,7 @@ from pathlib import Path
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.encodings import marked_encoding
 
-MOST_BYTES = 1 << 20
+MAX_BYTES = 1 << 20
 """Maximum size of one secret; the same as in Kubernetes."""
 
 
@@ -21,12 +21,12 @@ def read_secret(path: Path) -> str:
         if not path.is_file():  # reading a pipe would never end
             raise PlatformError(f"{path} was not found. Correct the path.")
         with path.open("rb") as file:
-            data = file.read(MOST_BYTES + 1)
+            data = file.read(MAX_BYTES + 1)
     except OSError as error:
         raise PlatformError(
             f"Cannot read {path}: {error.strerror}. Correct its owner or permissions."
         ) from None
-    if len(data) > MOST_BYTES:
+    if len(data) > MAX_BYTES:
         raise PlatformError(
             f"{path} is larger than 1 MiB, which is too large for a secret. Correct the path."
         )

@@ -87,13 +87,13 @@ class SecretStore:
             PlatformError: They cannot be read or written; nothing was changed.
         """
         with self.locked():
-            kept = self._read()
-            before = kept.pop(node, {})
+            stored = self._read()
+            before = stored.pop(node, {})
             changed = {} if values is None else {**before, **values}
-            if found := {name: text for name, text in changed.items() if text != ""}:
-                kept[node] = found
-            if found != before:
-                self._write(kept)
+            if remaining := {name: text for name, text in changed.items() if text != ""}:
+                stored[node] = remaining
+            if remaining != before:
+                self._write(stored)
 
     def copy(self, nodes: Mapping[str, str]) -> dict[str, list[str]]:
         """Copy secrets to duplicated nodes.
@@ -108,10 +108,10 @@ class SecretStore:
             PlatformError: They cannot be read or written; nothing was changed.
         """
         with self.locked():
-            kept = self._read()
-            copied = {copy: kept.get(node, {}) for copy, node in nodes.items()}
-            after = kept | {copy: values for copy, values in copied.items() if values}
-            if after != kept:
+            stored = self._read()
+            copied = {copy: stored.get(node, {}) for copy, node in nodes.items()}
+            after = stored | {copy: values for copy, values in copied.items() if values}
+            if after != stored:
                 self._write(after)
         return {copy: sorted(values) for copy, values in copied.items()}
 
@@ -130,9 +130,9 @@ class SecretStore:
 
     def for_other_machine(self, entries: list[Entry]) -> list[Entry]:
         """Return entries with their secrets, and without marks if none of those is missing."""
-        lacking = {problem.node for problem in self.missing(entries)}
+        incomplete = {problem.node for problem in self.missing(entries)}
         return [
-            unmarked(entry, marked(entry)) if entry["id"] not in lacking else entry
+            unmarked(entry, marked(entry)) if entry["id"] not in incomplete else entry
             for entry in self.give(entries)
         ]
 
@@ -146,28 +146,32 @@ class SecretStore:
         ]
 
     def _with_own(self, entries: Iterable[Entry]) -> list[Entry]:
-        given = list(entries)
-        if not any(marked(entry) for entry in given):
-            return given
-        kept = self._view()
+        entry_list = list(entries)
+        if not any(marked(entry) for entry in entry_list):
+            return entry_list
+        stored = self._view()
         values = {
-            entry["id"]: _shaped(entry, kept[place_of(entry)])
-            for entry in given
-            if marked(entry) and place_of(entry) in kept
+            entry["id"]: _shaped(entry, stored[place_of(entry)])
+            for entry in entry_list
+            if marked(entry) and place_of(entry) in stored
         }
-        return CredentialSet(self._registry, values).give(_with_rows(entry) for entry in given)
+        return CredentialSet(self._registry, values).give(_with_rows(entry) for entry in entry_list)
 
     def _with_references(self, entries: list[Entry]) -> list[Entry]:
         if not references_in(entries):
             return entries
-        kept = self._view()
+        secrets_by_place = self._view()
 
         def resolve(entry: Entry) -> Entry:
             if not (names := references_in(entry)):
                 return entry
-            if problem := _missing_reference(entry, kept):
+            if problem := _missing_reference(entry, secrets_by_place):
                 raise PlatformError(str(problem))
-            stored = {**entry, "env": None, "credentials": {n: kept[n][VALUE] for n in names}}
+            stored = {
+                **entry,
+                "env": None,
+                "credentials": {n: secrets_by_place[n][VALUE] for n in names},
+            }
             if self._external is not None:
                 (stored,) = self._external.resolve([stored])
             for name in (name for name in names if name.startswith(PARAMETERS)):
@@ -188,8 +192,8 @@ class SecretStore:
         Raises:
             PlatformError: The secrets cannot be read or written; nothing was changed.
         """
-        given = list(entries)
-        return self.take_in(scope, lambda intake: [intake.entry(entry) for entry in given])
+        entry_list = list(entries)
+        return self.take_in(scope, lambda intake: [intake.entry(entry) for entry in entry_list])
 
     def take_out_of_file(self, content: bytes, file: Path, scope: str = "") -> bytes:
         """Return the content of a file, after `take_out` if it is a flow; its formatting stays.
@@ -216,31 +220,34 @@ class SecretStore:
         if not trial.added:  # most flows have no secrets, and need no store
             return result
         with self.locked():
-            kept = self._read()
-            intake = Intake(kept, scope, self._registry)
+            stored = self._read()
+            intake = Intake(stored, scope, self._registry)
             result = work(intake)
             if intake.added:
-                self._write(kept | intake.added)
+                self._write(stored | intake.added)
         return result
 
     def with_variables(self, variables: Mapping[str, str]) -> dict[str, str]:
         """Resolve the references in variables, leaving missing ones unresolved."""
         if not references_in(variables):
             return dict(variables)
-        kept: _Stored = {}
+        stored: _Stored = {}
         with contextlib.suppress(PlatformError):  # the flow that needs them reports it
-            kept = self._view()
+            stored = self._view()
         resolved: dict[str, str] = replace_references(
-            dict(variables), lambda name: kept.get(name, {}).get(VALUE)
+            dict(variables), lambda name: stored.get(name, {}).get(VALUE)
         )
         return resolved
 
     def used_by(self, entries: Iterable[Entry]) -> dict[str, dict[str, str]]:
         """Return the stored secrets that entries use, keyed as for `set`."""
-        given = list(entries)
-        places = {*references_in(given), *(place_of(entry) for entry in given if marked(entry))}
-        kept = self._read() if places else {}
-        return {place: values for place, values in kept.items() if place in places}
+        entry_list = list(entries)
+        places = {
+            *references_in(entry_list),
+            *(place_of(entry) for entry in entry_list if marked(entry)),
+        }
+        stored = self._read() if places else {}
+        return {place: values for place, values in stored.items() if place in places}
 
     def values(self) -> list[str]:
         """Return every secret but the variables of deployments, which are often common words."""
@@ -259,8 +266,10 @@ class SecretStore:
             PlatformError: The secrets cannot be read.
         """
         naming = [entry for entry in entries if marked(entry) or references_in(entry)]
-        kept = self._read() if naming else {}
-        problems = (f(entry, kept) for entry in naming for f in (_missing_mark, _missing_reference))
+        stored = self._read() if naming else {}
+        problems = (
+            f(entry, stored) for entry in naming for f in (_missing_mark, _missing_reference)
+        )
         return [problem for problem in problems if problem is not None]
 
     def export(self) -> dict[str, dict[str, str]] | None:
@@ -290,14 +299,14 @@ class SecretStore:
         if (last := self._last_read) is not None and last[:2] == (content, key):
             return last[2]
         data = read_json(content, str(path))
-        found = decrypt(key, data) if isinstance(data, dict) and "$" in data else None
-        if found is None:
+        decrypted = decrypt(key, data) if isinstance(data, dict) and "$" in data else None
+        if decrypted is None:
             raise PlatformError(
                 f"{path} cannot be decrypted with the {_KEY} next to it. Restore both files from "
                 "the same backup, or move both away and enter the secrets again."
             )
-        self._last_read = content, key, found
-        return found
+        self._last_read = content, key, decrypted
+        return decrypted
 
     def _write(self, values: Mapping[str, Any]) -> None:
         try:
@@ -355,22 +364,22 @@ def flow_in(content: bytes, file: Path) -> list[Entry]:
 
 
 def _missing_mark(
-    entry: Mapping[str, Any], kept: Mapping[str, Mapping[str, str]]
+    entry: Mapping[str, Any], stored: Mapping[str, Mapping[str, str]]
 ) -> Problem | None:
     if not (names := marked(entry)):
         return None
     place = place_of(entry)
-    present = {*kept.get(place, ()), *overriding(entry)}
+    present = {*stored.get(place, ()), *overriding(entry)}
     listed = ", ".join(f'"{name}"' for name in names if name not in present)
     action = f"Enter it in the node's form, or with vgd secret set {place} NAME."
     return _problem(entry, listed, action) if listed else None
 
 
 def _missing_reference(
-    entry: Mapping[str, Any], kept: Mapping[str, Mapping[str, str]]
+    entry: Mapping[str, Any], stored: Mapping[str, Mapping[str, str]]
 ) -> Problem | None:
     for name in references_in(entry):
-        if VALUE not in kept.get(name, {}):
+        if VALUE not in stored.get(name, {}):
             action = f"Type it in place of the reference, or run vgd secret set {name} {VALUE}."
             return _problem(entry, reference_to(name), action)
     return None
@@ -395,8 +404,8 @@ def _shaped(entry: Entry, values: Mapping[str, str]) -> dict[str, Any]:
     is_global, own = entry["type"] == "global-config", entry.get("credentials")
     own = own.get("map", own) if is_global and isinstance(own, Mapping) else own
     stored = {name: values[name] for name in marked(entry) if name in values}
-    found = {**(own if isinstance(own, Mapping) else {}), **stored, **overriding(entry)}
-    return {"map": found} if is_global else found
+    merged = {**(own if isinstance(own, Mapping) else {}), **stored, **overriding(entry)}
+    return {"map": merged} if is_global else merged
 
 
 def _with_rows(entry: Entry) -> Entry:

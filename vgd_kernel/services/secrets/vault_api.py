@@ -28,7 +28,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.model.security.confinement import listed
 from vgd_kernel.services.secrets.config import SecretSettings
-from vgd_kernel.services.secrets.files import MOST_BYTES, read_secret
+from vgd_kernel.services.secrets.files import MAX_BYTES, read_secret
 from vgd_kernel.system.http import limited
 
 _OF_VAULT_ITSELF = frozenset({"auth", "sys", "identity", "cubbyhole"})
@@ -43,7 +43,7 @@ _HEADER_VALUE = re.compile(r"[\x21-\x7e]+")
 logger = logging.getLogger(__name__)
 
 
-class _AwayError(PlatformError):
+class _UnavailableError(PlatformError):
     """Vault is temporarily unavailable."""
 
 
@@ -89,7 +89,7 @@ class VaultApi:
         last = self._last.pop(path, None)
         try:
             data = self._get(quote(path)).get("data")
-        except _AwayError as error:
+        except _UnavailableError as error:
             if last is None:
                 raise
             logger.warning("Using the cached value of %s: %s", path, error)
@@ -168,9 +168,9 @@ class VaultApi:
                 headers={name.encode(): value.encode() for name, value in headers.items() if value},
                 timeout=settings.vault_timeout_s, trust_env=False, **request,
             ) as answer:  # fmt: skip
-                body = b"".join(limited(answer.iter_bytes(), MOST_BYTES, too_large))
+                body = b"".join(limited(answer.iter_bytes(), MAX_BYTES, too_large))
         except httpx.HTTPError as error:
-            raise _AwayError(
+            raise _UnavailableError(
                 f"Vault is not responding at {_origin(url)}: {error or 'no reason'}. Check that "
                 "it is running, and check VGD_VAULT_ADDRESS and VGD_VAULT_CA_FILE."
             ) from None
@@ -279,7 +279,9 @@ def _content(status: int, body: bytes) -> dict[str, Any]:
             "Check VGD_VAULT_TOKEN_FILE or the role, and that its policy can read the path.",
         )
     if status in _REDIRECTS:  # a second one: the nodes are electing a leader
-        raise _AwayError(f"{seen}. This is not the active node. Try again, or check api_addr.")
+        raise _UnavailableError(
+            f"{seen}. This is not the active node. Try again, or check api_addr."
+        )
     if status == httpx.codes.TOO_MANY_REQUESTS or httpx.codes.is_server_error(status):
-        raise _AwayError(f"{seen}. Check that it is unsealed and healthy.")
+        raise _UnavailableError(f"{seen}. Check that it is unsealed and healthy.")
     raise _StatusError(seen, "The response is not a JSON secret. Check VGD_VAULT_ADDRESS.")

@@ -38,10 +38,10 @@ from vgd_kernel.services.security.certificates import (
     peer_of_certificate,
     to_pem,
 )
-from vgd_kernel.services.security.identity import AUTHORITY, KEY, REVOKED, Identity, keep_identity
+from vgd_kernel.services.security.handshake_errors import JOIN
+from vgd_kernel.services.security.identity import AUTHORITY, KEY, REVOKED, Identity, save_identity
 from vgd_kernel.services.security.ledger import GRACE_S, Invitation, Issued, Ledger
 from vgd_kernel.services.security.names import Peer, Role, check_name
-from vgd_kernel.services.security.reasons import JOIN
 from vgd_kernel.services.shared_files import wait_until_shared
 from vgd_kernel.system.files import locked, write_private
 
@@ -53,9 +53,9 @@ INVITATION_S = 3600.0
 
 SECRET_BYTES = 16
 
-LONGEST_INVITATION_S = 10 * 365 * 24 * 3600.0
+MAX_INVITATION_S = 10 * 365 * 24 * 3600.0
 
-LONGEST_PREFIX = 54
+MAX_PREFIX = 54
 """Leaves room in a name for a hyphen and eight digits of the key."""
 
 _LEDGER = "ledger.json"
@@ -181,7 +181,7 @@ class Authority:
             to_pem(make_request(key)), name, role, hosts=hosts, lifetime_s=lifetime_s
         )
         try:
-            keep_identity(
+            save_identity(
                 folder,
                 key=key_to_pem(key),
                 certificate=certificate,
@@ -228,11 +228,11 @@ class Authority:
         peer = Peer(ledger.domain, role, check_name(name), x509.random_serial_number())
         now, hosts = self._clock(), tuple(hosts)
         try:
-            asked = x509.load_pem_x509_csr(request)
-            if not asked.is_signature_valid:
+            csr = x509.load_pem_x509_csr(request)
+            if not csr.is_signature_valid:
                 raise ValueError("its signature is invalid")
             certificate = make_certificate(
-                asked,
+                csr,
                 peer,
                 hosts,
                 root=self.certificate,
@@ -276,12 +276,12 @@ class Authority:
             PeerError: The worker is unknown, its name was reassigned, or the grace period is over.
         """
         try:
-            old, asked = (
+            old, csr = (
                 x509.load_pem_x509_certificate(certificate),
                 x509.load_pem_x509_csr(request),
             )
             old.verify_directly_issued_by(self.certificate)
-            is_owner = asked.is_signature_valid and asked.public_key() == old.public_key()
+            is_owner = csr.is_signature_valid and csr.public_key() == old.public_key()
         except (InvalidSignature, ValueError, TypeError):
             is_owner = False
         peer = peer_of_certificate(old) if is_owner else None
@@ -403,7 +403,7 @@ class Authority:
             self._write(ledger.with_admitted(token, key))
         return certificate
 
-    def _name_for(self, ledger: Ledger, token: Invitation, key: str, wanted: str) -> str:
+    def _name_for(self, ledger: Ledger, token: Invitation, key: str, requested: str) -> str:
         if key in token.keys:  # a retry, which must not undo a revocation or a replacement
             for entry in {e.name: e for e in ledger.issued if e.role == token.role}.values():
                 if entry.key == key and entry.revoked_s is None:
@@ -415,7 +415,7 @@ class Authority:
             return token.name
         if len(token.keys) >= token.uses:
             raise PeerError(f"the token has reached its limit of {token.uses} uses. {_NEW_TOKEN}")
-        name = wanted or f"{token.name}-{key[:8]}"
+        name = requested or f"{token.name}-{key[:8]}"
         if not name.startswith(f"{token.name}-"):
             raise PeerError(
                 f"this token admits only names that start with {token.name}-. Change --name, or "
@@ -444,10 +444,10 @@ def _check_shared(prefix: str, role: Role, uses: int, lifetime_s: float) -> None
         raise PlatformError(f"Only workers can share a token. Create one for each {role}.")
     if uses < 1:
         raise PlatformError(f"A token needs at least 1 use, but got {uses}.")
-    if not 0 < lifetime_s <= LONGEST_INVITATION_S:
+    if not 0 < lifetime_s <= MAX_INVITATION_S:
         raise PlatformError("A shared token must expire in the future, and within ten years.")
-    if len(prefix) > LONGEST_PREFIX:
-        raise PlatformError(f"The name of a shared token has at most {LONGEST_PREFIX} characters.")
+    if len(prefix) > MAX_PREFIX:
+        raise PlatformError(f"The name of a shared token has at most {MAX_PREFIX} characters.")
 
 
 def _digest(secret: bytes) -> str:

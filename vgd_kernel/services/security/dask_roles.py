@@ -32,10 +32,10 @@ from distributed.protocol.utils import unpack_frames
 from distributed.security import Security
 from tornado.iostream import StreamClosedError
 
-from vgd_kernel.services.security.contexts import RoleContext, peer_of
+from vgd_kernel.services.security.handshake_errors import HandshakeLog
 from vgd_kernel.services.security.identity import Identity
 from vgd_kernel.services.security.names import ROLES, Role
-from vgd_kernel.services.security.reasons import HandshakeLog
+from vgd_kernel.services.security.tls_contexts import RoleContext, peer_of
 
 logger = logging.getLogger(__name__)
 

@@ -32,10 +32,15 @@ from vgd_kernel.services.security.certificates import (
     peer_of_certificate,
     to_pem,
 )
-from vgd_kernel.services.security.contexts import Connections, RoleContext, make_context, peer_of
 from vgd_kernel.services.security.curve import derive_curve_keys
 from vgd_kernel.services.security.ledger import GRACE_S
 from vgd_kernel.services.security.names import Peer, Role
+from vgd_kernel.services.security.tls_contexts import (
+    Connections,
+    RoleContext,
+    make_context,
+    peer_of,
+)
 from vgd_kernel.system.files import write_private
 
 KEY, CERTIFICATE, AUTHORITY, REVOKED = FILES = (
@@ -45,10 +50,10 @@ KEY, CERTIFICATE, AUTHORITY, REVOKED = FILES = (
     "revoked.pem",
 )
 
-DOORS = "doors"
+ENDPOINTS_FILE = "doors"
 """The file that lists the enrollment endpoints for renewal, one ``host:port`` per line."""
 
-MOST_DOORS = 8
+MAX_ENDPOINTS = 8
 
 
 class Identity:
@@ -81,7 +86,7 @@ class Identity:
         self._contexts: dict[tuple[frozenset[Role], bool, bool], RoleContext] = {}
         self._open_contexts: list[ssl.SSLContext] = []
         self._connections = Connections()
-        self._seen = self._look()
+        self._seen = self._file_stamps()
         self._read()
         self.curve = derive_curve_keys(self.key)
 
@@ -103,19 +108,19 @@ class Identity:
     @property
     def problem(self) -> str:
         """Why peers would reject this certificate, with advice; empty if it is valid."""
-        mend = "Run `vgd ca token` on the server's machine, and join again with the new token."
+        advice = "Run `vgd ca token` on the server's machine, and join again with the new token."
         if self.is_revoked:
-            return f"the certificate of the {self.peer} was revoked. {mend}"
+            return f"the certificate of the {self.peer} was revoked. {advice}"
         if self.certificate.not_valid_after_utc <= at(self._clock()):
             when = f"{self.certificate.not_valid_after_utc:%Y-%m-%d %H:%M} UTC"
             if self.role == "worker" and self.doors:
-                mend = (
+                advice = (
                     "It will be renewed as soon as a server is reachable at "
                     f"{' or '.join(self.doors)}."
                 )
             return (
                 f"the certificate of the {self.peer} expired at {when}, or this machine's clock "
-                f"is ahead. {mend}"
+                f"is ahead. {advice}"
             )
         return ""
 
@@ -141,17 +146,17 @@ class Identity:
     def doors(self) -> list[str]:
         """The enrollment endpoints as ``host:port``, most recently recorded first."""
         try:
-            return (self.folder / DOORS).read_text("utf-8", "replace").split()
+            return (self.folder / ENDPOINTS_FILE).read_text("utf-8", "replace").split()
         except OSError:
             return []
 
     def note_doors(self, addresses: Iterable[str]) -> None:
         """Record enrollment endpoints; if the write fails, the old list stays."""
         before = self.doors
-        doors = list(dict.fromkeys([*filter(None, addresses), *before]))[:MOST_DOORS]
+        doors = list(dict.fromkeys([*filter(None, addresses), *before]))[:MAX_ENDPOINTS]
         if doors != before:
             with contextlib.suppress(OSError):
-                write_private(self.folder / DOORS, "\n".join(doors).encode())
+                write_private(self.folder / ENDPOINTS_FILE, "\n".join(doors).encode())
 
     def require(self, role: Role, *, may_be_expired: bool = False) -> None:
         """Check that the identity has a role and a valid certificate.
@@ -255,9 +260,9 @@ class Identity:
             PeerError: It is not from our authority, or not for our key.
         """
         if certificate:
-            found = x509.load_pem_x509_certificate(certificate)
-            self.check(found)
-            if found.public_key() != self.key.public_key():
+            renewed = x509.load_pem_x509_certificate(certificate)
+            self.check(renewed)
+            if renewed.public_key() != self.key.public_key():
                 raise PeerError("the new certificate does not match this machine's key")
             write_private(self.folder / CERTIFICATE, certificate)
         if revoked:
@@ -272,7 +277,7 @@ class Identity:
 
     def refresh(self) -> bool:
         """Reload changed files and disconnect revoked peers; return whether any changed."""
-        seen = self._look()
+        seen = self._file_stamps()
         if seen == self._seen:
             return False
         self._seen = seen
@@ -309,21 +314,21 @@ class Identity:
     def _is_revoked(self, serial: int) -> bool:
         return self.revoked.get_revoked_certificate_by_serial_number(serial) is not None
 
-    def _look(self) -> tuple[tuple[int, int], ...]:
+    def _file_stamps(self) -> tuple[tuple[int, int], ...]:
         try:
-            found = [(self.folder / name).stat() for name in FILES]
+            stats = [(self.folder / name).stat() for name in FILES]
         except OSError as error:
             raise PlatformError(
                 f"{self.folder} contains no identity: {error.strerror} ({error.filename}). It "
                 f"must contain {', '.join(FILES)}. Create one with `vgd ca issue NAME --role "
                 "ROLE`."
             ) from None
-        return tuple((entry.st_ino, entry.st_mtime_ns) for entry in found)
+        return tuple((entry.st_ino, entry.st_mtime_ns) for entry in stats)
 
     def _read(self) -> None:
         key, certificate, authority, revoked = ((self.folder / name).read_bytes() for name in FILES)
         try:
-            found = load_pem_private_key(key, None)
+            private_key = load_pem_private_key(key, None)
             self.certificate = x509.load_pem_x509_certificate(certificate)
             self.authority = x509.load_pem_x509_certificate(authority)
             self.revoked = x509.load_pem_x509_crl(revoked)
@@ -333,15 +338,15 @@ class Identity:
                 "`vgd ca issue` again."
             ) from None
         peer = peer_of_certificate(self.certificate)
-        if not isinstance(found, EllipticCurvePrivateKey) or peer is None:
+        if not isinstance(private_key, EllipticCurvePrivateKey) or peer is None:
             raise PlatformError(
                 f"The identity in {self.folder} was not created by `vgd ca issue`: it needs a "
                 "P-256 key and a certificate with a name and a role. Copy the folder again."
             )
-        self.key, self.peer = found, peer
+        self.key, self.peer = private_key, peer
 
 
-def keep_identity(
+def save_identity(
     folder: Path, *, key: bytes, certificate: bytes, authority: bytes, revoked: bytes
 ) -> None:
     """Write an identity (all as PEM) into a folder that only this user can read.

@@ -108,10 +108,10 @@ class Ledger:
             else entry
             for entry in self.issued
         )
-        kept = tuple(entry for entry in self.invitations if entry.name != name)
+        remaining = tuple(entry for entry in self.invitations if entry.name != name)
         changed = sum(old is not new for old, new in zip(self.issued, issued, strict=True))
         changed += sum(e.name == name and len(e.keys) < e.limit for e in self.invitations)
-        return replace(self, issued=issued, invitations=kept), changed
+        return replace(self, issued=issued, invitations=remaining), changed
 
     def with_certificates_of(self, other: Ledger) -> Self:
         """Return the ledger with another copy's certificates; a revocation in either one holds."""
@@ -121,8 +121,8 @@ class Ledger:
 
     def with_invitation(self, invitation: Invitation, now_s: float) -> Self:
         """Return the ledger with one more token, without those that have expired."""
-        kept = (entry for entry in self.invitations if entry.expires_s > now_s)
-        return replace(self, invitations=(*kept, invitation))
+        remaining = (entry for entry in self.invitations if entry.expires_s > now_s)
+        return replace(self, invitations=(*remaining, invitation))
 
     def without(self, invitation: Invitation) -> Self:
         """Return the ledger without a token."""

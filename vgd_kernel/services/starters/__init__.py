@@ -57,10 +57,10 @@ class Starter(BaseModel):
 
     def card(self) -> dict[str, str]:
         """Return the card's fields; ``install`` is the command for a missing extra."""
-        is_lacking = any(find_spec(module) is None for module in self.modules)
+        is_missing = any(find_spec(module) is None for module in self.modules)
         return {
             **self.model_dump(include={"title", "summary", "icon", "panel", "needs"}),
-            "install": f'pip install "visualgriddev[{self.extra}]"' if is_lacking else "",
+            "install": f'pip install "visualgriddev[{self.extra}]"' if is_missing else "",
         }
 
     def entries(self, registry: Registry) -> list[dict[str, Any]]:

@@ -18,7 +18,7 @@ from vgd_kernel.system.files import write_private
 
 FILE = "folder.json"
 
-MOST_NAMES = 50
+MAX_NAMES = 50
 """The number of file names to record; a folder may hold many thousands."""
 
 
@@ -50,7 +50,7 @@ def describe(folder: Path) -> Origin:
     """Return the identifying details of a folder."""
     status = folder.stat()
     visible = (each.name for each in folder.iterdir() if not each.name.startswith("."))
-    names = tuple(itertools.islice(visible, MOST_NAMES))
+    names = tuple(itertools.islice(visible, MAX_NAMES))
     return Origin(str(folder), status.st_dev, status.st_ino, names)
 
 

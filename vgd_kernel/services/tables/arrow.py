@@ -119,14 +119,14 @@ def _to_series(kind: str, array: Any, memory: Any, address: int) -> Any:
         if kind == _TEXTS_WITH_NAN:
             texts[array.is_null().to_numpy(zero_copy_only=False)] = numpy.nan
         return pandas.Series(texts, dtype=object)
-    made: Any = pandas.ArrowDtype(array.type) if kind == _ARROW else None
-    made = made or pandas.api.types.pandas_dtype(kind)
-    if not isinstance(made, numpy.dtype):
-        return pandas.Series(made.__from_arrow__(array))
-    if made.kind == "b":  # Arrow has eight in a byte
+    dtype: Any = pandas.ArrowDtype(array.type) if kind == _ARROW else None
+    dtype = dtype or pandas.api.types.pandas_dtype(kind)
+    if not isinstance(dtype, numpy.dtype):
+        return pandas.Series(dtype.__from_arrow__(array))
+    if dtype.kind == "b":  # Arrow has eight in a byte
         return pandas.Series(array.to_numpy(zero_copy_only=False))
     offset = array.buffers()[1].address - address if len(array) else 0
-    return pandas.Series(numpy.frombuffer(memory, made, len(array), offset), copy=False)
+    return pandas.Series(numpy.frombuffer(memory, dtype, len(array), offset), copy=False)
 
 
 def _stream(arrays: list[Any], names: list[str]) -> list[Any]:

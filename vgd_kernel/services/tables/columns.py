@@ -75,13 +75,15 @@ def put_together(parts: list[Any], read: Callable[[Any], Any] = column_together)
     import pandas
 
     kind, names, names_of_columns, columns, index, names_of_index, length = parts
-    made: Any = pandas.RangeIndex(length, name=names_of_index[0])
+    row_index: Any = pandas.RangeIndex(length, name=names_of_index[0])
     if index is not None:
         levels = [read(column) for column in index]
-        made = pandas.MultiIndex.from_arrays(levels) if len(levels) > 1 else pandas.Index(levels[0])
-        made.names = names_of_index
-    data = {position: read(column).set_axis(made) for position, column in enumerate(columns)}
-    frame = pandas.DataFrame(data, index=made, copy=False)
+        row_index = (
+            pandas.MultiIndex.from_arrays(levels) if len(levels) > 1 else pandas.Index(levels[0])
+        )
+        row_index.names = names_of_index
+    data = {position: read(column).set_axis(row_index) for position, column in enumerate(columns)}
+    frame = pandas.DataFrame(data, index=row_index, copy=False)
     if kind == "series":
         return frame[0].rename(names[0])
     frame.columns = pandas.Index(names) if names else pandas.RangeIndex(0)

@@ -16,7 +16,7 @@ from vgd_kernel.features.deployments.worker.data_directory import (
     wire_logs_folder,
 )
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.security.identity import DOORS, FILES, Identity
+from vgd_kernel.services.security.identity import ENDPOINTS_FILE, FILES, Identity
 from vgd_kernel.settings import identity_folder, read_settings
 
 
@@ -33,7 +33,10 @@ def reset(arguments: argparse.Namespace, workers: Path) -> int:
     home = home_folder(workers, str(identity.authority.serial_number), identity.name)
     if is_in_use(home):
         raise PlatformError(f"Worker {identity.name} is running on this machine. Stop it first.")
-    paths = [home, *(identity.folder / name for name in (*FILES, DOORS, SCHEDULER, JOINED_BY))]
+    paths = [
+        home,
+        *(identity.folder / name for name in (*FILES, ENDPOINTS_FILE, SCHEDULER, JOINED_BY)),
+    ]
     if not any(map(is_in_use, home.parent.glob("[!.]*"))):  # a machine's workers share them
         paths.insert(0, wire_logs_folder(workers, "", identity))
     try:

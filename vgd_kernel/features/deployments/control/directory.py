@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from vgd_kernel.services.cluster.card import CARD_KEY, WorkerCard, read_cards
 from vgd_kernel.services.cluster.dask_import import import_distributed
-from vgd_kernel.services.security.reasons import tls_reason
+from vgd_kernel.services.security.handshake_errors import tls_reason
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity

@@ -23,7 +23,7 @@ from vgd_kernel.features.deployments.mesh.listener import Listener, adopt
 from vgd_kernel.features.deployments.mesh.roster import Member, Roster
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.cluster.mesh_config import split_address
-from vgd_kernel.services.security.reasons import tls_reason
+from vgd_kernel.services.security.handshake_errors import tls_reason
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.tasks import TaskSet
 

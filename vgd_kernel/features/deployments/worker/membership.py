@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.services.cluster.card import CARD_KEY, WorkerCard
 from vgd_kernel.services.cluster.dask_import import import_distributed
-from vgd_kernel.services.security.reasons import tls_reason
+from vgd_kernel.services.security.handshake_errors import tls_reason
 from vgd_kernel.system.files import write_private
 from vgd_kernel.system.http import LOOPBACK
 

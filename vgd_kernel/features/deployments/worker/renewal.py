@@ -13,8 +13,8 @@ from vgd_kernel.features.deployments.enrollment import LIMIT_S, ask_endpoint
 from vgd_kernel.features.deployments.uplink.dialer import Proxy, preferred
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.security.certificates import to_pem
+from vgd_kernel.services.security.handshake_errors import tls_reason
 from vgd_kernel.services.security.identity import Identity
-from vgd_kernel.services.security.reasons import tls_reason
 from vgd_kernel.system.tasks import cancel_and_wait
 
 

@@ -15,7 +15,7 @@ from pathlib import Path
 from vgd_kernel.features.deployments.store.state import StateKey
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.contexts.value_file import ValueFile
+from vgd_kernel.services.contexts.sqlite_store import ValueFile
 from vgd_kernel.system.files import sync_folder, write_private
 
 ORDER_SUFFIX = ".order"

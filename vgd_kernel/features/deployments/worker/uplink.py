@@ -27,7 +27,7 @@ from vgd_kernel.features.deployments.uplink.multiplexer import LINK, NOTICE, WIR
 from vgd_kernel.features.deployments.uplink.pace import METERED, PACES, STANDARD
 from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.mesh_config import split_address
-from vgd_kernel.services.security.reasons import tls_reason
+from vgd_kernel.services.security.handshake_errors import tls_reason
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.tasks import TaskSet, awake_timeout, cancel_and_wait

@@ -55,7 +55,7 @@ from vgd_kernel.services.cluster.card import CAPABILITIES, PROTOCOL, RESTART, Wo
 from vgd_kernel.services.cluster.mesh_config import MeshSettings, own_address
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.security.curve import CurveKeys, to_z85
-from vgd_kernel.services.security.reasons import JOIN
+from vgd_kernel.services.security.handshake_errors import JOIN
 from vgd_kernel.services.telemetry.metrics_port import metrics_port
 from vgd_kernel.system import posix
 from vgd_kernel.system.host import CAN_FORK

@@ -18,7 +18,7 @@ from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.addresses import choose_identity, local_address
 from vgd_kernel.services.cluster.config import PORTS_PER_WORKER
 from vgd_kernel.services.cluster.mesh_config import MeshSettings
-from vgd_kernel.services.security.reasons import JOIN
+from vgd_kernel.services.security.handshake_errors import JOIN
 from vgd_kernel.services.telemetry.config import TelemetrySettings
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from vgd_kernel.features.jobs.running.folder import RUNS
-from vgd_kernel.services.states.surveying import DATABASE
+from vgd_kernel.services.states.discovery import DATABASE
 from vgd_kernel.system.files import disk_bytes
 from vgd_kernel.system.sqlite import opened
 

@@ -158,7 +158,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[PrestartedServer])
     from vgd_kernel.features.nodered.runtime.projects import find_project
     from vgd_kernel.features.nodered.settings_js import apply_settings_js, read_settings_js
     from vgd_kernel.model.registry import installed
-    from vgd_kernel.services.javascript.address_space import address_space_problem
+    from vgd_kernel.services.javascript.v8 import address_space_problem
     from vgd_kernel.services.telemetry.metrics_port import metrics_port
     from vgd_kernel.settings import drop_secret_variables, read_settings, whole_environment
 

@@ -12,7 +12,7 @@ from vgd_kernel.features.nodered.runtime import RuntimeFiles
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.contexts import ContextStores
 from vgd_kernel.services.contexts.persistence import read_kept, state_file
-from vgd_kernel.services.contexts.value_file import Key, ValueFile
+from vgd_kernel.services.contexts.sqlite_store import Key, ValueFile
 
 logger = logging.getLogger(__name__)
 

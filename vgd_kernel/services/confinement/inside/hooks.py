@@ -58,7 +58,7 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
         )
 
 
-def adopt(link: Link) -> None:
+def patch_sockets(link: Link) -> None:
     """Patch the ``socket`` module to connect through the platform."""
     sockets: Any = socket.socket
     make, set_option, pair = sockets.__init__, sockets.setsockopt, socket.socketpair
@@ -103,7 +103,7 @@ def adopt(link: Link) -> None:
     vars(socket)["getaddrinfo"] = _unresolved
 
 
-def watch() -> None:
+def install_audit_hook() -> None:
     """Install the audit hook that explains denied operations; it also prevents forking."""
     sys.addaudithook(_audit)
 

@@ -23,7 +23,7 @@ from typing import Any, NoReturn
 
 from vgd_kernel.nodes.function._python_code import compile_code
 from vgd_kernel.services.confinement.frames import JOB, MESSAGE
-from vgd_kernel.services.confinement.inside.hooks import adopt, watch
+from vgd_kernel.services.confinement.inside.hooks import install_audit_hook, patch_sockets
 from vgd_kernel.services.confinement.inside.jobs import FORMATTERS, Jobs
 from vgd_kernel.services.confinement.inside.link import Link
 from vgd_kernel.services.confinement.inside.lockdown import Lockdown
@@ -98,7 +98,7 @@ class _Template:
         self._places = sorted(end.detach() for end in socket.socketpair())
         link = Link(*self._places)
         if lockdown is not None:
-            adopt(link)
+            patch_sockets(link)
         self._jobs = Jobs(link)
 
     def fork(
@@ -131,7 +131,7 @@ class _Template:
                     os.set_inheritable(descriptor, False)
             else:
                 layers = self._lockdown.apply(scratch, memory_bytes, file_bytes)
-                watch()
+                install_audit_hook()
             self._jobs.serve(layers, scratch)
         finally:
             os._exit(1)

@@ -6,7 +6,7 @@ import zlib
 from collections.abc import Mapping
 from typing import Any, Protocol
 
-_CUT_OFF = {"error": {"message": "unexpected end of file", "code": "Z_BUF_ERROR", "errno": -5}}
+_TRUNCATED = {"error": {"message": "unexpected end of file", "code": "Z_BUF_ERROR", "errno": -5}}
 _NO_BROTLI = {
     "error": {"message": "Decompression failed", "code": "ERR__ERROR_FORMAT", "errno": -1}
 }
@@ -15,8 +15,8 @@ _FINISH = 4
 
 
 def _damaged(error: zlib.error) -> dict[str, Any]:
-    said = str(error).partition(": ")[2] or str(error)
-    return {"error": {"message": said, "code": "Z_DATA_ERROR", "errno": -3}}
+    message = str(error).partition(": ")[2] or str(error)
+    return {"error": {"message": message, "code": "Z_DATA_ERROR", "errno": -3}}
 
 
 def _without_time(packed: bytes) -> bytes:
@@ -36,12 +36,12 @@ def _brotli(name: str, data: bytes, how: Mapping[str, Any]) -> dict[str, Any]:
         return {"value": brotli.compress(data, mode=mode, quality=quality, lgwin=window)}
     reader = brotli.Decompressor()
     try:
-        found = reader.process(data)
+        output = reader.process(data)
     except brotli.error:
         return _NO_BROTLI
     if not reader.is_finished():
-        return _CUT_OFF
-    return {"value": found}
+        return _TRUNCATED
+    return {"value": output}
 
 
 _BROTLI = {"0": 0, "1": 11, "2": 22}
@@ -60,16 +60,16 @@ def compression(name: str, data: bytes, how: Mapping[str, Any]) -> dict[str, Any
     window = _WINDOWS.get(name, -15)
     if name in ("gzip", "deflate", "deflateRaw"):
         worker = zlib.compressobj(how["level"], zlib.DEFLATED, window)
-        found = worker.compress(data) + worker.flush()
-        return {"value": _without_time(found) if name == "gzip" else found}
+        output = worker.compress(data) + worker.flush()
+        return {"value": _without_time(output) if name == "gzip" else output}
     reader = zlib.decompressobj(window)
     try:
-        found = reader.decompress(data, how["most"])
+        output = reader.decompress(data, how["most"])
     except zlib.error as error:
         return _damaged(error)
     if not reader.eof:
-        return _CUT_OFF
-    return {"value": found}
+        return _TRUNCATED
+    return {"value": output}
 
 
 class _Worker(Protocol):
@@ -89,10 +89,10 @@ class _Packer:
         )
 
     def take(self, data: bytes, flush: int) -> dict[str, Any]:
-        found = self._worker.compress(data) + (self._worker.flush(flush) if flush else b"")
-        if self._head and found:
-            self._head, found = False, _without_time(found)
-        return {"value": found}
+        output = self._worker.compress(data) + (self._worker.flush(flush) if flush else b"")
+        if self._head and output:
+            self._head, output = False, _without_time(output)
+        return {"value": output}
 
 
 class _Unpacker:
@@ -101,20 +101,20 @@ class _Unpacker:
         self._worker = zlib.decompressobj(self._window)
 
     def take(self, data: bytes, flush: int) -> dict[str, Any]:
-        found = b""
+        output = b""
         try:
             while True:
-                found += self._worker.decompress(data)
+                output += self._worker.decompress(data)
                 data = self._worker.unused_data
                 if self._window <= 15 or not data.startswith(b"\x1f\x8b"):
                     break
                 self._worker = zlib.decompressobj(self._window)  # another file behind the first
         except zlib.error as error:
             return _damaged(error)
-        return _CUT_OFF if flush == _FINISH and not self._worker.eof else {"value": found}
+        return _TRUNCATED if flush == _FINISH and not self._worker.eof else {"value": output}
 
 
-class _Whole:
+class _BrotliStream:
     """A Brotli stream, which buffers its chunks until the last one."""
 
     def __init__(self, name: str, how: Mapping[str, Any]) -> None:
@@ -144,6 +144,6 @@ class Compressions:
         worker = self._open.get(number)
         if worker is None:
             packs = name in ("gzip", "deflate", "deflateRaw")
-            kind = _Whole if name.startswith("brotli") else _Packer if packs else _Unpacker
+            kind = _BrotliStream if name.startswith("brotli") else _Packer if packs else _Unpacker
             worker = self._open[number] = kind(name, how)
         return worker.take(data, flush)

@@ -59,11 +59,11 @@ def _write_at(file: int, data: bytes, position: int | None) -> int:
     return os.write(file, data) if position is None else write_at(file, data, position)
 
 
-def _stat(found: os.stat_result) -> dict[str, Any]:
+def _stat(status: os.stat_result) -> dict[str, Any]:
     names = ("dev", "ino", "mode", "nlink", "uid", "gid", "rdev", "size", "blksize", "blocks")
-    stats = {name: getattr(found, f"st_{name}", 0) for name in names}
+    stats = {name: getattr(status, f"st_{name}", 0) for name in names}
     times = {
-        f"{name}Ms": getattr(found, f"st_{name}_ns") / 1e6 for name in ("atime", "mtime", "ctime")
+        f"{name}Ms": getattr(status, f"st_{name}_ns") / 1e6 for name in ("atime", "mtime", "ctime")
     }
     return stats | times | {"birthtimeMs": times["ctimeMs"]}
 
@@ -78,13 +78,13 @@ def _mkdir(path: str, recursive: bool) -> str | None:
 
 
 def _readdir(path: str, recursive: bool) -> list[tuple[str, str, int]]:
-    found = []
+    entries = []
     for entry in sorted(os.scandir(path), key=lambda item: item.name):
         mode = entry.stat(follow_symlinks=False).st_mode
-        found.append((entry.name, path, mode))
+        entries.append((entry.name, path, mode))
         if recursive and stat.S_ISDIR(mode):
-            found += [(f"{entry.name}/{n}", p, m) for n, p, m in _readdir(entry.path, recursive)]
-    return found
+            entries += [(f"{entry.name}/{n}", p, m) for n, p, m in _readdir(entry.path, recursive)]
+    return entries
 
 
 def _copy(source: str, target: str, mode: int) -> None:
@@ -117,9 +117,9 @@ def _access(path: str, mode: int) -> None:
 
 def _folder(prefix: str) -> str:
     """Make a folder whose name is a prefix and six characters."""
-    made = tempfile.mkdtemp(dir=str(Path(f"{prefix}x").parent))
-    name = prefix + Path(made).name[-6:]
-    os.rename(made, name)  # noqa: PTH104 - its errors are told
+    temporary = tempfile.mkdtemp(dir=str(Path(f"{prefix}x").parent))
+    name = prefix + Path(temporary).name[-6:]
+    os.rename(temporary, name)  # noqa: PTH104 - its errors are told
     return name
 
 
@@ -172,5 +172,7 @@ def files(name: str, *given: Any) -> dict[str, Any]:
         )
         named = f" '{path}'" if path is not None else ""
         named += f" -> '{target}'" if target is not None else ""
-        told = {"message": f"{code}: {words}, {call}{named}", "errno": -(error.errno or 0)}
-        return {"error": told | {"code": code, "syscall": call} | ({"path": path} if path else {})}
+        details = {"message": f"{code}: {words}, {call}{named}", "errno": -(error.errno or 0)}
+        return {
+            "error": details | {"code": code, "syscall": call} | ({"path": path} if path else {})
+        }

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 from collections.abc import Mapping
 from typing import Any
 
@@ -55,11 +56,11 @@ def written(key: Any, type: str, format: str = "pem") -> Any:
     encoding = Encoding.DER if format == "der" else Encoding.PEM
     if hasattr(key, "private_bytes"):
         shape = PrivateFormat.PKCS8 if type == "pkcs8" else PrivateFormat.TraditionalOpenSSL
-        found = key.private_bytes(encoding, shape, NoEncryption())
+        encoded = key.private_bytes(encoding, shape, NoEncryption())
     else:
         public = PublicFormat.PKCS1 if type == "pkcs1" else PublicFormat.SubjectPublicKeyInfo
-        found = key.public_bytes(encoding, public)
-    return found if format == "der" else found.decode()
+        encoded = key.public_bytes(encoding, public)
+    return encoded if format == "der" else encoded.decode()
 
 
 def _facts(key: Any) -> Reply:
@@ -97,7 +98,7 @@ def curve_of(name: str) -> Any:
     return getattr(ec, _CURVE_CLASSES[name])()
 
 
-def made_keys(type: str, how: Mapping[str, Any]) -> Reply:
+def generate_keys(type: str, how: Mapping[str, Any]) -> Reply:
     """Return a new pair of keys."""
     from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa, x25519
 
@@ -107,8 +108,8 @@ def made_keys(type: str, how: Mapping[str, Any]) -> Reply:
     elif type == "ec":
         key = ec.generate_private_key(curve_of(how["curve"]))
     elif type in ("ed25519", "x25519"):
-        made: Any = {"ed25519": ed25519.Ed25519PrivateKey, "x25519": x25519.X25519PrivateKey}
-        key = made[type].generate()
+        classes: Any = {"ed25519": ed25519.Ed25519PrivateKey, "x25519": x25519.X25519PrivateKey}
+        key = classes[type].generate()
     elif type.startswith(("dh", "dsa", "ed448", "ml-", "rsa-pss", "slh-", "x448")):
         raise CipherError(UNSUPPORTED, f"Generating {type} keys")
     else:
@@ -122,10 +123,10 @@ def _hash(name: str | None) -> Any:
 
     spelled = (name or "sha256").upper().removeprefix("RSA-").replace("SHA-", "SHA")
     spelled = spelled.replace("-", "_")
-    found = getattr(hashes, spelled, None)
-    if found is None:
+    algorithm = getattr(hashes, spelled, None)
+    if algorithm is None:
         raise CipherError("ERR_CRYPTO_INVALID_DIGEST", f"Invalid digest: {name}")
-    return found()
+    return algorithm()
 
 
 def _arguments(key: Any, name: str | None, how: Mapping[str, Any]) -> tuple[Any, ...]:
@@ -164,8 +165,8 @@ def _from_numbers(signature: bytes) -> bytes:
 def signed(data: bytes, name: str | None, text: str, how: Mapping[str, Any]) -> Reply:
     """Return the signature of data."""
     key = loaded(text, how["passphrase"])
-    found = key.sign(data, *_arguments(key, name, how))
-    return {"data": _as_numbers(key, found) if how["raw"] and _kind(key) == "ec" else found}
+    signature = key.sign(data, *_arguments(key, name, how))
+    return {"data": _as_numbers(key, signature) if how["raw"] and _kind(key) == "ec" else signature}
 
 
 def verified(
@@ -209,5 +210,90 @@ def crypted(
     try:
         return {"data": key.decrypt(data, chosen)}
     except ValueError:
-        said = "error:02000079:rsa routines::oaep decoding error"
-        raise CipherError("ERR_OSSL_RSA_OAEP_DECODING_ERROR", said) from None
+        message = "error:02000079:rsa routines::oaep decoding error"
+        raise CipherError("ERR_OSSL_RSA_OAEP_DECODING_ERROR", message) from None
+
+
+# JSON Web Key conversion; the names follow RFC 7518, section 6, and RFC 8037, section 2.
+
+_CURVES = {"secp256r1": "P-256", "secp384r1": "P-384", "secp521r1": "P-521"}
+_RSA_PRIVATE = {"d": "d", "p": "p", "q": "q", "dp": "dmp1", "dq": "dmq1", "qi": "iqmp"}
+"""What `RSAPrivateNumbers` calls them."""
+
+
+def _bytes(text: str) -> bytes:
+    return base64.urlsafe_b64decode(text + "=" * (-len(text) % 4))
+
+
+def _number(text: str) -> int:
+    return int.from_bytes(_bytes(text))
+
+
+def _text(value: int | bytes, length: int = 0) -> str:
+    if isinstance(value, int):
+        value = value.to_bytes(length or (value.bit_length() + 7) // 8)
+    return base64.urlsafe_b64encode(value).rstrip(b"=").decode()
+
+
+def key_of_jwk(jwk: Mapping[str, str]) -> Reply:
+    """Convert a JWK to PEM."""
+    from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa, x25519
+
+    key: Any
+    try:
+        match jwk["kty"]:
+            case "RSA":
+                open_rsa = rsa.RSAPublicNumbers(_number(jwk["e"]), _number(jwk["n"]))
+                if "d" in jwk:
+                    parts = {there: _number(jwk[here]) for here, there in _RSA_PRIVATE.items()}
+                    key = rsa.RSAPrivateNumbers(**parts, public_numbers=open_rsa).private_key()
+                else:
+                    key = open_rsa.public_key()
+            case "EC":
+                curve = curve_of(jwk["crv"])
+                open_ec = ec.EllipticCurvePublicNumbers(_number(jwk["x"]), _number(jwk["y"]), curve)
+                key = (
+                    ec.EllipticCurvePrivateNumbers(_number(jwk["d"]), open_ec).private_key()
+                    if "d" in jwk
+                    else open_ec.public_key()
+                )
+            case "OKP":
+                module: Any = {"Ed25519": ed25519, "X25519": x25519}[jwk["crv"]]
+                kind = "Private" if "d" in jwk else "Public"
+                make = getattr(
+                    getattr(module, f"{jwk['crv']}{kind}Key"), f"from_{kind.lower()}_bytes"
+                )
+                key = make(_bytes(jwk["d" if "d" in jwk else "x"]))
+            case _:
+                raise KeyError(jwk["kty"])
+    except (KeyError, ValueError, TypeError):
+        raise CipherError("ERR_CRYPTO_INVALID_JWK", f"Invalid JWK {jwk.get('kty')} key") from None
+    return {"key": written(key, "pkcs8" if "d" in jwk else "spki")}
+
+
+def jwk_of_key(text: str) -> Reply:
+    """Convert a PEM key to a JWK."""
+    key = loaded(text)
+    private = key if hasattr(key, "private_bytes") else None
+    public = key if private is None else key.public_key()
+    if not hasattr(public, "public_numbers"):
+        name = type(public).__name__.lstrip("_").removesuffix("PublicKey")
+        fields = {"d": _text(private.private_bytes_raw())} if private else {}
+        shown = _text(public.public_bytes_raw())
+        return {"key": {"crv": name, **fields, "x": shown, "kty": "OKP"}}
+    numbers = public.public_numbers()
+    secret = private.private_numbers() if private else None
+    if hasattr(numbers, "n"):
+        fields = {"kty": "RSA", "n": _text(numbers.n), "e": _text(numbers.e)}
+        if secret:
+            fields |= {here: _text(getattr(secret, there)) for here, there in _RSA_PRIVATE.items()}
+        return {"key": fields}
+    length = (public.curve.key_size + 7) // 8
+    name = _CURVES.get(public.curve.name, public.curve.name)
+    fields = {
+        "kty": "EC",
+        "x": _text(numbers.x, length),
+        "y": _text(numbers.y, length),
+        "crv": name,
+    }
+    return {"key": fields | ({"d": _text(secret.private_value, length)} if secret else {})}

@@ -10,7 +10,7 @@ from typing import Any
 
 from vgd_kernel.model.js.kinds import BigInt
 from vgd_kernel.services.javascript.libraries import HOST_ERRORS
-from vgd_kernel.services.javascript.modules import exchange, hashes, jwk, keys
+from vgd_kernel.services.javascript.modules import hashes, key_exchange, keys
 from vgd_kernel.services.javascript.modules.ciphers import CIPHERS, CURVES, cipher, returning_errors
 from vgd_kernel.services.javascript.modules.compression import Compressions, compression
 from vgd_kernel.services.javascript.modules.files import files as file_call
@@ -97,20 +97,20 @@ _CRYPTO: Functions = {
     "digest": hashes.digest,
     "hashes": hashes.names,
     "hkdf": hashes.hkdf,
-    "jwk": returning_errors(jwk.jwk_of_key),
+    "jwk": returning_errors(keys.jwk_of_key),
     "key": returning_errors(keys.converted),
-    "key of jwk": returning_errors(jwk.key_of_jwk),
-    "keys": returning_errors(keys.made_keys),
+    "key of jwk": returning_errors(keys.key_of_jwk),
+    "keys": returning_errors(keys.generate_keys),
     "pbkdf2": hashes.pbkdf2,
-    "point": returning_errors(exchange.point),
-    "point form": returning_errors(exchange.converted_point),
-    "point secret": returning_errors(exchange.agreed_point),
-    "power": returning_errors(exchange.power),
-    "prime": returning_errors(exchange.prime),
+    "point": returning_errors(key_exchange.point),
+    "point form": returning_errors(key_exchange.converted_point),
+    "point secret": returning_errors(key_exchange.agreed_point),
+    "power": returning_errors(key_exchange.power),
+    "prime": returning_errors(key_exchange.prime),
     "random": hashes.random_bytes,
     "rsa": returning_errors(keys.crypted),
     "scrypt": hashes.scrypt,
-    "secret": returning_errors(exchange.agreed_keys),
+    "secret": returning_errors(key_exchange.agreed_keys),
     "sign": returning_errors(keys.signed),
     "verify": returning_errors(keys.verified),
 }

@@ -63,21 +63,21 @@ def _user() -> dict[str, Any]:
     if not HAS_USER_IDS:
         name, home = getpass.getuser(), str(Path.home())
         return {"uid": -1, "gid": -1, "username": name, "homedir": home, "shell": None}
-    found = posix.getpwuid(posix.getuid())
+    account = posix.getpwuid(posix.getuid())
     return {
-        "uid": found.pw_uid,
-        "gid": found.pw_gid,
-        "username": found.pw_name,
-        "homedir": found.pw_dir,
-        "shell": found.pw_shell,
+        "uid": account.pw_uid,
+        "gid": account.pw_gid,
+        "username": account.pw_name,
+        "homedir": account.pw_dir,
+        "shell": account.pw_shell,
     }
 
 
 def _interfaces() -> dict[str, list[dict[str, Any]]]:
-    found: dict[str, list[dict[str, Any]]] = {}
+    interfaces: dict[str, list[dict[str, Any]]] = {}
     for name, address, scope in interface_addresses():
         known, hardware = ip_interface(address), Path("/sys/class/net", name, "address")
-        told = {
+        details = {
             "address": str(known.ip),
             "netmask": str(known.netmask),
             "family": f"IPv{known.version}",
@@ -87,8 +87,10 @@ def _interfaces() -> dict[str, list[dict[str, Any]]]:
             "internal": known.ip.is_loopback,
             "cidr": str(known),
         }
-        found.setdefault(name, []).append(told | ({"scopeid": scope} if known.version == 6 else {}))
-    return found
+        interfaces.setdefault(name, []).append(
+            details | ({"scopeid": scope} if known.version == 6 else {})
+        )
+    return interfaces
 
 
 _ARCHITECTURES = {"x86_64": "x64", "amd64": "x64", "aarch64": "arm64", "i686": "ia32"}

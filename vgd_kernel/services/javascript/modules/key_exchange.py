@@ -38,8 +38,8 @@ def _read(curve: str, data: bytes) -> Any:
     try:
         return ec.EllipticCurvePublicKey.from_encoded_point(curve_of(curve), data)
     except ValueError:
-        said = "Failed to compute ECDH key"
-        raise CipherError("ERR_CRYPTO_OPERATION_FAILED", said) from None
+        message = "Failed to compute ECDH key"
+        raise CipherError("ERR_CRYPTO_OPERATION_FAILED", message) from None
 
 
 def converted_point(curve: str, data: bytes, compressed: bool) -> Reply:
@@ -60,8 +60,8 @@ def agreed_keys(private: str, public: str) -> Reply:
     from cryptography.hazmat.primitives.asymmetric import ec
 
     own, other = loaded(private), loaded(public)
-    given = (ec.ECDH(), other) if isinstance(own, ec.EllipticCurvePrivateKey) else (other,)
-    return {"data": own.exchange(*given)}
+    arguments = (ec.ECDH(), other) if isinstance(own, ec.EllipticCurvePrivateKey) else (other,)
+    return {"data": own.exchange(*arguments)}
 
 
 def prime(bits: int) -> Reply:
@@ -74,13 +74,13 @@ def prime(bits: int) -> Reply:
 
     if bits < 512:
         raise CipherError("ERR_INVALID_ARG_VALUE", "Invalid DH parameters")
-    found = dh.generate_parameters(2, bits).parameter_numbers().p
-    return {"data": found.to_bytes((bits + 7) // 8)}
+    number = dh.generate_parameters(2, bits).parameter_numbers().p
+    return {"data": number.to_bytes((bits + 7) // 8)}
 
 
 def power(base: bytes, exponent: bytes | None, modulus: bytes) -> Reply:
     """Return a modular power and its exponent, which is random if none is given."""
     used = exponent or secrets.token_bytes(len(modulus))
     divisor = int.from_bytes(modulus)
-    found = pow(int.from_bytes(base), int.from_bytes(used), divisor)
-    return {"data": found.to_bytes(len(modulus)), "exponent": used}
+    number = pow(int.from_bytes(base), int.from_bytes(used), divisor)
+    return {"data": number.to_bytes(len(modulus)), "exponent": used}

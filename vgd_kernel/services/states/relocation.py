@@ -17,20 +17,20 @@ from typing import Any
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.revisions import RevisionStore
-from vgd_kernel.services.states.origin import describe, name_of_state, read_origin, write_origin
-from vgd_kernel.services.states.surveying import (
+from vgd_kernel.services.states.discovery import (
     DATABASE,
-    KeptState,
-    Standing,
+    StateMatch,
+    StateSummary,
     read_state,
     survey,
 )
+from vgd_kernel.services.states.origin import describe, name_of_state, read_origin, write_origin
 from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.services.store.store import is_replica
 from vgd_kernel.system.files import CAN_MOVE_OPEN_FILES, locked
 from vgd_kernel.system.sqlite import Database, lock
 
-MOST_OFFERED = 3
+MAX_OFFERED = 3
 """Maximum candidates to log; ``vgd state list`` shows all."""
 
 logger = logging.getLogger(__name__)
@@ -56,7 +56,7 @@ def settle(state: Path, folder: Path, revisions: Path) -> None:
     folder = folder.resolve()
     # an explicitly configured state folder belongs to whichever folder configures it
     by_name = state.name == name_of_state(folder)
-    with _alone(state.parent if by_name else state):
+    with _exclusive(state.parent if by_name else state):
         if read_state(state) is None and by_name:
             _look_for(state, folder, revisions)
         before = read_origin(state).path
@@ -66,16 +66,16 @@ def settle(state: Path, folder: Path, revisions: Path) -> None:
         write_origin(state, describe(folder))
 
 
-def take(name: str, state: Path, folder: Path, revisions: Path) -> KeptState:
+def take(name: str, state: Path, folder: Path, revisions: Path) -> StateSummary:
     """Adopt the state folder ``name`` for a folder, renaming its current one; see `settle`.
 
     Raises:
         StateError: There is none with this name, or it is in use.
     """
     folder = folder.resolve()
-    with _alone(state.parent):
+    with _exclusive(state.parent):
         chosen = next(
-            (s for s in look_around(state, folder, revisions) if s.path.name == name), None
+            (s for s in list_states(state, folder, revisions) if s.path.name == name), None
         )
         if chosen is None:
             raise StateError(f"No state is named {name!r}. See `vgd state list`.")
@@ -83,7 +83,7 @@ def take(name: str, state: Path, folder: Path, revisions: Path) -> KeptState:
             raise StateError(
                 f"The state {name} already belongs to {folder}. There is nothing to do."
             )
-        if chosen.standing(folder) is Standing.USED:
+        if chosen.standing(folder) is StateMatch.USED:
             raise StateError(
                 f"The state {name} belongs to {chosen.origin.path}, which still exists. Start the "
                 "server in that folder."
@@ -92,7 +92,7 @@ def take(name: str, state: Path, folder: Path, revisions: Path) -> KeptState:
     return chosen
 
 
-def look_around(state: Path, folder: Path, revisions: Path) -> list[KeptState]:
+def list_states(state: Path, folder: Path, revisions: Path) -> list[StateSummary]:
     """Return the non-empty state folders next to ``state``; see `settle`."""
     files: tuple[str, ...] = ()
     if revisions.exists():
@@ -103,10 +103,10 @@ def look_around(state: Path, folder: Path, revisions: Path) -> list[KeptState]:
 
 def _look_for(state: Path, folder: Path, revisions: Path) -> None:
     """Adopt the state that certainly belongs to a folder, or else log the candidates."""
-    others = [each for each in look_around(state, folder, revisions) if each.path != state]
+    others = [each for each in list_states(state, folder, revisions) if each.path != state]
     standings = [(each.standing(folder), each) for each in others]
-    best = max((standing for standing, _ in standings), default=Standing.USED)
-    certain = [each for standing, each in standings if standing == best >= Standing.NAMESAKE]
+    best = max((standing for standing, _ in standings), default=StateMatch.USED)
+    certain = [each for standing, each in standings if standing == best >= StateMatch.NAMESAKE]
     if len(certain) == 1:
         (chosen,) = certain
         try:
@@ -120,11 +120,11 @@ def _look_for(state: Path, folder: Path, revisions: Path) -> None:
     offered = [
         each
         for standing, each in standings
-        if standing is not Standing.USED and not each.origin.set_aside
+        if standing is not StateMatch.USED and not each.origin.set_aside
         # without a recorded origin, only the files can identify the folder
         if each.origin.path or each.resembles(folder)
     ]
-    for each in offered[:MOST_OFFERED]:
+    for each in offered[:MAX_OFFERED]:
         before = each.origin.path
         logger.warning(
             "%s %s. If they belong to %s, stop this server, run `vgd state take %s` there, and "
@@ -136,12 +136,12 @@ def _look_for(state: Path, folder: Path, revisions: Path) -> None:
             folder,
             each.path.name,
         )
-    if offered[MOST_OFFERED:]:
-        logger.warning("%d more: `vgd state list`", len(offered) - MOST_OFFERED)
+    if offered[MAX_OFFERED:]:
+        logger.warning("%d more: `vgd state list`", len(offered) - MAX_OFFERED)
     if (state / DATABASE).exists():
         return
     for standing, each in standings:
-        if standing is Standing.USED and each.resembles(folder):
+        if standing is StateMatch.USED and each.resembles(folder):
             logger.info(
                 "%s starts without jobs and deployments: it is a copy of %s, which keeps its %s",
                 folder,
@@ -151,13 +151,13 @@ def _look_for(state: Path, folder: Path, revisions: Path) -> None:
 
 
 @contextlib.contextmanager
-def _alone(folder: Path) -> Iterator[None]:
+def _exclusive(folder: Path) -> Iterator[None]:
     """Lock a folder against other servers that are looking for state."""
     with locked(folder / "moving.lock"):
         yield
 
 
-def _move(chosen: KeptState, state: Path, folder: Path, revisions: Path) -> None:
+def _move(chosen: StateSummary, state: Path, folder: Path, revisions: Path) -> None:
     """Put a state folder in the place of a folder's own.
 
     Raises:

@@ -21,7 +21,7 @@ NEEDED = "jobs:run"
 logger = logging.getLogger(__name__)
 
 
-class Standing:
+class JobOwners:
     """Records the users who may no longer run jobs."""
 
     def __init__(self, folder: Path, settings: RightsSettings) -> None:

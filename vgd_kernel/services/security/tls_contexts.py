@@ -45,8 +45,8 @@ class Connections:
     def cut(self, is_revoked: Callable[[Peer], bool]) -> None:
         """Abort the connections of matching peers."""
         with self._lock:
-            found = [entry for entry, peer in self._peers.items() if is_revoked(peer)]
-        for connection in found:
+            revoked = [entry for entry, peer in self._peers.items() if is_revoked(peer)]
+        for connection in revoked:
             if isinstance(connection, asyncio.StreamWriter):
                 connection.transport.abort()
                 continue
@@ -125,9 +125,9 @@ def _admit(context: RoleContext, certificate: dict[str, Any] | None) -> Peer:
             if text := context.check_time(peer, *dates):
                 raise _refusal("CERTIFICATE_VERIFY_FAILED", text)
         return peer
-    wanted = " or ".join(sorted(context.roles))
+    roles = " or ".join(sorted(context.roles))
     who = "an unknown peer" if peer is None else f"the {peer}"
-    text = f"{who} does not have a certificate with the role {wanted}"
+    text = f"{who} does not have a certificate with the role {roles}"
     logger.warning("Rejected a connection: %s", text)
     raise _refusal("WRONG_ROLE", text)
 

@@ -12,7 +12,7 @@ JOIN = (
 )
 """The two commands that make a machine a member."""
 
-_THEIRS = {
+_PEER_REJECTED = {
     "expired": "its certificate has expired, or this machine's clock is ahead",
     "not yet valid": "its certificate is not valid yet: compare the clocks of both machines",
     "revoked": "its certificate was revoked",
@@ -21,7 +21,7 @@ _THEIRS = {
 }
 """Explanations by OpenSSL's `verify_message`, for when this side rejects the peer."""
 
-_OURS = {
+_REJECTED_BY_PEER = {
     "ALERT_CERTIFICATE_EXPIRED": (
         "it reports that our certificate has expired, according to its clock"
     ),
@@ -36,23 +36,23 @@ _OURS = {
 
 def tls_reason(error: BaseException) -> str:
     """Explain the TLS failure in an error or its causes; empty if there is none."""
-    found: BaseException | None = error
-    while found is not None and not isinstance(found, ssl.SSLError):
+    cause: BaseException | None = error
+    while cause is not None and not isinstance(cause, ssl.SSLError):
         # tornado keeps what ended a stream in `real_error`
-        found = getattr(found, "real_error", None) or found.__cause__ or found.__context__
-    if found is None:
+        cause = getattr(cause, "real_error", None) or cause.__cause__ or cause.__context__
+    if cause is None:
         return ""
-    message = str(getattr(found, "verify_message", None) or "")
-    reason = str(found.reason or "")
+    message = str(getattr(cause, "verify_message", None) or "")
+    reason = str(cause.reason or "")
     if reason == "WRONG_ROLE":
         return message
-    told = [text for part, text in _THEIRS.items() if part in message]
-    told += [text for part, text in _OURS.items() if part in reason]
-    return told[0] if told else f"TLS failed: {found}"
+    explanations = [text for part, text in _PEER_REJECTED.items() if part in message]
+    explanations += [text for part, text in _REJECTED_BY_PEER.items() if part in reason]
+    return explanations[0] if explanations else f"TLS failed: {cause}"
 
 
 REPEAT_AFTER_S = 3600.0
-MOST_PEERS = 1000
+MAX_PEERS = 1000
 
 
 class HandshakeLog(logging.Filter):
@@ -77,7 +77,7 @@ class HandshakeLog(logging.Filter):
         now_s = time.monotonic()
         if now_s - self._logged_s.get(key, -REPEAT_AFTER_S) < REPEAT_AFTER_S:
             return False
-        if len(self._logged_s) >= MOST_PEERS:
+        if len(self._logged_s) >= MAX_PEERS:
             self._logged_s.clear()
         self._logged_s[key] = now_s
         record.msg, record.args = "Cannot establish a secure connection with %s: %s", key

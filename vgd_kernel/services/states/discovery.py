@@ -16,7 +16,7 @@ from vgd_kernel.system.sqlite import opened
 DATABASE = "vgd.sqlite"
 
 
-class Standing(IntEnum):
+class StateMatch(IntEnum):
     """How well a state folder matches a folder; `NAMESAKE` and above count as certain."""
 
     USED = 0
@@ -32,7 +32,7 @@ class Standing(IntEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class KeptState:
+class StateSummary:
     """A summary of a state folder that has jobs or deployments.
 
     Attributes:
@@ -55,26 +55,26 @@ class KeptState:
         jobs = f"{self.jobs} job{'s' * (self.jobs != 1)}"
         return f"{jobs} and {self.deployments} deployment{'s' * (self.deployments != 1)}"
 
-    def standing(self, folder: Path) -> Standing:
+    def standing(self, folder: Path) -> StateMatch:
         """Rate how well it matches a folder, given as a resolved path."""
         if self.origin.set_aside:
-            return Standing.FREE
+            return StateMatch.FREE
         if self.origin.path == str(folder):
-            return Standing.OWN
+            return StateMatch.OWN
         if self.is_used():
-            return Standing.USED
+            return StateMatch.USED
         if not self.origin.path:  # its folder may still exist
-            return Standing.FREE
+            return StateMatch.FREE
         marks = {*self.targets, *self.origin.names}
         present = sum((folder / mark).exists() for mark in marks)
         if any((folder / run).exists() for run in self.runs):
-            return Standing.SAME
+            return StateMatch.SAME
         if 2 * present <= len(marks):  # an inode alone may have been reused
-            return Standing.FREE
+            return StateMatch.FREE
         if self.origin.is_object(folder):
-            return Standing.SAME
+            return StateMatch.SAME
         is_namesake = Path(self.origin.path).name == folder.name
-        return Standing.NAMESAKE if is_namesake else Standing.FREE
+        return StateMatch.NAMESAKE if is_namesake else StateMatch.FREE
 
     def resembles(self, folder: Path) -> bool:
         """Return whether a folder has any of its job targets or runs."""
@@ -105,7 +105,7 @@ class KeptState:
                     yield other
 
 
-def survey(states: Path, folder: Path, files: tuple[str, ...] = ()) -> list[KeptState]:
+def survey(states: Path, folder: Path, files: tuple[str, ...] = ()) -> list[StateSummary]:
     """Return the non-empty state folders in ``states``, sorted by name.
 
     For states without a recorded origin, run records in ``folder`` and the known paths in ``files``
@@ -116,7 +116,7 @@ def survey(states: Path, folder: Path, files: tuple[str, ...] = ()) -> list[Kept
     return [state for state in read if state is not None]
 
 
-def read_state(path: Path) -> KeptState | None:
+def read_state(path: Path) -> StateSummary | None:
     """Summarize a state folder; None if it is empty or unreadable."""
     try:
         with opened(path / DATABASE, access="rw") as connection:
@@ -132,10 +132,10 @@ def read_state(path: Path) -> KeptState | None:
         return None
     targets = frozenset(str(json.loads(body)["target"]) for (body,) in jobs)
     folders = tuple(run for (run,) in runs if run)
-    return KeptState(path, read_origin(path), len(jobs), deployments, targets, folders)
+    return StateSummary(path, read_origin(path), len(jobs), deployments, targets, folders)
 
 
-def _read(path: Path, folder: Path, files: tuple[str, ...]) -> KeptState | None:
+def _read(path: Path, folder: Path, files: tuple[str, ...]) -> StateSummary | None:
     state = read_state(path)
     if state is None or state.origin.path or state.origin.set_aside:
         return state
