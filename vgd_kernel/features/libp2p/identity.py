@@ -1,4 +1,4 @@
-"""What makes a peer the same after a restart: its key, and the certificate for WebRTC."""
+"""A libp2p peer's persistent identity: its private key and its WebRTC certificate."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class Identity:
 
     Attributes:
         secrets: ``key`` in base64, ``certificate`` and ``certificateKey`` as PEM.
-        hold: Keeps other peers of this machine from being the same one, until it is closed.
+        hold: A lock that stops other local peers from using this identity until it is closed.
     """
 
     secrets: dict[str, str] = field(repr=False)
@@ -34,14 +34,10 @@ class Identity:
 
 
 def take_identity(folder: Path, name: str) -> Identity:
-    """Return the identity of a name, made when it is first asked for; blocks.
-
-    Args:
-        folder: Of the user's secrets.
-        name: Tells the peers of a machine apart.
+    """Lock and return a named identity from a secrets folder, creating it if needed. Blocks.
 
     Raises:
-        FlowError: Another peer is using it.
+        FlowError: Another peer is using the identity.
         PlatformError: The secrets cannot be read or written.
     """
     store, place = SecretStore(folder, installed()), f"libp2p:{name}"
@@ -74,7 +70,7 @@ def _new_key() -> str:
 
 
 def _new_certificate() -> dict[str, str]:
-    """Return a certificate that does not end: its digest is a part of the peer's address."""
+    """Return a certificate that never expires, since its digest is in the peer's address."""
     from cryptography import x509
     from cryptography.hazmat.primitives import hashes, serialization
     from cryptography.hazmat.primitives.asymmetric import ec

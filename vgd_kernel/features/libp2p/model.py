@@ -1,4 +1,4 @@
-"""What libp2p nodes ask of the service that runs js-libp2p."""
+"""The protocols and options through which libp2p nodes use a peer."""
 
 from __future__ import annotations
 
@@ -10,25 +10,25 @@ MOST_BYTES = 1024 * 1024
 """Largest message; the pubsub specification suggests it, and go-libp2p enforces it."""
 
 Framing = Literal["whole", "length", "lines", "none"]
-"""What a message of a stream is: all of it, what a varint announces, a line, or what has come."""
+"""The message boundary: the end of the stream, a varint length, a newline, or any chunk."""
 
 
 @dataclass(frozen=True, slots=True)
 class PeerOptions:
-    """How a peer takes part.
+    """The configuration of a peer.
 
     Attributes:
-        name: For people.
-        flow: Name of its run.
-        identity: Name under which its key is kept in the secrets.
-        key: Its private key in libp2p's protobuf form, in base64; empty: the kept one.
-        listen: Multiaddresses.
-        bootstrap: Multiaddresses of peers that it stays connected to.
-        mdns: It announces itself on the local network, and connects to those that do.
-        dht: Whether it answers the questions of others, only asks, or does neither.
-        dht_protocol: Tells DHTs apart.
-        namespaces: First parts of keys whose values it takes without a signature.
-        relay: It relays connections of peers that cannot listen.
+        name: The display name.
+        flow: The name of its run.
+        identity: The name under which its key is stored in the secrets.
+        key: A base64 private key in libp2p's protobuf format; empty for the stored key.
+        listen: Multiaddresses to listen on.
+        bootstrap: Multiaddresses of peers to stay connected to.
+        mdns: Announce it on the local network, and connect to discovered peers.
+        dht: Whether it answers DHT queries, only sends them, or does neither.
+        dht_protocol: Identifies the DHT.
+        namespaces: Key prefixes whose values it accepts without a signature.
+        relay: Relay connections for peers that cannot listen.
         ice_servers: URLs of STUN servers for WebRTC.
     """
 
@@ -48,12 +48,11 @@ class PeerOptions:
 
 @dataclass(frozen=True, slots=True)
 class Arrival:
-    """A message of a topic or a stream.
+    """A message received from a topic or a stream.
 
     Attributes:
-        peer: Id of who wrote it; proven by a signature, or by Noise.
-        data: Its bytes.
-        stream: Id of its stream; empty for a topic.
+        peer: The sender's ID, authenticated by a signature or by Noise.
+        stream: The stream's ID; empty for a topic.
     """
 
     peer: str
@@ -62,20 +61,20 @@ class Arrival:
 
 
 class Route(Protocol):
-    """What brings a node its messages."""
+    """A node's subscription to a topic or to streams."""
 
     def hold(self, is_held: bool) -> None:
-        """Stop reading its streams, or go on."""
+        """Pause or resume reading its streams."""
 
     def close(self) -> None:
-        """End it, and its streams."""
+        """Unsubscribe, and close its streams."""
 
 
 class Peer(Protocol):
-    """A peer that is kept running.
+    """A supervised libp2p peer.
 
     Attributes:
-        problem: Why it does not run; empty while it runs, or starts.
+        problem: The reason that it is not running; empty while it is running or starting.
         facts: ``id``, ``name``, ``flow``, ``addresses``, ``connections``; empty unless it runs.
     """
 
@@ -83,22 +82,22 @@ class Peer(Protocol):
     facts: Mapping[str, Any]
 
     def watch(self, changed: Callable[[], None]) -> Callable[[], None]:
-        """Call back when the attributes may have changed; return what ends that."""
+        """Register a callback for attribute changes; return a function that removes it."""
 
     def route(
         self, take: Callable[[Arrival], None], refuse: Callable[[str], None], **what: str
     ) -> Route:
-        """Have messages come, also after a restart.
+        """Subscribe to messages; the subscription survives restarts.
 
         Args:
-            take: Gets each.
-            refuse: Gets a sentence about what was wrong with a stream, or with the route.
-            what: ``topic``; or ``protocol`` and ``framing`` of the streams that others open; or
-                only ``name``, which ``send`` names for the streams that this peer opens.
+            take: Receives each message.
+            refuse: Receives an error message about a stream or the route.
+            what: ``topic``; or ``protocol`` and ``framing`` for inbound streams; or only ``name``,
+                which ``send`` uses for outbound streams.
         """
 
     async def ask(self, verb: str, *, timeout_s: float, **arguments: Any) -> Any:
-        """Have the peer do something; see ``features/libp2p/scripts/host.js``.
+        """Run a command in the peer; see ``features/libp2p/scripts/host.js``.
 
         Raises:
             PeerError: It failed, or took too long; the text says why.

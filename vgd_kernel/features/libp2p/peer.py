@@ -1,4 +1,4 @@
-"""One peer: a Node.js process that is kept running, and what nodes want of it meanwhile."""
+"""Supervises one peer's Node.js process, and restores its routes after a restart."""
 
 from __future__ import annotations
 
@@ -21,21 +21,21 @@ from vgd_kernel.system.rpc import PendingRequests
 logger = logging.getLogger(__name__)
 
 LOOK_AGAIN_S = 2.0
-"""Pause before it is looked again whether js-libp2p is installed, or the identity is free."""
+"""The retry delay while js-libp2p is not installed or the identity is in use."""
 
 STEADY_S = 60.0
-"""A process that lived so long is restarted at once."""
+"""A process that ran this long is restarted without backoff."""
 
 LEAVE_S = 2.0
-"""Time to say goodbye to other peers."""
+"""The time allowed for closing connections gracefully."""
 
 Prepare = Callable[[str], tuple[Launch, Identity]]
-"""Returns how the peer with an identity is started; blocks."""
+"""Returns the launch options and the identity for an identity name. Blocks."""
 
 
 @dataclass(slots=True)
 class _Route:
-    """Implements `model.libp2p.Route`."""
+    """Implements `model.Route`."""
 
     peer: RunningPeer
     number: int
@@ -52,14 +52,10 @@ class _Route:
 
 
 class RunningPeer:
-    """Implements `model.libp2p.Peer`; made and used on the loop.
-
-    Attributes:
-        routes: What nodes listen to, by number.
-    """
+    """Implements `model.Peer`. Create and use it on the event loop."""
 
     def __init__(self, options: PeerOptions, prepare: Prepare) -> None:
-        """Begin to start."""
+        """Start the peer in the background."""
         self.problem = ""
         self.facts: Mapping[str, Any] = {}
         self.routes: dict[int, _Route] = {}
@@ -67,35 +63,29 @@ class RunningPeer:
         self._process: NodeProcess | None = None
         self._pending = PendingRequests()
         self._watchers: list[Callable[[], None]] = []
-        self._settled = asyncio.Event()  # it runs, or has said why not
+        self._settled = asyncio.Event()  # it has started or failed
         self._leaving = asyncio.Event()
         self._supervisor = asyncio.ensure_future(self._supervise())
 
     def watch(self, changed: Callable[[], None]) -> Callable[[], None]:
-        """Call back when `problem` or `facts` may have changed; return what ends that."""
         self._watchers.append(changed)
         return lambda: self._watchers.remove(changed)
 
     def route(
         self, take: Callable[[Arrival], None], refuse: Callable[[str], None], **what: str
     ) -> _Route:
-        """Have messages come, also after a restart."""
         route = _Route(self, self._pending.next_number(), what, take, refuse)
         self.routes[route.number] = route
         self.tell("route", route.number, what)
         return route
 
     def tell(self, *call: Any) -> None:
-        """Call the script, if it runs."""
+        """Send a call to the process, if it is running."""
         if self._process is not None:
             self._process.tell(*call)
 
     async def ask(self, verb: str, *, timeout_s: float, **arguments: Any) -> Any:
-        """Have the peer do something; waits for it to start.
-
-        Raises:
-            PeerError: It failed, or took too long.
-        """
+        """Wait for the peer to start, and run a command; raise `PeerError` on failure."""
         await self._settled.wait()
         if not self.facts:
             raise PeerError(f"The peer is not running: {self.problem or 'it was stopped.'}")
@@ -105,7 +95,7 @@ class RunningPeer:
             return await answer
 
     async def close(self) -> None:
-        """Leave the network, and end the process."""
+        """Leave the network, and stop the process."""
         self._leaving.set()
         if (process := self._process) is not None:
             process.tell("stop")

@@ -1,4 +1,4 @@
-"""What libp2p nodes ask their context for."""
+"""Provides the `Libp2p` service to the libp2p nodes."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def services(settings: Settings) -> dict[type, object]:
 
 
 def js_libp2p(settings: Settings) -> JsLibp2p:
-    """Return what installs js-libp2p, and runs it for libp2p nodes."""
+    """Return the service that installs and runs js-libp2p."""
     from vgd_kernel.features.community.installed import installation
     from vgd_kernel.features.libp2p.service import JsLibp2p
 

@@ -1,7 +1,7 @@
-"""Where js-libp2p lies on this machine, and peers that run it.
+"""Locates and installs js-libp2p, and starts peers with it.
 
-A flow never installs it: ``vgd libp2p install`` does, when a person says so. A peer that finds it
-missing says that, and starts by itself once it is there.
+Only ``vgd libp2p install`` installs it, never a flow. A peer reports that it is missing, and starts
+automatically once it is installed.
 """
 
 from __future__ import annotations
@@ -28,12 +28,7 @@ JS_LIBP2P = LockedPackages(
 
 @dataclass(frozen=True, slots=True)
 class JsLibp2p:
-    """Implements `model.libp2p.Libp2p`.
-
-    Attributes:
-        installation: Has Node.js, and the folder for packages.
-        secrets: Folder of the user's secrets.
-    """
+    """Implements `model.Libp2p`; ``secrets`` is the folder of the user's secrets."""
 
     installation: Installation
     secrets: Path
@@ -71,7 +66,7 @@ class JsLibp2p:
             nodejs,
             Path(__file__).with_name("scripts") / "host.js",
             (str(folder),),
-            # it reads what strangers send, so it gets none of the flow's variables
+            # it parses untrusted input, so it gets none of the flow's variables
             environment={
                 "NODE_COMPILE_CACHE": str(self.installation.cache / "compiled"),
                 **{name: environment[name] for name in _VARIABLES if name in environment},
@@ -83,4 +78,4 @@ class JsLibp2p:
 
 _VARIABLES = ("DEBUG", "NODE_EXTRA_CA_CERTS", "SYSTEMROOT")
 _BUSY = 3
-"""So many times the usual silence is allowed: loading 150 packages blocks Node.js."""
+"""A multiplier for the silence timeout, because loading 150 packages blocks Node.js."""

@@ -1,12 +1,12 @@
-"""The picture of the mesh: which machines there are, what runs on them, and how they are linked.
+"""Snapshots of the mesh topology: the machines, what runs on them, and their links.
 
-The leading server asks its workers and the gossip, and keeps the pictures of one day. This also
-works on a single machine, where no member of the mesh is started. Discovery, gossip and relays are
-in `deployments.mesh`.
+The leading server queries its workers and the gossip protocol, and retains snapshots for one day.
+This also works on a single machine, where no mesh member is started. Discovery, gossip and relays
+are in `deployments.mesh`.
 
-- `survey`: takes the pictures. `drawing`: makes one from all reports.
-- `picture`: the data, and the changes between two pictures. `history`: their SQLite file.
-- `reading`: a picture as text, for the command line and for `notebook`.
+- `survey`: takes the snapshots. `builder`: merges all reports into one.
+- `snapshot`: the data model, and the changes between two snapshots. `history`: their SQLite file.
+- `formatting`: a snapshot as text, for the command line and for `notebook`.
 """
 
 from vgd_kernel.feature import Feature

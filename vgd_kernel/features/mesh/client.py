@@ -1,4 +1,4 @@
-"""The calls of a `Client` about the mesh of machines."""
+"""`Client` methods for the mesh of machines."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Makes one picture of what the controller, the gossip and the workers say. Pure."""
+"""Builds a mesh snapshot from the reports of the controller, gossip and workers. No I/O."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ from vgd_kernel.features.mesh.history import KEEP_S
 from vgd_kernel.features.mesh.picture import Connection, Machine, Picture
 
 LEFT_S = 300.0
-"""A machine that has left on purpose stays in the picture for so long."""
+"""How long a machine that left gracefully stays in the snapshots."""
 
 MOST_PEERS = 20
-"""libp2p peers of one worker that are drawn; a member of a public DHT has hundreds."""
+"""The limit of libp2p peers shown per worker; a member of a public DHT has hundreds."""
 
 KINDS = ("probe", "control", "libp2p", "wire")
 STATES = ("up", "relayed", "down")
-"""Of several links between two machines, the later kind says what and how it is."""
+"""Among several links between two machines, the latest in `KINDS` and then `STATES` wins."""
 
 
 class Neighbour(msgspec.Struct):
-    """What a member has measured of another; see `Discovery.measurements`."""
+    """One member's measurements of another; see `Discovery.measurements`."""
 
     name: str
     role: str
@@ -33,7 +33,7 @@ class Neighbour(msgspec.Struct):
 
 
 class WireEnd(msgspec.Struct):
-    """The wires from a worker to the one that has a key; see `wires.link.PeerLink`."""
+    """The wires from a worker to the worker with ``key``; see `wires.link.PeerLink`."""
 
     key: str
     delivered: int
@@ -42,7 +42,7 @@ class WireEnd(msgspec.Struct):
 
 
 class Report(msgspec.Struct):
-    """What a machine says of its connections; see `WorkerMesh.report`."""
+    """A machine's report of its connections; see `WorkerMesh.report`."""
 
     neighbours: list[Neighbour] = []
     wires: list[WireEnd] = []
@@ -50,7 +50,7 @@ class Report(msgspec.Struct):
 
 
 class Drawing:
-    """A picture in the making, which continues the one before."""
+    """Builds a snapshot, carrying over state from the previous one."""
 
     def __init__(self, before: Picture, time: float) -> None:
         """Begin empty."""
@@ -66,19 +66,19 @@ class Drawing:
         self._machines.setdefault(machine.id, replace(machine, since=since))
 
     def add_unlinked(self, member: Machine) -> None:
-        """Add a machine that only the mesh knows of now, with what was known of it before."""
+        """Add a machine that is known only through gossip, with its previous details."""
         was = self._before.get(member.id)
         is_heard = member.gossip in ("alive", "suspect")
         if member.state == "refused" or (member.role == "server" and is_heard):
             self.add(member)
-        elif is_heard and was is not None:  # without a past it has only just come
+        elif is_heard and was is not None:  # otherwise it has only just joined
             reason = "other members can reach it, but the server has no link to it"
             self.add(_apart(replace(was, gossip=member.gossip), reason))
         elif was is not None:
             self._before[was.id] = replace(was, gossip=member.gossip)
 
     def add_missing(self) -> None:
-        """Keep the workers of the picture before that nobody has named, for a while."""
+        """Temporarily retain previous workers that no source reported."""
         for was in self._before.values():
             if was.role != "worker" or was.is_own or was.state == "refused":
                 continue
@@ -90,7 +90,7 @@ class Drawing:
                 self.add(machine)
 
     def link(self, link: Connection) -> None:
-        """Add a link, or join it with the one that is between its machines."""
+        """Add a link, merging it with any other between the same machines."""
         pair = frozenset((link.source, link.target))
         other = self._links.get(pair)
         if other is not None:
@@ -107,13 +107,13 @@ class Drawing:
     def add_report(
         self, id: str, report: Report, ids: Mapping[str, str], rates: Mapping[str, float]
     ) -> None:
-        """Add what a machine says.
+        """Add the links that a machine reports.
 
         Args:
-            id: Of the machine.
-            report: What it says.
-            ids: Of workers by the key of their wires, of a server by the name in its certificate.
-            rates: Of its wires, by key.
+            id: The machine's ID.
+            report: Its report.
+            ids: Machine IDs by wire key (workers) or by certificate name (servers).
+            rates: The message rates of its wires, by key.
         """
         for other in report.neighbours:
             state = _path(other.via, is_up=other.latency_s is not None)
@@ -128,7 +128,7 @@ class Drawing:
             self.link(Connection(id, ids.get(wire.key, ""), "wire", state, wire.via, rate=rate))
 
     def add_peers(self, reports: Mapping[str, Report]) -> None:
-        """Add the libp2p peers of all workers; one that runs on a worker is that worker."""
+        """Add the workers' libp2p peers; a peer on a worker is shown as that worker."""
         homes = {node["id"]: id for id, report in reports.items() for node in report.libp2p}
         for id, report in reports.items():
             connections = [each for node in report.libp2p for each in node["connections"]]
@@ -145,7 +145,6 @@ class Drawing:
                 self.link(Connection(id, target, "libp2p", latency_s=latency_s))
 
     def finish(self, problems: Iterable[str], *, has_gossip: bool) -> Picture:
-        """Return the picture."""
         roles = ("server", "worker", "peer")
         machines = sorted(self._machines.values(), key=lambda m: (roles.index(m.role), m.name))
         links = (

@@ -1,4 +1,4 @@
-"""The pictures of the last day, in a SQLite file of this server alone. Calls block."""
+"""Stores the last day of mesh snapshots in a server-local SQLite file. Calls block."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from vgd_kernel.features.mesh.picture import Level, Picture
 from vgd_kernel.system.sqlite import opened
 
 KEEP_S = 24 * 3600.0
-"""How far time can be turned back."""
+"""The retention period."""
 
 MOST_BYTES = 200_000_000
-"""Limit of all pictures together; one of 200 machines has 15 kB, and a quiet day has 1,440."""
+"""The total size limit. A snapshot of 200 machines is 15 kB, and a quiet day has 1,440."""
 
 MOST_EVENTS = 1000
-"""The newest so many changes are listed."""
+"""The number of recent changes to list."""
 
 SCHEMA = """
 PRAGMA synchronous = NORMAL;
@@ -32,14 +32,14 @@ CREATE INDEX IF NOT EXISTS events_by_time ON events (time);
 
 
 class History:
-    """The file is made by the first picture. All calls may raise `sqlite3.Error`."""
+    """The snapshot database, created on first write. All calls may raise `sqlite3.Error`."""
 
     def __init__(self, path: Path) -> None:
         """Name the file."""
         self._path = path
 
     def add(self, picture: Picture, events: Iterable[tuple[Level, str]]) -> None:
-        """Keep a picture with what has changed in it, and forget what is too old."""
+        """Store a snapshot with its change events, and delete expired ones."""
         data, time = zlib.compress(msgspec.json.encode(picture)), picture.time
         with opened(self._path, SCHEMA) as connection:
             execute = connection.execute
@@ -53,7 +53,7 @@ class History:
             execute("DELETE FROM events WHERE time < (SELECT min(time) FROM pictures)")
 
     def at(self, time: float) -> Picture | None:
-        """Return the last picture that was taken up to a time; None when there is none."""
+        """Return the last snapshot at or before a time, or None."""
         if not self._path.exists():
             return None
         with opened(self._path, SCHEMA) as connection:
@@ -63,7 +63,7 @@ class History:
         return None if row is None else msgspec.json.decode(zlib.decompress(row[0]), type=Picture)
 
     def timeline(self) -> dict[str, Any]:
-        """Return the time of the first picture and the changes since, newest first, as JSON."""
+        """Return the first snapshot's time and the changes since, newest first, as JSON."""
         if not self._path.exists():
             return {"since": None, "events": []}
         with opened(self._path, SCHEMA) as connection:

@@ -1,4 +1,4 @@
-"""The mesh in a notebook: a table, and a Plotly figure."""
+"""Displays the mesh in a notebook, as a table or a Plotly diagram."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     import plotly.graph_objects as go
 
 GREY = "#757575"
-"""It is read on white and on black."""
+"""Legible on both white and black."""
 
 COLORS = {"alive": "#2e7d32", "suspect": "#ef6c00", "apart": "#c62828", "refused": "#c62828"}
 SYMBOLS = {"server": "square", "worker": "circle", "peer": "diamond"}
@@ -33,7 +33,7 @@ LINES: Mapping[str, Mapping[str, Any]] = {
 }
 
 MOST_NAMES = 24
-"""Of more machines only servers and those in trouble are named; the others stand around them."""
+"""With more machines, only servers and unhealthy ones are labeled, inside a ring of others."""
 
 Place = tuple[float, float]
 
@@ -57,7 +57,6 @@ class MeshView:
         self._picture = picture
 
     def __repr__(self) -> str:
-        """Return who leads and how many there are."""
         return f"<mesh at {self.time:%H:%M:%S}: {reading.summary(self._picture)}>"
 
     def _repr_html_(self) -> str:

@@ -1,4 +1,4 @@
-"""The picture of the mesh at one moment, and what has changed between two. Pure."""
+"""The data model of a mesh snapshot, and the changes between two snapshots. No I/O."""
 
 from __future__ import annotations
 
@@ -12,14 +12,7 @@ Level = Literal["info", "warning"]
 
 
 class PlacedPart(msgspec.Struct, frozen=True):
-    """A copy of a part of a deployment.
-
-    Attributes:
-        deployment: Its name.
-        copy: Id of the copy.
-        state: As the controller knows it.
-        rate: Messages that it handles per second.
-    """
+    """A replica of a deployment's part; ``copy`` is its ID and ``rate`` is messages per second."""
 
     deployment: str
     copy: str
@@ -28,24 +21,19 @@ class PlacedPart(msgspec.Struct, frozen=True):
 
 
 class Machine(msgspec.Struct, frozen=True):
-    """A server, a worker, or a peer of another network.
+    """A server, a worker or a libp2p peer.
 
     Attributes:
         id: ``ROLE/NAME``.
-        name: As people know it.
-        role: ``peer`` is a libp2p peer.
-        state: ``apart``: the leading server does not reach it, and it may well run on.
-        reason: Why it is not simply alive.
-        since: Wall-clock time since which it is in that state.
-        leads: It is the server that decides.
-        gossip: What the other members say of it, a hint; empty when it is no member.
-        address: Where it listens.
-        version: Of VGD; of a peer, its program.
-        labels: What deployments can ask for.
-        load: Busy cores of its process.
-        memory_bytes: Of its process.
-        is_own: A worker that the server has started for itself.
-        parts: What runs there; on a machine that is apart, what ran when it was heard last.
+        state: ``apart`` means that the leader cannot reach it, although it may still be running.
+        reason: Explains any state other than ``alive``.
+        since: The wall-clock time at which it entered that state.
+        leads: Whether it is the leading server.
+        gossip: Its state according to other members, as a hint; empty if it is not a member.
+        version: Its VGD version, or a peer's agent string.
+        load: The busy cores of its process.
+        is_own: Whether it is one of the server's embedded workers.
+        parts: Its replicas; for an unreachable machine, the last known ones.
     """
 
     id: str
@@ -66,18 +54,16 @@ class Machine(msgspec.Struct, frozen=True):
 
 
 class Connection(msgspec.Struct, frozen=True):
-    """What is between two machines, both ways together.
+    """The link between two machines, in both directions.
 
     Attributes:
-        source: Id of a machine; on wires, one that sends.
-        target: Id of the other.
-        kind: ``control`` of a server, ``wire`` with messages of flows, ``probe`` between neighbours
-            of the mesh, ``libp2p``.
-        state: ``relayed``: it leads through a third machine.
-        via: Name of that one.
-        latency_s: Time of a round trip.
-        loss: Share of the last probes without an answer.
-        rate: Messages of flows per second.
+        source: A machine ID; for wires, a sender.
+        kind: ``control`` (to a server), ``wire`` (flow messages), ``probe`` (between mesh
+            neighbors) or ``libp2p``.
+        via: The name of the relaying machine, if ``state`` is ``relayed``.
+        latency_s: The round-trip time.
+        loss: The fraction of recent probes that got no response.
+        rate: Flow messages per second.
     """
 
     source: str
@@ -91,14 +77,14 @@ class Connection(msgspec.Struct, frozen=True):
 
 
 class Picture(msgspec.Struct, frozen=True):
-    """All machines and links.
+    """A snapshot of all machines and links.
 
     Attributes:
-        time: Wall-clock time when it was taken.
-        machines: Servers, then workers, then peers; each by name.
-        links: At most one between two machines.
-        problems: What else is wrong, in sentences.
-        has_gossip: Whether the server is a member of a mesh; on one machine it is not.
+        time: The wall-clock time of the snapshot.
+        machines: Servers, then workers, then peers, each sorted by name.
+        links: At most one for each pair of machines.
+        problems: Descriptions of any other problems.
+        has_gossip: Whether the server is a mesh member; false on a single machine.
     """
 
     time: float
@@ -109,7 +95,7 @@ class Picture(msgspec.Struct, frozen=True):
 
 
 def changes(before: Picture, after: Picture) -> Iterator[tuple[Level, str]]:
-    """Tell what people would call a change; figures that move are none, nor peers that pass by."""
+    """Yield the notable changes, ignoring metrics and transient libp2p peers."""
     earlier = {machine.id: machine for machine in before.machines}
     for machine in after.machines:
         if machine.role != "peer":

@@ -1,4 +1,4 @@
-"""A picture of the mesh for people: its figures as texts, and the time that they ask for."""
+"""Formats mesh snapshots as text, and parses the times that users request."""
 
 from __future__ import annotations
 
@@ -18,15 +18,15 @@ LINK_COLUMNS = ("from", "to", "kind", "path", "latency", "loss", "rate")
 
 
 def seconds_of(moment: Moment, now_s: float) -> float:
-    """Return the wall-clock time that somebody means.
+    """Convert a moment to epoch seconds.
 
     Args:
-        moment: How long ago (``10m``, ``2h``, a timedelta), the last time that the clock showed
-            ``14:05``, a date with a time, or seconds since 1970. Without a zone it is local time.
-        now_s: Wall-clock time.
+        moment: A time ago (``10m``, a timedelta), the most recent time of day (``14:05``), a date
+            and time, or epoch seconds. The default zone is the local one.
+        now_s: The current wall-clock time.
 
     Raises:
-        FlowError: It is none of them.
+        FlowError: The moment cannot be parsed.
     """
     if isinstance(moment, timedelta):
         return now_s - abs(moment.total_seconds())
@@ -51,7 +51,7 @@ def seconds_of(moment: Moment, now_s: float) -> float:
 
 
 def summary(picture: Picture) -> str:
-    """Return who leads, how many there are, and how many are in trouble."""
+    """Return a line with the leader and the counts of machines and problems."""
     machines = picture.machines
     counts = {
         f"{role}{'s' * (count != 1)}": count
@@ -66,7 +66,7 @@ def summary(picture: Picture) -> str:
 
 
 def machine_row(machine: Machine) -> dict[str, str]:
-    """Return the texts of `MACHINE_COLUMNS`."""
+    """Return the cells for `MACHINE_COLUMNS`."""
     texts = (
         machine.name,
         "leader" if machine.leads else machine.role,
@@ -79,7 +79,7 @@ def machine_row(machine: Machine) -> dict[str, str]:
 
 
 def link_row(link: Connection) -> dict[str, str]:
-    """Return the texts of `LINK_COLUMNS`."""
+    """Return the cells for `LINK_COLUMNS`."""
     texts = (
         link.source.partition("/")[2],
         link.target.partition("/")[2],
@@ -93,7 +93,7 @@ def link_row(link: Connection) -> dict[str, str]:
 
 
 def notable_links(picture: Picture) -> list[Connection]:
-    """Return the links worth showing: all of a dozen machines, else wires and troubled ones."""
+    """Return all links for up to 12 machines, or else only active and unhealthy ones."""
     if len(picture.machines) <= 12:
         return list(picture.links)
     return [

@@ -1,4 +1,4 @@
-"""The picture of the mesh, now and over the last day."""
+"""REST routes for the current and past snapshots of the mesh."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ class MeshHandler(VGDHandler):
 
     @allowed("workers:read")
     async def get(self) -> None:
-        """Return machines and links, now or at a time; the first call starts the own cluster."""
+        """Return a current or past snapshot, starting the embedded cluster if needed."""
         at_s = self.query_number("at", -1.0)
         platform = await self.platform()
         platform[Deployments].ensure_cluster()

@@ -1,4 +1,4 @@
-"""The picture of the mesh in a server."""
+"""Sets up mesh snapshots in a server."""
 
 from __future__ import annotations
 

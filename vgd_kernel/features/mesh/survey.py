@@ -1,4 +1,4 @@
-"""The leading server asks around, draws the picture of the mesh, and keeps those of a day."""
+"""Takes periodic snapshots of the mesh on the leading server, and retains them for a day."""
 
 from __future__ import annotations
 
@@ -33,26 +33,22 @@ if TYPE_CHECKING:
 FILE = "mesh.sqlite"
 
 EVERY_S = 5.0
-"""How often a picture is taken while nobody looks; it is kept when something has changed."""
+"""The background sampling interval. A snapshot is stored if something has changed."""
 
 FRESH_S = 1.0
-"""Who looks gets a picture that is no older."""
+"""The maximum age of the snapshot that a request gets."""
 
 KEEP_EVERY_S = 60.0
-"""How often a picture is kept in which only figures have moved."""
+"""How often to store a snapshot in which only metrics have changed."""
 
 REPORT_LIMIT_S = 1.0
-"""A worker that is too busy to report in this time is drawn as it reported last."""
+"""The report timeout; a slower worker is shown with its previous report."""
 
 logger = logging.getLogger(__name__)
 
 
 class Survey:
-    """Takes pictures. All calls on the loop that started it.
-
-    Attributes:
-        picture: The newest one.
-    """
+    """Takes mesh snapshots. Call all methods on the event loop that started it."""
 
     def __init__(
         self,
@@ -62,14 +58,7 @@ class Survey:
         servers: Callable[[], Iterable[Mapping[str, Any]]] = tuple,
         clock: Callable[[], float] = time.time,
     ) -> None:
-        """Prepare.
-
-        Args:
-            deployments: Whose workers are drawn.
-            folder: Of the server's state.
-            servers: Returns the servers that share the state; none when this one is alone.
-            clock: Wall-clock seconds.
-        """
+        """``folder`` is the state folder; ``servers`` lists the server group, if there is one."""
         self.picture = Picture(0.0)
         self._deployments = deployments
         self._history = History(folder / FILE)
@@ -83,13 +72,12 @@ class Survey:
         self._tasks = TaskSet("survey")
 
     def start(self) -> None:
-        """Take pictures from now on, whenever there is a cluster."""
-        # workers report what they like, so a round may fail and the next one succeed
+        """Start taking snapshots whenever a cluster is running."""
+        # Worker reports are untrusted, so one round may fail and the next succeed.
         failure = "Cannot take a snapshot of the mesh"
         self._tasks.spawn(every(EVERY_S, self._survey, log_failure=failure))
 
     async def close(self) -> None:
-        """Take no more."""
         await self._tasks.close()
 
     async def _survey(self) -> None:
@@ -97,7 +85,7 @@ class Survey:
             await self.now()
 
     async def now(self) -> Picture:
-        """Return how it is now."""
+        """Return a current snapshot."""
         async with self._taking:
             if time.monotonic() - self._taken_s >= FRESH_S:
                 await self._take()
@@ -105,7 +93,7 @@ class Survey:
             return self.picture
 
     async def at(self, time_s: float) -> Picture:
-        """Return the last picture that was kept up to a wall-clock time.
+        """Return the last stored snapshot at or before a wall-clock time.
 
         Raises:
             FlowError: There is none so old.
@@ -122,7 +110,7 @@ class Survey:
         return picture
 
     async def timeline(self) -> dict[str, Any]:
-        """Return since when there are pictures, and what has changed since, as JSON.
+        """Return the start of the history and the changes since, as JSON.
 
         Raises:
             PlatformError: The history cannot be read.
@@ -139,7 +127,7 @@ class Survey:
             ) from None
 
     async def _take(self) -> None:
-        if not self._version:  # the first: who was here before the server started is still missed
+        if not self._version:  # first run: recall the machines from before the restart
             self._version = await asyncio.to_thread(version, "visualgriddev")
             with contextlib.suppress(PlatformError):
                 self.picture = await self._read(lambda: self._history.at(math.inf)) or self.picture
@@ -254,7 +242,7 @@ class Survey:
 
 
 def _members(mesh: Mesh) -> dict[str, Machine]:
-    """Return the other members as the mesh alone knows them; of namesakes the last heard."""
+    """Return the other members as gossip knows them; for duplicate names, the latest."""
     now_s, machines = time.monotonic(), {}
     for member in sorted(mesh.roster.members.values(), key=lambda member: member.heard_s):
         id = f"{member.role}/{member.name}"

@@ -1,4 +1,4 @@
-"""Joins the parts that run one flows file behind Node-RED's admin API."""
+"""Assembles the runtime and the admin API that serve one flows file."""
 
 from __future__ import annotations
 
@@ -48,17 +48,17 @@ async def open_runtime(
     strict: bool = False,
     js: SettingsJs | None = None,
 ) -> ServedRuntime:
-    """Run one flows file behind Node-RED's admin API; both listen on the port that is set.
+    """Run one flows file behind Node-RED's admin API, both on the configured port.
 
     Args:
-        settings: Where to listen (``network``), who may do what (``serve``).
-        files: The flows file and what belongs to it.
+        settings: The address (``network``) and access rules (``serve``).
+        files: The flows file and its related files.
         registry: The node types.
-        strict: Start nothing while a node type is unknown or a config is wrong.
-        js: Node-RED's ``settings.js``; ``settings`` have its plain data already.
+        strict: Start no flows if a node type is unknown or a config is invalid.
+        js: Node-RED's ``settings.js``, whose plain data is already in ``settings``.
 
     Raises:
-        FlowError: The port cannot be listened on, or a file is wrong; nothing runs.
+        FlowError: The port is unavailable, or a file is invalid.
         PlatformError: The folder or a credential cannot be used.
     """
     # workers and notebooks start without these
@@ -156,7 +156,7 @@ def _with_stored_secrets(store: SecretStore, entry: Entry) -> Entry:
 def _spreading(
     settings: Settings, files: RuntimeFiles, stores: ContextStores, js: SettingsJs
 ) -> Spreading | None:
-    """Return what runs a flows file in several processes; None when this one runs it alone."""
+    """Return the multiprocess runner, or None if all tabs run in this process."""
     if settings[ServeSettings].processes == 1:
         return None
     from vgd_kernel.features.nodered.processes.choosing import further_processes

@@ -118,11 +118,11 @@ class ServeSettings(BaseModel):
 
     @property
     def is_guarded(self) -> bool:
-        """The admin API asks who somebody is."""
+        """Whether the admin API requires authentication."""
         return self.admin_auth or bool(self.admin_token or self.admin_tokens or self.admin_users)
 
     def user(self, name: str) -> AdminUser | None:
-        """Return who logs in by a name, None when the settings have no such user."""
+        """Return the configured user with a name, or None."""
         return next((user for user in self.admin_users if user.username == name), None)
 
 

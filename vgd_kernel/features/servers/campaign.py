@@ -1,4 +1,4 @@
-"""One server's part in the election: looks at etcd, takes the lead, renews it, gives it up."""
+"""Runs one server's side of leader election: polls etcd, and acquires and renews the lease."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from vgd_kernel.system.sqlite import UnwritableError
 BEAT, GROUP, SERVERS = "beat", "group", "server"
 
 RENEWALS = 6
-"""Per lease: one or two may time out on a member that has just died."""
+"""Renewals per lease, since one or two may time out on a member that has just died."""
 
 _LOOK = (
     steps.get(GROUP),
@@ -40,7 +40,7 @@ logger = logging.getLogger(__name__)
 
 
 class Leader(NamedTuple):
-    """Another server that leads: its term, its gate, and its REST API on its own machine."""
+    """A remote leader's term, gate address and machine-local REST API."""
 
     term: int
     address: Address
@@ -48,17 +48,16 @@ class Leader(NamedTuple):
 
 
 class Campaign:
-    """Driven by one thread; the attributes are for all.
+    """One server's election state. One thread drives it, and any thread may read it.
 
     Attributes:
-        term: Ours, from the election until it has ended and was given up.
-        leader: Another server that leads.
-        head: Index of the last entry of the log.
-        shared: Revisions of the keys of shared files.
-        roster: The servers.
-        failure: Why etcd did not answer the last look; empty when it did.
-        answered_s: When it last did.
-        is_removed: The others have removed this server.
+        term: This server's term, from its election until it resigns.
+        leader: The leader, if it is another server.
+        head: The index of the last log entry.
+        shared: The etcd revisions of the shared files.
+        failure: The error of the last poll; empty if it succeeded.
+        answered_s: The time of the last successful poll.
+        is_removed: Whether the others have removed this server.
     """
 
     def __init__(self, etcd: Etcd, name: str, api: ServerPlace, *, lease_s: float) -> None:
@@ -80,14 +79,14 @@ class Campaign:
 
     @property
     def leader_name(self) -> str:
-        """Who leads now; empty when nobody is known to."""
+        """The current leader's name; empty if none is known."""
         if (term := self.term) is not None:
             return self._name if term.is_held else ""
         name = self._election.leader(boot_clock())
         return "" if name == self._name else name
 
     def why_waiting(self) -> str:
-        """Return why nothing can be saved now."""
+        """Return the error message for writes that cannot be saved now."""
         count = len(self._etcd.addresses)
         if not self.failure:
             return (
@@ -101,7 +100,7 @@ class Campaign:
         )
 
     def step(self, seat: Seat, handicap: Callable[[], float]) -> None:
-        """Look once, and act; ``handicap`` tells how many leases to let others go first."""
+        """Poll once and act; ``handicap`` returns how many leases to wait for other servers."""
         try:
             if self.term is None:
                 self._see(seat, self._etcd.transact(then=_LOOK))
@@ -123,7 +122,7 @@ class Campaign:
         if term is not None:
             term.end("it is stopping")
             logger.info("Server %s is no longer the leader: %s", self._name, term.ending)
-            with contextlib.suppress(UnwritableError):  # then they wait
+            with contextlib.suppress(UnwritableError):  # then they wait for the lease
                 self._etcd.transact([steps.changed_at(TERM, term.number)], [steps.put(BEAT, "{}")])
 
     def _take(self, seat: Seat) -> None:
@@ -185,7 +184,7 @@ class Campaign:
 
 
 def server_key(name: str) -> str:
-    """Return the key of a server's `Status`; while it is there, the server belongs to the group."""
+    """Return the key of a server's `Status`, which exists while it is in the group."""
     return f"{SERVERS}/{name}"
 
 

@@ -1,4 +1,4 @@
-"""The calls of a `Client` about servers that share their state."""
+"""`Client` methods for servers that share their state."""
 
 from __future__ import annotations
 

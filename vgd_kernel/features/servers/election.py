@@ -1,12 +1,12 @@
-"""When a server may take the lead. Pure; the rule is that of Kubernetes' ``leaderelection``.
+"""The timing rules of leader election, as in Kubernetes' ``leaderelection``. No I/O.
 
-The leader rewrites the key ``beat`` several times per lease, and counts its lease from the moment
-*before* it sent that. The others count from the moment *after* they saw it change, each by its own
-clock. So the lease has lapsed when they try to take over, however the clocks are set. etcd lets one
-of them win: the write is conditional on the beat that was seen.
+The leader rewrites the key ``beat`` several times per lease, and counts its lease from *before* it
+sent the write. The others count from *after* they saw the change, each on its own clock. The lease
+has therefore expired when they try to take over, regardless of clock offsets. Only one wins,
+because the write is conditional on the observed revision.
 
-etcd's own leases are not used: they start anew whenever etcd elects, which adds seconds in the very
-case that a machine with both leaders loses power.
+etcd's own leases are not used. They restart at every etcd election, which adds seconds precisely
+when a machine with both leaders loses power.
 """
 
 from __future__ import annotations
@@ -15,17 +15,17 @@ import math
 from dataclasses import dataclass
 
 GRACE = 0.3
-"""Share of a lease that the leader gets to renew it after etcd was out of reach."""
+"""The fraction of a lease that the leader gets for renewal after etcd was unreachable."""
 
 
 @dataclass(frozen=True, slots=True)
 class Beat:
-    """The key ``beat`` as it was seen.
+    """An observed value of the key ``beat``.
 
     Attributes:
-        revision: Of its last change; 0 when it is not there.
-        holder: Name of the leader; empty when the last one has resigned.
-        lease_s: How long that one acts without a renewal.
+        revision: The revision of its last change; 0 if it does not exist.
+        holder: The leader's name; empty if the last leader resigned.
+        lease_s: How long the leader may act without renewing.
     """
 
     revision: int = 0
@@ -34,7 +34,7 @@ class Beat:
 
 
 class Election:
-    """What one server has seen of the leader."""
+    """One server's observations of the leader's lease."""
 
     def __init__(self, name: str) -> None:
         """Begin to watch, as the server of a name."""
@@ -44,13 +44,13 @@ class Election:
         self._reachable_s = math.inf
 
     def see(self, beat: Beat, now_s: float) -> None:
-        """Take an answer of etcd."""
+        """Record a response from etcd."""
         if beat.revision != self.beat.revision:
             self.beat, self._changed_s = beat, now_s
         self._reachable_s = min(self._reachable_s, now_s)
 
     def miss(self) -> None:
-        """Hear that etcd did not answer."""
+        """Record that etcd did not respond."""
         self._reachable_s = math.inf
 
     def leader(self, now_s: float) -> str:
@@ -58,12 +58,12 @@ class Election:
         return self.beat.holder if now_s < self._changed_s + self.beat.lease_s else ""
 
     def lapse_s(self, now_s: float) -> float:
-        """Return when the last leader has stopped acting at the latest, once its lead is taken."""
+        """Return the latest time at which the previous leader could still have acted."""
         return min(now_s, self._changed_s + self.beat.lease_s)
 
     def may_take(self, now_s: float, *, handicap_s: float = 0.0) -> bool:
-        """Tell whether to try now; a server that is less fit lets the others try first."""
-        if self.beat.holder in ("", self._name):  # our own term of before has ended with us
+        """Return whether to try now; a less healthy server lets the others try first."""
+        if self.beat.holder in ("", self._name):  # our previous term ended with our process
             free_s = max(self._changed_s, self._reachable_s)
         else:
             lease_s = self.beat.lease_s

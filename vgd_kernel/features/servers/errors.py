@@ -1,4 +1,4 @@
-"""Why a write on several servers fails."""
+"""Errors of a server group: failed writes and membership changes."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from vgd_kernel.system.sqlite import UnwritableError
 
 
 class NoMajorityError(UnwritableError):
-    """No etcd member that has a majority behind it answered in time."""
+    """No etcd member with a quorum responded in time."""
 
 
 class NotLeaderError(UnwritableError):
@@ -15,7 +15,7 @@ class NotLeaderError(UnwritableError):
 
 
 class EtcdRefusedError(UnwritableError):
-    """etcd answered, and did not carry the request out."""
+    """etcd responded, but rejected the request."""
 
 
 class GroupError(FlowError):

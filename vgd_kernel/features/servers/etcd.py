@@ -1,7 +1,7 @@
-"""Requests to etcd over its JSON gateway, sent to its members in turn until one answers.
+"""A client for etcd's JSON gateway that fails over between members.
 
-A request that timed out may have been carried out. So every write is conditional, and is sent again
-unchanged: its answer then tells what happened.
+A request that timed out may have succeeded. Every write is therefore conditional and is retried
+unchanged, so that its response shows what happened.
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ from vgd_kernel.features.servers.seat import CLIENTS, Address
 Json = dict[str, Any]
 
 SHUNNED_S = 5.0
-"""A member that failed is asked last for this long."""
+"""How long a member that failed is tried last."""
 
 RETRY_S = 0.05
-"""Pause after each member has failed."""
+"""The pause after all members have failed."""
 
 _FINAL = frozenset({3, 5, 6, 8, 9, 11})
 """gRPC's codes that no other member would change: invalid argument, not found, already exists,
@@ -35,7 +35,7 @@ resource exhausted, failed precondition, out of range."""
 
 
 class Item(NamedTuple):
-    """A key with its value, and the revisions at which it was made and last changed."""
+    """A key with its value, and the revisions of its creation and last change."""
 
     key: str
     value: bytes
@@ -44,7 +44,7 @@ class Item(NamedTuple):
 
 
 class Outcome(NamedTuple):
-    """The answer to a transaction: whether its conditions held, and the items of each step."""
+    """A transaction's result: whether its conditions held, and the items of each step."""
 
     succeeded: bool
     revision: int
@@ -52,14 +52,10 @@ class Outcome(NamedTuple):
 
 
 class Etcd:
-    """A client for any number of threads.
-
-    Attributes:
-        addresses: The servers whose members are asked, the own one first.
-    """
+    """A thread-safe etcd client; ``addresses`` lists the servers, starting with this one."""
 
     def __init__(self, keys: Keys, addresses: Sequence[Address], *, timeout_s: float) -> None:
-        """Prepare; ``timeout_s`` is the time that one member has for one answer."""
+        """``timeout_s`` applies to one request to one member."""
         self.addresses = tuple(addresses)
         self.timeout_s = timeout_s
         self._keys = keys
@@ -73,20 +69,20 @@ class Etcd:
     def call(
         self, path: str, body: Json, *, patience_s: float = 0.0, slowness: float = 1.0
     ) -> Json:
-        """Send a request until a member answers.
+        """Send a request, retrying until a member responds.
 
-        Others are asked only while the own one is down: when that merely waits for an election,
-        so do they, and one of them is the machine that has just lost power.
+        Other members are tried only while the local one is down. If it is merely waiting for an
+        election, so are they, and one of them may be the machine that just lost power.
 
         Args:
-            path: Below ``/v3/``.
+            path: The path below ``/v3/``.
             body: The request.
-            patience_s: How long to go on asking.
-            slowness: Factor for the time-out, for what is large.
+            patience_s: How long to keep retrying.
+            slowness: A timeout multiplier for large requests.
 
         Raises:
-            NoMajorityError: Nobody answered; the request may have been carried out.
-            EtcdRefusedError: It was refused.
+            NoMajorityError: No member responded; the request may have succeeded.
+            EtcdRefusedError: The request was rejected.
         """
         until_s, reason = time.monotonic() + patience_s, "this server is stopping"
         while not self._closed.is_set():
@@ -129,7 +125,7 @@ class Etcd:
             code, text = _explain(error)
             kind = EtcdRefusedError if code in _FINAL else NoMajorityError
             raise kind(f"etcd at {address.of(CLIENTS)}: {text}") from None
-        except OSError as error:  # an answer that broke off, or keys that are gone
+        except OSError as error:  # a truncated response, or missing key files
             raise NoMajorityError(f"etcd at {address.of(CLIENTS)}: {error}") from None
         return answer
 
@@ -142,18 +138,18 @@ class Etcd:
         patience_s: float = 0.0,
         slowness: float = 1.0,
     ) -> Outcome:
-        """Carry out steps at once, some when all conditions hold, else others; see `call`."""
+        """Atomically run ``then`` if all conditions hold, or else ``otherwise``; see `call`."""
         body = {"compare": list(conditions), "success": list(then), "failure": list(otherwise)}
         return outcome_of(self.call("kv/txn", body, patience_s=patience_s, slowness=slowness))
 
     def close(self) -> None:
-        """Give up what waits, and close the connections."""
+        """Abort pending retries, and close the connections."""
         self._closed.set()
         self._session.close()
 
 
 def outcome_of(answer: Json) -> Outcome:
-    """Read the answer to a transaction; the gateway leaves out what is false, zero or empty."""
+    """Parse a transaction response, in which false, zero and empty fields are omitted."""
     items = [
         [
             Item(

@@ -1,4 +1,4 @@
-"""The etcd member beside a server: enrolled, started, started again, and ended with the server."""
+"""Enrolls and supervises the etcd member that runs beside a server."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ from vgd_kernel.system.process import parent_watch, spawn, wait_or_kill
 from vgd_kernel.system.retry import backoff_s
 
 LOOK_S = 0.2
-"""How often the process is looked at."""
+"""The process polling interval."""
 
 STOP_LIMIT_S = 3.0
-"""Time for etcd to hand its lead to another member and end."""
+"""The time for etcd to transfer its leadership and exit."""
 
 LONGEST_PAUSE_S = 5.0
-"""Between two starts of a member that does not stay up."""
+"""The maximum restart backoff."""
 
 MAX_LOG_BYTES = 5_000_000
-"""etcd complains about a missing member every few seconds; a longer log is begun anew."""
+"""A longer log is truncated; etcd reports a missing member every few seconds."""
 
 logger = logging.getLogger(__name__)
 
@@ -43,14 +43,7 @@ class EtcdProcess:
     """
 
     def __init__(self, program: str, folder: Path, seat: Seat, etcd: Etcd) -> None:
-        """Prepare; `run` does the work.
-
-        Args:
-            program: Name or path of etcd.
-            folder: Of keys, data and log.
-            seat: Whose member it is.
-            etcd: Reaches the other members.
-        """
+        """``program`` is the etcd executable, and ``folder`` holds its keys, data and log."""
         self.problem = "its etcd is starting"
         self.pid = 0
         self._program = program
@@ -76,16 +69,16 @@ class EtcdProcess:
             stop.wait(backoff_s(short_lives, LOOK_S, LONGEST_PAUSE_S))
 
     def _enrol(self) -> list[str]:
-        """Return the options that tell a member without data who the others are.
+        """Return the options that introduce a member without data to the cluster.
 
-        It comes in as a learner, which has no vote: so one that never starts costs no majority.
+        It joins as a non-voting learner, so a member that never starts does not affect the quorum.
         """
         own = peer_url(self._address)
         if not self._seat.ticket or (self._folder / "etcd/member/wal").exists():
             return [f"--initial-cluster={self._seat.name}={own}"]
         members = self._etcd.call("cluster/member/list", {})["members"]
         before = member_at(members, self._address)
-        if before is not None and before.get("name"):  # it has run, and has lost what it voted for
+        if before is not None and before.get("name"):  # it ran before, but lost its data
             self._etcd.call("cluster/member/remove", {"ID": before["ID"]})
             before = None
         if before is None:
@@ -116,7 +109,7 @@ class EtcdProcess:
             self._report(f"its etcd exited with code {process.returncode}; see {self._log}")
 
     def _claim_vote(self) -> bool:
-        """Have a learner promoted once it has caught up; tell whether the member has a vote."""
+        """Promote a learner that has caught up; return whether the member can vote."""
         try:
             status = self._etcd.ask(self._address, "maintenance/status", {})
             if status.get("isLearner"):
@@ -153,7 +146,7 @@ class EtcdProcess:
             "initial-advertise-peer-urls": peer_url(self._address),
             **tls,
             **{f"peer-{name}": value for name, value in tls.items()},
-            "pre-vote": "true",  # a member that comes back disturbs nobody; default since 3.5
+            "pre-vote": "true",  # a returning member causes no election; default since 3.5
             "election-timeout": election_ms,
             "heartbeat-interval": election_ms // 6,
             "max-request-bytes": MAX_ENTRY_BYTES + 2**20,
@@ -165,7 +158,7 @@ class EtcdProcess:
 
 
 def _environment() -> dict[str, str]:
-    """Return what only some versions of etcd know: as options the others would refuse it."""
+    """Return version-specific settings as variables, since unknown flags are errors."""
     return {
         # a machine may call from another of its addresses; the authority says who is a server
         "ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION": "true",
@@ -175,7 +168,7 @@ def _environment() -> dict[str, str]:
 
 
 def peer_url(address: Address) -> str:
-    """Return by which address etcd knows the member of a server."""
+    """Return the URL that identifies a server's member in etcd."""
     return f"https://{address.of(MEMBERS)}"
 
 

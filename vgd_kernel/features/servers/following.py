@@ -1,4 +1,4 @@
-"""Brings the file of a server up to the head of the log, by entries or by a snapshot."""
+"""Brings a follower's SQLite file up to date, from log entries or from a snapshot."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ logger = logging.getLogger(__name__)
 
 
 class Following:
-    """Driven by one thread.
+    """Applies the log to the local replica. Use it from one thread.
 
     Attributes:
-        applied: Index of the last entry in the file; `NOTHING` while it needs a snapshot.
-        schema: Version of the file.
+        applied: The index of the last entry in the file; `NOTHING` while it needs a snapshot.
+        schema: The file's schema version.
     """
 
     def __init__(self, replica: Replica, etcd: Etcd, keys: Keys) -> None:
@@ -37,18 +37,18 @@ class Following:
         self.applied, self.schema = replica.position()
 
     def look(self) -> None:
-        """Read how far the file is, which the store moves on while this server leads."""
+        """Reread the file's position, which the store advances while this server leads."""
         applied, self.schema = self._replica.position()
         self.applied = NOTHING if self._is_void else applied
 
     def catch_up(self, *, of: Address | None = None) -> None:
-        """Return when the file has all that was committed before this call.
+        """Apply everything that was committed before this call.
 
         Args:
-            of: Take only what the etcd member of this server has, also without a majority.
+            of: Read only from this server's etcd member, even without a majority.
 
         Raises:
-            PlatformError: There is no majority, or nobody has a snapshot.
+            PlatformError: There is no majority, or no server has a snapshot.
             sqlite3.Error: The file cannot be written.
             OSError: A snapshot cannot be written.
         """

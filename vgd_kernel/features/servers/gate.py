@@ -1,10 +1,11 @@
-"""The port where servers meet, with TLS by their own authority.
+"""The TLS port between servers, for joining, snapshots and API tunnels.
 
-The gate greets with the authority's certificate; the visitor answers with one line of JSON:
+The gate first sends the certificate of the servers' authority. The client replies with one line of
+JSON, which has one of these operations:
 
-    join       a new server shows a token (`joining`); the only thing without a certificate
-    snapshot   a copy of the SQLite file follows, for a server that the log no longer reaches
-    api        from here on the connection leads to the REST API of this server (`Tunnel`)
+- ``join``: a new server presents a token (`enrollment`). Only this works without a certificate.
+- ``snapshot``: request the SQLite file, for a server that is too far behind the log.
+- ``api``: turn the connection into a `Tunnel` to this server's REST API.
 """
 
 from __future__ import annotations
@@ -32,10 +33,10 @@ from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 Json = dict[str, Any]
 
 CONNECT_LIMIT_S = 3.0
-"""Time for a gate to take a connection and greet."""
+"""The timeout for connecting and for the greeting."""
 
 SILENCE_LIMIT_S = 60.0
-"""Time for an answer, and between two pieces of a snapshot."""
+"""The timeout for a response, and between two chunks of a snapshot."""
 
 CHUNK_BYTES = 2**18
 
@@ -43,12 +44,12 @@ logger = logging.getLogger(__name__)
 
 
 class Gate:
-    """Answers visitors on the loop that opened it."""
+    """Serves other servers' connections on the event loop that opened it."""
 
     def __init__(
         self, keys: Keys, replica: Replica, api_url: str, admit: Callable[[Json], Json]
     ) -> None:
-        """Prepare; ``admit`` answers a new server, and is called in a thread."""
+        """``admit`` handles a join request, and is called in a thread."""
         self._keys = keys
         self._replica = replica
         self._api = urlsplit(api_url)
@@ -66,7 +67,7 @@ class Gate:
         )
 
     async def close(self) -> None:
-        """Stop listening, and break off what goes on."""
+        """Stop listening, and abort open connections."""
         if self._listener is not None:
             self._listener.close()
         await self._tasks.close()
@@ -113,7 +114,7 @@ class Gate:
 
 
 class Tunnel:
-    """A port of this machine that leads, encrypted, to the REST API of another server."""
+    """A local port that forwards to another server's REST API over TLS."""
 
     def __init__(self, keys: Keys, address: Address) -> None:
         """Prepare for the server at an address."""
@@ -128,7 +129,7 @@ class Tunnel:
         return int(self._listener.sockets[0].getsockname()[1])
 
     async def close(self) -> None:
-        """Break off all connections, so that no request waits for a leader that is gone."""
+        """Abort all connections, so that no request waits for a lost leader."""
         if self._listener is not None:
             self._listener.close()
         await self._tasks.close()
@@ -146,11 +147,11 @@ class Tunnel:
 
 
 async def fetch_snapshot(keys: Keys, address: Address, target: Path, *, at_least: int) -> None:
-    """Write the snapshot of another server, which has come at least so far, to a file.
+    """Download another server's snapshot, which must include the entry ``at_least``.
 
     Raises:
-        PeerError: It refuses or breaks off.
-        OSError: It cannot be reached, or the file not be written.
+        PeerError: The server refuses, or the transfer is interrupted.
+        OSError: The server is unreachable, or the file cannot be written.
     """
     async with visit(address, keys.context(listens=False)) as (reader, writer, _):
         send(writer, {"op": "snapshot", "at_least": at_least})
@@ -168,7 +169,7 @@ async def fetch_snapshot(keys: Keys, address: Address, target: Path, *, at_least
 async def visit(
     address: Address, context: ssl.SSLContext
 ) -> AsyncIterator[tuple[StreamReader, StreamWriter, Json]]:
-    """Give a connection to a gate, and its greeting."""
+    """Connect to a gate, and yield the streams and the greeting."""
     async with asyncio.timeout(CONNECT_LIMIT_S):
         reader, writer = await asyncio.open_connection(address.host, address.port, ssl=context)
     async with _closing(writer):
@@ -183,11 +184,7 @@ def send(writer: StreamWriter, data: Json) -> None:
 
 
 async def receive(reader: StreamReader) -> Json:
-    """Read a line of at most 64 kB.
-
-    Raises:
-        PeerError: It tells of an error, or is no JSON object.
-    """
+    """Read a JSON line of at most 64 kB; raise `PeerError` if it is invalid or an error."""
     try:
         async with asyncio.timeout(SILENCE_LIMIT_S):
             data = json.loads(await reader.readline())
@@ -224,7 +221,7 @@ async def _join_streams(
 
 @contextlib.asynccontextmanager
 async def _closing(writer: StreamWriter) -> AsyncIterator[None]:
-    """Close a connection after the block: in good order, or at once when the block fails."""
+    """Close a connection gracefully after the block, or abort it if the block fails."""
     try:
         yield
         writer.close()

@@ -1,8 +1,8 @@
-"""How a server becomes one of several: it founds a group, or shows a token of one, once.
+"""Group membership changes: creating a group, joining it with a one-time token, and leaving.
 
 A token holds a secret and the fingerprint of the servers' authority. The new server sends the
-secret only after the other side has shown a certificate of that authority. etcd keeps the digest
-of the secret, forgets it after its time by a lease, and lets one of several who show it win.
+secret only after the other side has presented a certificate from that authority. etcd stores the
+secret's digest under a lease, and lets only one server redeem it.
 """
 
 from __future__ import annotations
@@ -52,13 +52,13 @@ logger = logging.getLogger(__name__)
 
 
 def found(state: Path, settings: StoreSettings, listen: str) -> None:
-    """Give a single server the seat of a new group; its `Member` does the rest.
+    """Create a new group's keys and membership file; the server's `Member` does the rest.
 
     Raises:
-        GroupError: Something that it needs is missing.
+        GroupError: A prerequisite is missing.
     """
     name, address = choose_place(settings, listen)
-    forget_seat(state)  # what an attempt of before has left
+    forget_seat(state)  # left by an earlier attempt
     Keys.create(own_folder(state), name, address.host)
     Seat(secrets.token_hex(8), name, str(address)).write(state)
 
@@ -77,17 +77,12 @@ def invite(etcd: Etcd, keys: Keys, *, lifetime_s: float) -> str:
 def admit(
     etcd: Etcd, keys: Keys, seat: Seat, request: dict[str, Any], authority: Path | None
 ) -> dict[str, Any]:
-    """Answer a server that wants to join; only one that gets in uses its token up.
+    """Handle a request from `join`. The token is consumed only on success.
 
-    Args:
-        etcd: The client.
-        keys: Of this server.
-        seat: Of this server.
-        request: What `join` sent.
-        authority: Folder of the workers' authority.
+    ``authority`` is the folder of the workers' certificate authority.
 
     Raises:
-        GroupError: It is refused.
+        GroupError: The request is rejected.
     """
     try:
         key = _token_key(base64.b64decode(request["secret"]))
@@ -113,7 +108,7 @@ def admit(
         look,
         patience_s=PATIENCE_S,
     ).items[-2:]  # fmt: skip
-    if not token or token[0].value != mark.encode():  # somebody was faster
+    if not token or token[0].value != mark.encode():  # lost a race
         _require_unused(token)
         _require_room(new, [new])
     logger.info("Server %s at %s is joining", new.name, new.address)
@@ -128,18 +123,18 @@ def admit(
 async def join(
     invitation: str, state: Path, settings: StoreSettings, listen: str, *, trusted: list[Path]
 ) -> Seat:
-    """Give a state folder a seat; one that has it already is left as it is.
+    """Join a state folder to a group, unless it is already a member.
 
     Args:
-        invitation: What `invite` returned.
-        state: The state folder; it must hold no deployments and jobs.
-        settings: Name, port and etcd of this server.
-        listen: Its address.
-        trusted: Folders of this machine's identity and authority for workers.
+        invitation: The result of `invite`.
+        state: The state folder, which must hold no deployments or jobs.
+        settings: This server's name, port and etcd program.
+        listen: This server's address.
+        trusted: The folders of this machine's identity and authority for workers.
 
     Raises:
-        GroupError: This server is not fit to join.
-        PeerError: The other one is not there, is not the one of the token, or refuses.
+        GroupError: This server cannot join.
+        PeerError: The other server is unreachable, does not match the token, or refuses.
     """
     secret, fingerprint, gate = _read_invitation(invitation)
     if is_replica(state):
@@ -214,7 +209,7 @@ def _read_invitation(invitation: str) -> tuple[bytes, bytes, Address]:
 
 @contextlib.contextmanager
 def _empty(state: Path) -> Iterator[None]:
-    """Hold a state folder that has nothing to lose."""
+    """Lock a state folder, and check that it has no deployments or jobs."""
     state.mkdir(parents=True, exist_ok=True, mode=0o700)
     held = lock(state / "lock.sqlite")
     if held is None:

@@ -1,7 +1,7 @@
-"""The authority of the servers, which is not that of the workers.
+"""The certificate authority and keys of a server group, separate from the workers'.
 
-etcd lets every certificate of its authority read and write everything, so only servers get one.
-Each of them has the authority's key: any may have to admit the next.
+etcd gives every certificate of this authority full access, so only servers get one. Every server
+has the authority's key, because any of them may have to admit a new server.
 """
 
 from __future__ import annotations
@@ -26,19 +26,17 @@ from vgd_kernel.services.security.names import Peer
 from vgd_kernel.system.files import write_private
 
 BACKDATED = timedelta(days=2)
-"""A server whose clock is wrong has to get in, if only to be told so."""
+"""Lets a server with a wrong clock connect, so that the problem can be reported."""
 
 _NONCE_BYTES = 12
 
 
 class Keys:
-    """The files of one server.
+    """The paths of one server's key files.
 
     Attributes:
-        authority: Certificate of the authority.
-        authority_key: Its private key.
-        certificate: Of this server, for etcd and the gate, as a server and as a client.
-        key: Its private key.
+        authority: The authority's certificate.
+        certificate: This server's certificate, for etcd and the gate, as server and client.
     """
 
     def __init__(self, folder: Path) -> None:
@@ -52,13 +50,9 @@ class Keys:
     def create(
         cls, folder: Path, name: str, host: str, authority: tuple[bytes, bytes] | None = None
     ) -> Self:
-        """Write the files of a server.
+        """Write the key files for a server with the IP address ``host``.
 
-        Args:
-            folder: Where.
-            name: Of the server.
-            host: Its IP address.
-            authority: Certificate and key as PEM; a new authority when None.
+        ``authority`` is a certificate and key as PEM; None creates a new authority.
         """
         begin = certificates.at(time.time()) - BACKDATED
         if authority is None:
@@ -92,7 +86,7 @@ class Keys:
         return x509.load_pem_x509_certificate(self.authority.read_bytes()).fingerprint(SHA256())
 
     def context(self, *, listens: bool) -> ssl.SSLContext:
-        """Return a context for the gate; who comes without a certificate may only ask to join."""
+        """Return a TLS context for the gate. Clients without a certificate may only join."""
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if listens else ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname = False
         context.verify_mode = ssl.CERT_OPTIONAL if listens else ssl.CERT_REQUIRED

@@ -18,15 +18,11 @@ from vgd_kernel.system.files import sync_folder
 from vgd_kernel.system.sqlite import opened
 
 PATIENCE_S = 12.0
-"""etcd changes its members only when those that stay have been connected for 5 s."""
+"""etcd changes its membership only after the remaining members have been connected for 5 s."""
 
 
 def remove(etcd: Etcd, server: Status) -> None:
-    """Take another server out of the group, whether or not it runs.
-
-    Raises:
-        GroupError: Those that stay would have no majority.
-    """
+    """Remove another server; raise `GroupError` if the rest would have no majority."""
     until_s, address = time.monotonic() + PATIENCE_S, Address.parse(server.address)
     staying = [each for each in etcd.addresses if each != address]
     while True:
@@ -47,7 +43,7 @@ def remove(etcd: Etcd, server: Status) -> None:
 
 
 def forget_seat(state: Path) -> None:
-    """Make a state folder that of a single server; its SQLite file stays as it is."""
+    """Delete a state folder's group files, leaving its SQLite file unchanged."""
     folder = own_folder(state)
     if folder.exists():
         (state / SEAT).unlink(missing_ok=True)

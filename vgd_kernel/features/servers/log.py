@@ -1,7 +1,7 @@
-"""The log of transactions in etcd: ``log/INDEX`` holds one, ``head`` the index of the last.
+"""The replicated transaction log in etcd, and its compaction.
 
-An entry is written only while ``term`` is unchanged since its writer was elected: that fences a
-server which still believes that it leads.
+``log/INDEX`` holds one transaction, and ``head`` the last index. An entry is written only if
+``term`` is unchanged since its writer was elected, which fences off a deposed leader.
 """
 
 from __future__ import annotations
@@ -22,26 +22,26 @@ from vgd_kernel.system.sqlite import Statement, UnwritableError
 HEAD, TERM = "head", "term"
 
 MAX_ENTRY_BYTES = 16 * 2**20
-"""Of one transaction, compressed; a value of a context has at most 8 MB."""
+"""The limit for one compressed transaction; a context value is at most 8 MB."""
 
 BYTES_PER_TIMEOUT = 2**19
-"""A request gets one time-out more for so many bytes."""
+"""A request gets one additional timeout period per this many bytes."""
 
 BATCH = 200
-"""Entries that are asked for at once; fewer after a request that took too long."""
+"""The entries read per request; reduced after a timeout."""
 
 _MARK_BYTES = 16
 
 
 class Tail(NamedTuple):
-    """The index of the last entry, and some entries from a given one on, by their indexes."""
+    """The index of the last entry, and a batch of entries by index."""
 
     head: int
     entries: dict[int, bytes]
 
 
 def encode(statements: Sequence[Statement]) -> bytes:
-    """Return an entry. It begins with random bytes, by which its writer knows it again.
+    """Encode a log entry, with a random prefix by which its writer recognizes it.
 
     Raises:
         UnwritableError: It is too large.
@@ -75,11 +75,11 @@ def decode(entry: bytes) -> list[Statement]:
 
 
 def append(etcd: Etcd, term: int, index: int, entry: bytes, *, patience_s: float) -> None:
-    """Return when a majority has an entry on disk.
+    """Append an entry, and wait until a majority has it on disk.
 
     Raises:
         NotLeaderError: The term is over, and the entry is not in the log.
-        NoMajorityError: Nobody knows whether it is.
+        NoMajorityError: The outcome is unknown.
         EtcdRefusedError: etcd is full.
     """
     outcome = etcd.transact(
@@ -107,13 +107,9 @@ def append(etcd: Etcd, term: int, index: int, entry: bytes, *, patience_s: float
 
 
 def read(etcd: Etcd, first: int, *, most: int = BATCH, of: Address | None = None) -> Tail:
-    """Return entries from an index on.
+    """Return up to ``most`` entries, starting at the index ``first``.
 
-    Args:
-        etcd: The client.
-        first: The index.
-        most: How many.
-        of: Ask only this server's member, for what it has, whether or not there is a majority.
+    With ``of``, read only from that server's member, even without a majority.
     """
     alone: dict[str, Any] = {"serializable": of is not None}
     wanted = [steps.get(HEAD, **alone), steps.get(_key(first), "log0", limit=most, **alone)]
@@ -138,10 +134,10 @@ def trim(etcd: Etcd, through: int) -> None:
 
 
 def trim_point(applied: Sequence[int], *, spare: int) -> int:
-    """Return through which entry the log can go, given how far each server has applied it.
+    """Return the last index that can be deleted, given each server's applied index.
 
-    An entry goes when a majority of the servers has it in their files. For those behind, ``spare``
-    entries stay; who is further behind takes a snapshot.
+    An entry can be deleted once a majority has applied it. ``spare`` entries are retained for
+    slower servers, and a server that is further behind needs a snapshot.
 
     >>> trim_point([90, 100, 100], spare=50), trim_point([3, 99, 100], spare=50)
     (90, 49)

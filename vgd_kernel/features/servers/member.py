@@ -1,7 +1,7 @@
-"""One of several servers at work: its etcd, its gate, and a thread for each thing that may block.
+"""Runs one member of a server group: its etcd, its gate and its background threads.
 
-The lead is renewed by a thread that does nothing else, so neither a busy event loop nor a slow
-snapshot costs it.
+A dedicated thread renews the lease, so neither a busy event loop nor a slow snapshot can cost the
+leadership.
 """
 
 from __future__ import annotations
@@ -45,34 +45,34 @@ from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.sqlite import UnwritableError
 
 LOOK_S = 0.2
-"""How often a follower asks etcd; its file is that much behind at most."""
+"""How often a follower polls etcd, which bounds its replication lag."""
 
 ANNOUNCE_S = 1.0
 TRIM_S = 10.0
 
 UNFIT_S = 30.0
-"""A server that could not lead lets the others go first for this long."""
+"""How long a server that failed to lead yields to the others in elections."""
 
 AILING, SECOND_BEST = 0.6, 0.3
 """Shares of a lease for which a server lets fitter ones go first. Short: there may be none."""
 
 MIN_FREE_BYTES = 32 * 2**20
-"""With less on its disk, a server leaves the lead to another."""
+"""With less free disk space, a server yields the leadership."""
 
 logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
 class Duties:
-    """What a server brings to the group.
+    """The resources that a server contributes to its group.
 
     Attributes:
         api: Its REST API.
         secrets: Its secrets; None shares none.
-        authority: Its authority of the workers; None shares none.
-        addresses: Returns where workers find its scheduler and its door while it leads.
-        schema: The newest version of the store that it knows.
-        join_address: The public address of its door, if that is another.
+        authority: Its certificate authority for workers; None shares none.
+        addresses: Returns the addresses of its scheduler and its enrollment endpoint.
+        schema: The newest store version that it supports.
+        join_address: The public address of its enrollment endpoint, if that differs.
     """
 
     api: ServerPlace
@@ -84,7 +84,7 @@ class Duties:
 
 
 class Member:
-    """A running server of a group; `start` and `close` on one loop, the rest from any thread."""
+    """A running group member. Call `start` and `close` on one loop, the rest from any thread."""
 
     def __init__(
         self,
@@ -93,7 +93,7 @@ class Member:
         duties: Duties,
         on_change: Callable[[], object] = lambda: None,
     ) -> None:
-        """Open the state folder; ``on_change`` is called in a thread whenever there may be news.
+        """Open the state folder; a thread calls ``on_change`` after possible changes.
 
         Raises:
             PlatformError: Its seat cannot be read.
@@ -127,17 +127,17 @@ class Member:
 
     @property
     def term(self) -> Term | None:
-        """Ours, once the file has all that was written before it, and until it ends."""
+        """This server's term, from when its file has caught up until the term ends."""
         term = self._ready
         return term if term is not None and not term.ending else None
 
     @property
     def has_majority(self) -> bool:
-        """Whether etcd has answered lately."""
+        """Whether etcd has responded recently."""
         return boot_clock() - self.campaign.answered_s < 2 * self.lease_s
 
     def servers(self) -> list[dict[str, Any]]:
-        """Return the servers as JSON, without asking anybody."""
+        """Return the cached list of servers as JSON."""
         campaign, now_s = self.campaign, boot_clock()
         roster = campaign.roster
         if not roster.all():  # it has not reached a majority since it started
@@ -146,11 +146,7 @@ class Member:
         return roster.rows(campaign.leader_name, campaign.head, now_s, own=self._status())
 
     async def start(self) -> None:
-        """Begin.
-
-        Raises:
-            PlatformError: Its port is taken.
-        """
+        """Open the gate and start the threads; raise `PlatformError` if the port is taken."""
         for stale in own_folder(self.state).glob("snapshot-*"):
             shutil.rmtree(stale, ignore_errors=True)
         try:
@@ -167,17 +163,17 @@ class Member:
         self._spawn("chores", lambda: self._repeat(self._do_chores, self._pause))
 
     async def close(self) -> None:
-        """Give up the lead, and stop; the state folder keeps its seat."""
+        """Resign and stop; the state folder remains in the group."""
         await self._gate.close()
         await asyncio.to_thread(self._end)
 
     def step_down(self, reason: str) -> None:
-        """Give up the lead because this server cannot use it."""
+        """Resign because this server is unfit to lead."""
         if (term := self.campaign.term) is not None:
             term.fail(reason)
 
     def share(self) -> None:
-        """Return when the shared files are equal to those of the other servers."""
+        """Synchronize the shared files with the other servers."""
         for sharing in self.sharings:
             sharing.merge()
 
@@ -199,7 +195,7 @@ class Member:
         while not self._stop.is_set():
             try:
                 step()
-            except Exception:  # boundary of a thread that the server cannot do without
+            except Exception:  # boundary: this thread must keep running
                 logger.exception("A background task of server %s failed", self.seat.name)
                 self._stop.wait(self.lease_s)
             pause()
@@ -212,7 +208,7 @@ class Member:
         self._looked.clear()
 
     def _attempt(self, duty: str, work: Callable[[], None]) -> bool:
-        """Do something; what keeps this server from it stays in its status until it works."""
+        """Run a task, and report any failure in this server's status until it succeeds."""
         try:
             work()
         except NoMajorityError:
@@ -249,7 +245,7 @@ class Member:
         self._keep_seat(replace(self.seat, ticket=outcome.items[-1][0].created))
 
     def _handicap(self) -> float:
-        """Return for how many leases other servers may go first; forever when we cannot lead."""
+        """Return how many leases to wait for other servers; infinite if this one cannot lead."""
         following, known = self.following, self._duties.schema
         if following.applied == NOTHING or following.schema > known or self._stop.is_set():
             return math.inf
@@ -280,7 +276,7 @@ class Member:
                 self._stop.wait(ANNOUNCE_S)
 
     def _prepare(self, term: Term) -> None:
-        """Have everything that was written before our term; nobody else can add to it now."""
+        """Catch up before leading; no other server can append to the log now."""
         if not self._attempt("follow", self.following.catch_up):
             if "follow" in self._troubles:
                 term.fail(self._troubles["follow"])
@@ -291,7 +287,7 @@ class Member:
             self._ready = term
             self._on_change()
 
-    # the rest
+    # periodic tasks
 
     def _do_chores(self) -> None:
         campaign = self.campaign
@@ -342,7 +338,7 @@ class Member:
         self.seat = seat
 
     def _make_way(self) -> None:
-        """Give up the lead when something ails this server and another one is well."""
+        """Resign if this server is unhealthy and another one is healthy."""
         roster = self.campaign.roster
         if self.term is not None and (ailments := self._ailments()):
             present = set(roster.present(boot_clock())) - {self.seat.name}
@@ -350,7 +346,7 @@ class Member:
                 self.step_down(ailments[0])
 
     def _ailments(self) -> list[str]:
-        """Return what makes this server a worse leader than others."""
+        """Return the problems that make this server a worse leader than others."""
         ailments = [self.campaign.roster.clock_problem(boot_clock()), self._troubles.get("follow")]
         with contextlib.suppress(OSError):
             if shutil.disk_usage(self.state).free < MIN_FREE_BYTES:

@@ -1,4 +1,4 @@
-"""What servers share of their users' files, as records that can be merged one by one."""
+"""Represents the shared secrets and certificate authority as individually mergeable records."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from vgd_kernel.system.files import locked, write_private
 Records = dict[str, str]
 
 _LEDGER = "ledger.json"
-_FILES = (AUTHORITY, REVOKED, "address", KEY)  # the key last: by it others see an authority
+_FILES = (AUTHORITY, REVOKED, "address", KEY)  # the key is last: it marks a complete authority
 
 
 class SecretRecords:
@@ -36,22 +36,18 @@ class SecretRecords:
         self._store = store
 
     def locked(self) -> AbstractContextManager[None]:
-        """See `Source`."""
         return self._store.locked()
 
     def read(self) -> Records | None:
-        """See `Source`."""
         values = self._store.export()
         if values is None:
             return None
         return {node: json.dumps(secrets, sort_keys=True) for node, secrets in values.items()}
 
     def reconcile(self, local: Records, merged: Records) -> Records:
-        """See `Source`."""
         return merged
 
     def write(self, records: Records) -> None:
-        """See `Source`."""
         self._store.replace({node: json.loads(text) for node, text in records.items()})
 
 
@@ -61,17 +57,15 @@ class AuthorityRecords:
     kind = "authority"
 
     def __init__(self, folder: Path, identity: Path, name: str) -> None:
-        """Share the authority in a folder; the server of a name has its identity in another."""
+        """Share the authority in ``folder``; ``identity`` holds the named server's identity."""
         self.folder = folder
         self._identity = identity
         self._name = name
 
     def locked(self) -> AbstractContextManager[None]:
-        """See `Source`."""
         return locked(self.folder / "lock")
 
     def read(self) -> Records | None:
-        """See `Source`."""
         if not (self.folder / KEY).exists():
             return None
         paths = (self.folder / name for name in _FILES)
@@ -83,7 +77,7 @@ class AuthorityRecords:
         return records
 
     def reconcile(self, local: Records, merged: Records) -> Records:
-        """Have the revocation list name all that the ledger does, after two servers changed it."""
+        """Rebuild the revocation list from the ledger after concurrent changes."""
         if local.get(AUTHORITY, merged[AUTHORITY]) != merged[AUTHORITY]:
             raise PlatformError(
                 f"{self.folder} contains a different certificate authority than the other "
@@ -106,7 +100,6 @@ class AuthorityRecords:
         return {**merged, REVOKED: to_pem(whole).decode()}
 
     def write(self, records: Records) -> None:
-        """See `Source`."""
         write_private(self.folder / _LEDGER, json.dumps(_ledger(records), indent=1).encode())
         for name in _FILES:
             if name in records:

@@ -1,7 +1,7 @@
-"""The SQLite file of a server as the log sees it: replayed, copied for others, replaced.
+"""A server's SQLite replica: replays log entries, and exports and restores snapshots.
 
-It replays statements without knowing the schema, migrations included. So a server with an older
-version holds the whole state, too; it only cannot lead.
+It replays statements, including migrations, without knowing the schema. A server on an older
+version therefore has the whole state, although it cannot lead.
 """
 
 from __future__ import annotations
@@ -17,17 +17,17 @@ from vgd_kernel.services.store.migrations import LOCAL_TABLES
 from vgd_kernel.system.sqlite import ERASE, connect, erase_old_content
 
 NOTHING = -1
-"""How far a file has come that needs a snapshot first."""
+"""The position of a file that needs a snapshot first."""
 
 _WRONG_STATE = frozenset({sqlite3.SQLITE_ERROR, sqlite3.SQLITE_CONSTRAINT, sqlite3.SQLITE_CORRUPT})
 
 
 class DivergedError(Exception):
-    """An entry does not do here what it did on the leader."""
+    """An entry has a different effect here than it had on the leader."""
 
 
 class Replica:
-    """A connection of its own to the file; thread-safe."""
+    """A dedicated, thread-safe connection to the file."""
 
     def __init__(self, path: Path) -> None:
         """Open the file, made when it is not there."""
@@ -46,7 +46,7 @@ class Replica:
             return _applied(self._connection), schema
 
     def begin(self) -> None:
-        """Make what the file has now the state before the first entry."""
+        """Mark the file's current content as the state before the first entry."""
         with self._lock:
             self._connection.executescript(
                 "BEGIN IMMEDIATE; DROP TABLE IF EXISTS replica;"
@@ -93,7 +93,7 @@ class Replica:
                 )
 
     def export(self, target: Path) -> int:
-        """Write a snapshot without the rows that stay local; return how far it has come."""
+        """Write a snapshot without the local-only rows, and return its position."""
         with (
             closing(connect(self.path, autocommit=True)) as source,
             closing(connect(target, autocommit=True)) as copy,
@@ -107,7 +107,7 @@ class Replica:
             return _applied(copy)
 
     def restore(self, snapshot: Path) -> None:
-        """Replace all that is in the file, in one transaction."""
+        """Replace the file's content with a snapshot, in one transaction."""
         with closing(connect(snapshot, autocommit=True)) as source, self._lock:
             source.backup(self._connection)
             self._connection.execute("PRAGMA wal_checkpoint(TRUNCATE)")  # the old pages go, too

@@ -1,4 +1,4 @@
-"""The servers as they describe themselves in ``server/NAME``, and what follows from that. Pure."""
+"""Tracks the statuses that servers publish in ``server/NAME``. No I/O."""
 
 from __future__ import annotations
 
@@ -14,19 +14,16 @@ MAX_CLOCK_OFFSET_S = 30.0
 
 @dataclass(frozen=True, slots=True)
 class Status:
-    """What a server says of itself every second.
+    """The status that a server publishes every second.
 
     Attributes:
-        name: Unique.
-        address: ``host:port`` of its gate.
-        version: Of VisualGridDev.
-        schema: The newest version of the store that it knows.
-        applied: Index of the last entry in its file; -1 before it has one.
-        clock: Its wall clock; 0 before it has started.
-        scheduler: Where workers find it while it leads.
-        door: Where they join and renew certificates then.
-        problem: What is wrong with it.
-        join_address: The public address of its door, if that is another.
+        address: The ``host:port`` of its gate.
+        schema: The newest store version that it supports.
+        applied: The index of the last entry in its file; -1 before it has one.
+        clock: Its wall-clock time; 0 before it has started.
+        scheduler: The address that workers connect to while it leads.
+        door: The enrollment endpoint, where workers join and renew certificates.
+        join_address: The public address of that endpoint, if it differs.
     """
 
     name: str
@@ -59,7 +56,7 @@ class _Sighting:
 
 
 class Roster:
-    """Who is there. Written by one thread, read by any."""
+    """The known servers and their liveness. One thread writes it, and any may read it."""
 
     def __init__(self, name: str, *, away_after_s: float) -> None:
         """Begin empty, as the server of a name."""
@@ -69,7 +66,7 @@ class Roster:
         self._looked_s = -away_after_s
 
     def see(self, statuses: Iterable[Status], now_s: float, wall_s: float) -> None:
-        """Take all statuses; one that has changed since a look just before tells its clock."""
+        """Record all statuses, and estimate clock offsets from those that just changed."""
         before, is_fresh = self._sightings, now_s - self._looked_s < self._away_after_s
         sightings = {}
         for status in statuses:
@@ -86,7 +83,7 @@ class Roster:
         return [sighting.status for _, sighting in sorted(self._sightings.items())]
 
     def present(self, now_s: float) -> list[str]:
-        """Return the names of the servers that were heard of lately."""
+        """Return the names of the servers that have reported recently."""
         return [
             name
             for name, sighting in self._sightings.items()
@@ -94,7 +91,7 @@ class Roster:
         ]
 
     def clock_problem(self, now_s: float) -> str:
-        """Return what is wrong when our clock differs from those of all others that are there."""
+        """Return a warning if this server's clock differs from those of all live servers."""
         offsets = [
             sighting.offset_s
             for name, sighting in self._sightings.items()
@@ -117,7 +114,7 @@ class Roster:
         return 2 * sum(status.schema >= schema for status in statuses) > len(statuses)
 
     def rows(self, leader: str, head: int, now_s: float, *, own: Status) -> list[dict[str, Any]]:
-        """Return the servers as JSON; the own status is newer than the one in etcd."""
+        """Return the servers as JSON, using ``own`` because it is newer than etcd's copy."""
         statuses = [own if status.name == own.name else status for status in self.all()]
         present = self.present(now_s)
         return [

@@ -1,4 +1,4 @@
-"""The servers that share the state. Each answers for itself: these are asked when nobody leads."""
+"""REST routes for the server group. Each server handles them itself, even without a leader."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ class ServersHandler(VGDHandler):
 
     @allowed("servers:read")
     async def get(self) -> None:
-        """Return the servers, and why changes wait; none while there is one."""
+        """Return the group's servers, if any, and the problem that blocks changes."""
         self.answer(await self.settings["vgd_platform"].describe_servers())
 
     @allowed("servers:change")
     async def delete(self) -> None:
-        """Go on as the only server."""
+        """Dissolve the group, and continue as the only server."""
         force = self.get_query_argument("force", "") == "true"
         await self.settings["vgd_platform"].dissolve(force=force)
         self.set_status(204)
@@ -38,7 +38,7 @@ class ServerHandler(VGDHandler):
 
 
 class TokenBody(Body):
-    """How long a token can be used."""
+    """The lifetime of a join token."""
 
     hours: Hours = Field(default=1.0, gt=0, le=24 * 30)
 

@@ -1,4 +1,4 @@
-"""What a server knows of its place among several before it has asked anybody."""
+"""A server's stored group membership, and the addresses of its ports."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ GATE, CLIENTS, MEMBERS, SCHEDULER = range(4)
 
 @dataclass(frozen=True, slots=True)
 class Address:
-    """Where a server is: an IP address and the first of its ports."""
+    """A server's IP address and first port."""
 
     host: str
     port: int
@@ -50,14 +50,13 @@ class Address:
 
 @dataclass(frozen=True, slots=True)
 class Seat:
-    """The place of this server.
+    """This server's identity in its group.
 
     Attributes:
-        group: Random name of all the servers together.
-        name: Unique among them.
-        address: Where it listens, ``host:port``.
-        others: Addresses of the others as they were last known.
-        ticket: etcd's revision at which it was admitted; 0 while it is founding the group.
+        group: The group's random ID.
+        address: The ``host:port`` that it listens on.
+        others: The last known addresses of the other servers.
+        ticket: The etcd revision at which it was admitted; 0 while it is creating the group.
     """
 
     group: str
@@ -68,11 +67,7 @@ class Seat:
 
     @classmethod
     def read(cls, state: Path) -> Self:
-        """Read the seat of a state folder.
-
-        Raises:
-            PlatformError: The file is damaged.
-        """
+        """Read a state folder's membership; raise `PlatformError` if the file is corrupt."""
         try:
             data = json.loads((state / SEAT).read_bytes())
             return cls(**{**data, "others": tuple(data["others"])})
@@ -83,12 +78,12 @@ class Seat:
             ) from None
 
     def write(self, state: Path) -> None:
-        """Keep it; from now on the state folder belongs to one of several servers."""
+        """Save the membership, which makes the state folder part of a group."""
         write_private(state / SEAT, json.dumps(asdict(self), indent=1).encode())
 
 
 def own_folder(state: Path) -> Path:
-    """Return the folder of keys, etcd's data and the seat."""
+    """Return the folder with the keys, etcd's data and the membership file."""
     return state / SEAT.parent
 
 
@@ -102,11 +97,7 @@ def require_extra() -> None:
 
 
 def choose_place(settings: StoreSettings, listen: str) -> tuple[str, Address]:
-    """Return name and address for a server that becomes one of several.
-
-    Raises:
-        GroupError: Something that it needs for that is missing.
-    """
+    """Return a new member's name and address; raise `GroupError` if a prerequisite is missing."""
     require_extra()
     if shutil.which(settings.etcd_program) is None:
         raise GroupError(

@@ -1,8 +1,7 @@
-"""Files that every server has, kept equal through etcd: secrets, and the authority of the workers.
+"""Synchronizes secrets and the workers' certificate authority between servers through etcd.
 
-Other processes of the user write these files, on any of the servers (`vgd ca`, a notebook). So they
-are merged three ways, record by record: the file, what etcd has, and the *base*, which is what both
-had at the last merge. Where both changed one record, etcd's stays.
+Other processes (`vgd ca`, a notebook) write these files on any server. Each record therefore gets a
+three-way merge of the file, etcd and the *base* from the last merge. On a conflict, etcd wins.
 """
 
 from __future__ import annotations
@@ -36,7 +35,7 @@ class Source(Protocol):
     folder: Path
 
     def locked(self) -> AbstractContextManager[None]:
-        """Keep other writers out."""
+        """Lock out other writers."""
 
     def read(self) -> Records | None:
         """Return the records; None when the files are not there, which deletes nothing."""
@@ -71,12 +70,12 @@ def merge(base: Mapping[str, str], local: Records, shared: Records) -> tuple[Rec
 
 
 def digests(records: Records) -> dict[str, str]:
-    """Return what tells whether records were changed."""
+    """Return a hash of each record, for detecting changes."""
     return {key: hashlib.sha256(text.encode()).hexdigest() for key, text in records.items()}
 
 
 class Sharing:
-    """Merges one source; thread-safe."""
+    """Synchronizes one source with etcd. Thread-safe."""
 
     def __init__(self, source: Source, etcd: Etcd, keys: Keys, group: str) -> None:
         """Prepare, for the group of a name."""
@@ -89,11 +88,11 @@ class Sharing:
         self._merged_at: tuple[int, str] | None = None
 
     def is_due(self, revision: int) -> bool:
-        """Tell whether the files were changed, or the key, which has a revision now."""
+        """Return whether the files or the key's etcd revision changed since the last merge."""
         return self._merged_at != (revision, stamp_of(self._source.folder))
 
     def merge(self) -> None:
-        """Return when files and etcd are equal.
+        """Merge until the files and etcd are equal.
 
         Raises:
             PlatformError: There is no majority, or the files cannot be used.
@@ -104,7 +103,7 @@ class Sharing:
                 logger.debug("%s was changed meanwhile", self.key)
 
     def leave(self) -> None:
-        """Share no more."""
+        """Delete the merge base when the server leaves its group."""
         self._base.unlink(missing_ok=True)
 
     def _merge_once(self) -> bool:
@@ -148,7 +147,7 @@ class Sharing:
         return str(json.loads(self._base.read_bytes())["digests"])
 
     def _write_base(self, records: Records, stamp: str) -> None:
-        # sealed, since the digest of a short password gives it away
+        # Encrypted, because the digest of a short password can be brute-forced.
         base = {"stamp": stamp, "digests": self._seal(digests(records)).hex()}
         write_private(self._base, json.dumps(base).encode())
 

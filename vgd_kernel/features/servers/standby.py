@@ -10,7 +10,7 @@ from vgd_kernel.services.cluster.card import WorkerCard
 
 
 class NoCluster:
-    """Has no workers, and says why."""
+    """The empty `Cluster` of a read-only platform, while there is no leader."""
 
     scheduler = ""
     dashboard = ""
@@ -22,31 +22,28 @@ class NoCluster:
 
     @property
     def problem(self) -> str:
-        """See `Cluster`."""
         return self._why()
 
     async def run(self, on_cards: OnCards) -> None:
-        """Find nobody."""
+        """Do nothing, since there are no workers to discover."""
 
     async def open_dashboard(self) -> str:
-        """Refuse."""
         raise PlatformError(self.problem)
 
     def refused(self, card: WorkerCard, reason: str) -> None:
-        """See `Cluster`."""
+        """Do nothing."""
 
     def lost(self, card: WorkerCard) -> None:
-        """There is nobody to lose."""
+        """Do nothing."""
 
     async def exit_code(self, card: WorkerCard) -> int | None:
-        """See `Cluster`."""
         return None
 
     def grow(self) -> None:
-        """Start nobody."""
+        """Do nothing."""
 
     def end(self, card: WorkerCard) -> None:
-        """There is nobody to end."""
+        """Do nothing."""
 
     async def close(self) -> None:
-        """There is nothing to stop."""
+        """Do nothing."""

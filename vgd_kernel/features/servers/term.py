@@ -1,11 +1,10 @@
-"""The time in which one server leads, and its right to write.
+"""A server's term as leader, which gives it the right to write.
 
-    held      renewed a moment ago: it writes, and gives orders to workers
-    lapsed    not renewed in time, so another may lead by now: it reads, and waits
-    ended     another leads, or a write has an unknown fate: the platform has to stop
+- *Held*: renewed recently. The server writes, and sends commands to workers.
+- *Lapsed*: not renewed in time, so another server may lead. The server reads and waits.
+- *Ended*: another server leads, or a write's outcome is unknown. The platform must stop.
 
-A lapsed term is held again when a renewal gets through. Times are those of this machine's boot
-clock, so the wall clock plays no part.
+A lapsed term is held again when a renewal succeeds. All times use the boot clock.
 """
 
 from __future__ import annotations
@@ -20,7 +19,7 @@ from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.sqlite import Statement
 
 PATIENCE = 3
-"""A write waits for a majority this many times as long as a takeover takes."""
+"""The time that a write waits for a majority, as a multiple of the takeover time."""
 
 
 class Term:
@@ -42,7 +41,7 @@ class Term:
         lease_s: float,
         why_waiting: Callable[[], str],
     ) -> None:
-        """Begin lapsed; ``why_waiting`` gives the sentence for writes that find no majority."""
+        """Start as lapsed; ``why_waiting`` returns the error for writes without a majority."""
         self.number = number
         self.began_s = began_s
         self.ending = ""
@@ -59,13 +58,13 @@ class Term:
         return not self.ending and boot_clock() < self._held_until_s
 
     def renew(self, asked_s: float) -> None:
-        """Hear that a renewal got through which was sent at a moment."""
+        """Record a successful renewal, given the time at which it was sent."""
         with self._changed:
             self._held_until_s = asked_s + self._lease_s
             self._changed.notify_all()
 
     def end(self, reason: str) -> None:
-        """End it; the first reason stays."""
+        """End the term; only the first reason is recorded."""
         with self._changed:
             self.ending = self.ending or reason
             self._changed.notify_all()
@@ -94,7 +93,7 @@ class Term:
             self.end("another server became the leader")
             raise
         except (NoMajorityError, EtcdRefusedError) as error:
-            # it may still arrive; only the next term's look at the log tells
+            # It may still be committed; only the next term can find out from the log.
             self.end(f"a write was not confirmed ({error})")
             raise NoMajorityError(
                 f"{self._why_waiting()} The change was not confirmed, and may still be saved."
@@ -109,7 +108,7 @@ class Term:
 
 
 class NoTerm:
-    """The `Sequencer` and `LeaderTerm` of a platform that only answers reads while nobody leads."""
+    """The `Sequencer` and `LeaderTerm` of a read-only platform, while there is no leader."""
 
     number = 0
     began_s = 0.0
@@ -120,12 +119,10 @@ class NoTerm:
         self._why_waiting = why_waiting
 
     def admit(self) -> None:
-        """Refuse."""
         raise NoMajorityError(f"{self._why_waiting()} Nothing was changed.")
 
     def append(self, index: int, statements: Sequence[Statement]) -> None:
-        """Refuse."""
         self.admit()
 
     def fail(self, reason: str) -> None:
-        """There is nothing to give up."""
+        """Do nothing, since there is no term to end."""

@@ -11,22 +11,22 @@ from vgd_kernel.features.servers.errors import EtcdRefusedError
 from vgd_kernel.features.servers.etcd import Etcd
 
 SPARE_ENTRIES = 5000
-"""Kept for a server that is away; replaying more would take longer than a snapshot does."""
+"""Entries retained for an unreachable server; replaying more is slower than a snapshot."""
 
 ROOMY_BYTES = 256 * 2**20
-"""Above this, of a quota of 2 GB, nothing is kept for a server that is away."""
+"""Above this size (the quota is 2 GB), no entries are retained for unreachable servers."""
 
 logger = logging.getLogger(__name__)
 
 
 def trim_log(etcd: Etcd, applied: Sequence[int]) -> None:
-    """Delete what the servers need no more, given how far each has come."""
+    """Delete the entries that are no longer needed, given each server's applied index."""
     size = int(etcd.call("maintenance/status", {}).get("dbSizeInUse", 0))
     _trim(etcd, applied, spare=SPARE_ENTRIES if size < ROOMY_BYTES else 0)
 
 
 def make_room(etcd: Etcd, applied: Sequence[int]) -> None:
-    """Trim, shrink the file of the own member, and lift the alarm; every server does so."""
+    """Trim the log, defragment the local member and clear its alarm; every server does this."""
     logger.warning("etcd is full; trimming its log and compacting its file")
     _trim(etcd, applied, spare=0)
     own = etcd.ask(etcd.addresses[0], "maintenance/defragment", {}, slowness=60)

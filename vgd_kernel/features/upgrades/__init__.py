@@ -1,15 +1,16 @@
 """Upgrades workers from the server, in waves, with an automatic rollback on each device.
 
 On the server, `release` checks the wheel, the pure `progress` decides which devices are next, and
-`driving` takes each through its steps. Every step can be repeated, so a restarted server continues.
+`driver` takes each through its steps. Every step can be repeated, so a restarted server continues.
 
-On a device, `upgrader` answers. `needs` finds the packages that must change, and `installing`
-puts them in a virtual environment on top of the *base*, the installation that the worker's command
-starts. `worker_launch` passes every start on to the version that `versions` records. The first
-start of a version is a `trial`: it runs as a child of the old version, which decides.
+On a device, `upgrader` responds. `requirements` finds the packages that must change, and
+`installer` puts them in a virtual environment on top of the *base*, the installation that the
+worker's command starts. `worker_launch` passes every start on to the version that `versions`
+records. The first start of a version is a `trial`: it runs as a child of the old version, which
+decides.
 
-Different versions read `versions.State` and `trial.Report`, so only add optional fields to them.
-A rollback restores no data: the previous release must be able to open what a worker stores.
+Different versions read `versions.State` and `trial.Report`, so only add optional fields to them. A
+rollback restores no data: the previous release must be able to open what a worker stores.
 """
 
 from vgd_kernel.feature import Feature

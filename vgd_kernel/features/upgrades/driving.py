@@ -1,4 +1,4 @@
-"""Carries out one upgrade: asks each released device how far it is, and orders its next step."""
+"""Drives one upgrade: polls each released device, and orders its next step."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ TRANSFERS = 16
 """How many devices receive files at once."""
 
 MOST_INSTALLS = 3
-"""An installation that keeps ending the worker, for example for lack of memory, is given up."""
+"""An installation that keeps killing the worker, such as by exhausting memory, is abandoned."""
 
 logger = logging.getLogger(__name__)
 
 
 class Driver:
-    """All calls on one loop."""
+    """Drives one upgrade to completion. Call all methods on one event loop."""
 
     def __init__(
         self, upgrade: Upgrade, deployments: Deployments, table: UpgradeTable, cache: Cache

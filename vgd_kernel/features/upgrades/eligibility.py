@@ -1,4 +1,4 @@
-"""Which workers a server can upgrade; each announces it as a capability."""
+"""Determines from a worker's capabilities whether the server can upgrade it."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ REFUSALS = {
     "no-upgrade:ephemeral": "It has no data directory (--ephemeral). Upgrade it on its machine.",
     "no-upgrade:windows": "It runs on Windows, so upgrade it with pip on its machine.",
 }
-"""What a worker announces in place of `UPGRADE`."""
+"""The capabilities that a worker announces instead of `UPGRADE`, with their explanations."""
 
 
 def why_skipped(card: WorkerCard) -> str:

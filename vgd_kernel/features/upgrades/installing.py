@@ -91,7 +91,7 @@ def _add_base(folder: Path, base: Base) -> None:
 
 
 async def _check_import(python: Path, timeout_s: float) -> None:
-    """Find the plainest failures while the flows still run."""
+    """Catch import errors early, while the flows are still running."""
     process = await start([python, "-P", "-c", _IMPORT_CHECK], stderr=PIPE)
     try:
         _, errors = await asyncio.wait_for(process.communicate(), timeout_s)

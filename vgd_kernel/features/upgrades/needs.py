@@ -1,4 +1,4 @@
-"""Which of a device's packages have to change for a new version."""
+"""Computes the packages that a device must change for a new version."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from vgd_kernel.small_install.wheel import FULL, omitted_names, small_requiremen
 
 
 class Metadata(NamedTuple):
-    """What a package declares."""
+    """A package's version and declared requirements."""
 
     version: str
     requires: Sequence[str] = ()
@@ -70,7 +70,7 @@ def _is_met(need: Requirement, packages: Packages, path: tuple[Requirement, ...]
 
 
 def _wanted(new: Metadata, running: Packages) -> set[Requirement]:
-    """Installers do not record extras, so a device has those whose packages are all there."""
+    """Return the new version's requirements, inferring extras from the installed packages."""
     old = running.get(PROJECT, Metadata("0"))
     core = _own_requirements(old, set())
     extras = {

@@ -1,4 +1,4 @@
-"""An upgrade of some devices: which are next, and when it is over. No I/O, no clock."""
+"""The state machine of an upgrade and its waves of devices. No I/O or clock."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ UNDER_WAY = ("installing", "verifying")
 
 
 class DeviceProgress(BaseModel):
-    """One device; ``version`` is the one that it reported last."""
+    """One device's progress; ``version`` is the last one that it reported."""
 
     state: DeviceState = "waiting"
     reason: str = ""
@@ -37,12 +37,11 @@ class DeviceProgress(BaseModel):
     offline_s: float = 0.0
 
     def become(self, state: DeviceState, reason: str = "") -> None:
-        """Change the state."""
         self.state, self.reason = state, reason
 
     @property
     def health(self) -> DeviceHealth:
-        """How it counts in its wave."""
+        """The device's health, as its wave counts it."""
         if self.state in ("failed", "rolled-back", "lost"):
             return DeviceHealth("failed", self.reason)
         if self.state in UNDER_WAY:
@@ -51,7 +50,7 @@ class DeviceProgress(BaseModel):
 
 
 class Upgrade(BaseModel):
-    """What is stored. It is ``running`` until no device is under way, also after a failure."""
+    """A stored upgrade. It is ``running`` while any device is in progress, even after a failure."""
 
     id: str
     owner: str
@@ -79,7 +78,7 @@ class Upgrade(BaseModel):
         return [name for name, device in self.devices.items() if device.state in states]
 
     def step(self, online: Mapping[str, WorkerCard], passed_s: float) -> None:
-        """Look at the connected workers, ``passed_s`` after the last look."""
+        """Advance the state from the connected workers, ``passed_s`` after the last step."""
         if self.state != "running":
             return
         for name, device in self.devices.items():

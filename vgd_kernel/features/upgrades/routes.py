@@ -1,4 +1,4 @@
-"""Upgrades of workers. The new code gets every secret of its device, so they are for admins."""
+"""REST routes for worker upgrades, which are admin-only since new code gets a device's secrets."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from vgd_kernel.features.audit.extension import note_change
 from vgd_kernel.features.upgrades.service import UpgradeRequest, Upgrades
 
 MOST_AUDITED = 40
-"""Device names in an entry of the audit log, which reaches a hub in an HTTP header."""
+"""The limit of device names in an audit entry, which reaches a hub in an HTTP header."""
 
 
 class UpgradeBody(UpgradeRequest, Body):

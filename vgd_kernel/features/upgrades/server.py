@@ -1,4 +1,4 @@
-"""Worker upgrades in a server."""
+"""Sets up worker upgrades in a server."""
 
 from __future__ import annotations
 

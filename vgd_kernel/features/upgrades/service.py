@@ -47,7 +47,7 @@ class UploadedWheel(BaseModel):
 
 
 class UpgradeRequest(BaseModel):
-    """What an administrator asks for; ``openapi.yaml`` describes the fields."""
+    """An administrator's upgrade request; ``openapi.yaml`` describes the fields."""
 
     version: str = ""
     wheel: UploadedWheel | None = None
@@ -61,7 +61,7 @@ class UpgradeRequest(BaseModel):
 
 
 class Upgrades:
-    """One upgrade runs at a time. All calls on one loop."""
+    """Manages a server's upgrades, one at a time. Call all methods on one event loop."""
 
     def __init__(
         self, deployments: Deployments, devices: Devices, table: UpgradeTable, cache: Cache
@@ -75,14 +75,14 @@ class Upgrades:
         self._tasks = TaskSet("upgrades")
 
     async def resume(self) -> None:
-        """Continue what was under way when the server stopped."""
+        """Resume the upgrades that were in progress when the server stopped."""
         for body in await asyncio.to_thread(self._table.all):
             self._add(self._driver_of(Upgrade.model_validate_json(body)))
         if self.is_running():
             self._deployments.ensure_cluster()
 
     async def close(self) -> None:
-        """Stop giving orders; devices finish their trials or roll back by themselves."""
+        """Stop driving upgrades; devices finish their trials or roll back by themselves."""
         await self._tasks.close()
 
     def is_running(self) -> bool:

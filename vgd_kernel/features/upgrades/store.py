@@ -1,4 +1,4 @@
-"""The latest upgrades, as JSON."""
+"""The database table of recent upgrades, stored as JSON."""
 
 from __future__ import annotations
 
@@ -8,19 +8,19 @@ HISTORY = 20
 
 
 class UpgradeTable:
-    """Every method is one transaction."""
+    """Reads and writes upgrades. Every method is one transaction."""
 
     def __init__(self, database: Database) -> None:
         """Use an open database."""
         self._database = database
 
     def all(self) -> list[str]:
-        """Return them, oldest first."""
+        """Return the upgrades, oldest first."""
         rows = self._database.read("SELECT body FROM worker_upgrade ORDER BY number")
         return [body for (body,) in rows]
 
     def put(self, id: str, body: str) -> None:
-        """Write one, and delete the oldest."""
+        """Save an upgrade, and delete those beyond `HISTORY`."""
         with self._database.transaction() as connection:
             connection.execute(
                 "INSERT INTO worker_upgrade (id, body) VALUES (?, ?) "

@@ -44,10 +44,10 @@ def roll_back(versions: Versions, state: State, cause: str) -> None:
 
 
 class Supervisor:
-    """One trial, and the rest of its process's life."""
+    """Runs a new version through its trial, and then stays as its parent process."""
 
     def __init__(self, versions: Versions, state: State, trial: Trial) -> None:
-        """Take a state in which the trial has started."""
+        """``state`` must already record that the trial has started."""
         self._versions, self._state, self._trial = versions, state, trial
         self._is_stopping = False
         self._tail = b""

@@ -1,4 +1,4 @@
-"""The verdict on a new version, from what it reports. No I/O, no clock."""
+"""Decides from its health reports whether a new version passes its trial. No I/O or clock."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ SILENT_S = 5.0
 
 
 class Report(msgspec.Struct, frozen=True):
-    """How the version on trial is.
+    """A health report from the version on trial.
 
     Attributes:
         number: Changes with every report.
@@ -32,7 +32,7 @@ class Report(msgspec.Struct, frozen=True):
 
 
 def problem_in(report: Report, trial: Trial) -> str:
-    """Return what is worse than with the old version, or an empty string."""
+    """Return a regression compared with the old version, or an empty string."""
     if not report.is_connected:
         return "it is not connected to the server"
     for name, failed_before in trial.flows.items():
@@ -63,7 +63,7 @@ class Judge:
         self._problem = "it did not finish starting"
 
     def observe(self, report: Report | None, elapsed_s: float) -> None:
-        """Take the latest report. Only a fresh one can pass, because the process may hang."""
+        """Evaluate the latest report. Only a fresh one can pass, since the process may hang."""
         trial = self._trial
         if report is not None and report.is_canceled:
             self.failure = "The upgrade was canceled."

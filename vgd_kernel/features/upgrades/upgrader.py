@@ -35,7 +35,7 @@ logger = logging.getLogger(__name__)
 
 
 class Upgrader:
-    """Answers the server. All calls on one loop."""
+    """Handles the server's upgrade requests. Call all methods on one event loop."""
 
     def __init__(
         self, endpoint: Endpoint, host: FlowHost, home: Path, restart: ProcessRestart
@@ -112,7 +112,7 @@ class Upgrader:
             is_back = self._own is None or self._own.id != id
             return {"phase": "rolled-back" if is_back else "trial", "reason": state.rollbacks[id]}
         if (trial := state.trial) and trial.installation.id == id:
-            if trial.installation != self._own:  # the disk did not take the verdict
+            if trial.installation != self._own:  # the rollback could not be saved
                 return {"phase": "rolled-back", "reason": INTERRUPTED}
             self._expected, self._is_canceled = request["expected"], request["is_canceled"]
             reason = problem_in(self._report(), trial) if self._expected is not None else ""

@@ -49,7 +49,7 @@ class Base(msgspec.Struct, frozen=True):
         return package.version if (package := self.find(name)) else ""
 
     def fingerprint(self) -> str:
-        """Return a text that changes when someone installs another VisualGridDev or Python."""
+        """Return a hash that changes when another VisualGridDev or Python is installed."""
         files = (package := self.find(PROJECT)) and package.read_text("RECORD")
         facts = Path(self.prefix).resolve(), sys.implementation.cache_tag, self.version_of(PROJECT)
         return hashlib.sha256(" ".join(map(str, (*facts, files))).encode()).hexdigest()
@@ -66,7 +66,7 @@ class Installation(msgspec.Struct, frozen=True):
 
 
 class Trial(msgspec.Struct):
-    """A version that has to prove itself; ``flows`` has the nodes that had failed before it."""
+    """A version under verification; ``flows`` has the nodes that were already failing."""
 
     installation: Installation
     flows: dict[str, list[str]]
@@ -76,7 +76,7 @@ class Trial(msgspec.Struct):
 
 
 class State(msgspec.Struct):
-    """What survives a reboot; ``rollbacks`` has the cause of the last one, by its upgrade."""
+    """The persistent state; ``rollbacks`` has the cause of the last rollback, by upgrade ID."""
 
     active: Installation | None = None
     trial: Trial | None = None
@@ -84,7 +84,7 @@ class State(msgspec.Struct):
 
 
 class Versions:
-    """The folder of one worker."""
+    """The installed versions in one worker's data directory."""
 
     def __init__(self, home: Path) -> None:
         """Create nothing yet."""

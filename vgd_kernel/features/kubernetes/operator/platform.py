@@ -1,4 +1,4 @@
-"""The REST API of the platform's server, as far as the operator needs it."""
+"""The operator's client for the platform server's REST API."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ from vgd_kernel.features.kubernetes.operator.spec import ResourceError
 from vgd_kernel.model.errors import ServerError
 
 FRESH_S = 0.5
-"""All flows share one list of the workers for so long."""
+"""How long the worker list is cached for all flows."""
 
 _REASONS = {"unknown-type": "UnknownNodeType", "missing-target": "InvalidConnection"}
 
 
 class Platform:
-    """Every method raises `ServerError` when the server does not answer or refuses."""
+    """A REST client. Every method raises `ServerError` if the request fails."""
 
     def __init__(self, http: httpx.AsyncClient) -> None:
         """Take a client that has the server's ``/vgd/api/`` as its base, and the token."""
@@ -31,11 +31,10 @@ class Platform:
         self._listed_s = -math.inf
 
     async def get(self, path: str) -> Json:
-        """Return the answer to a question."""
         return _checked(await self._send("GET", path))
 
     async def post(self, path: str, body: Mapping[str, Any]) -> Json:
-        """Ask for a change; a worker that has gone meanwhile needs none."""
+        """Request a change, ignoring the error for a worker that no longer exists."""
         answer = await self._send("POST", path, body)
         self._listed_s = -math.inf
         return {} if _reason(answer) == "UnknownWorkerError" else _checked(answer)
@@ -65,7 +64,7 @@ class Platform:
         return _checked(answer)
 
     async def remove(self, name: str) -> None:
-        """Stop a deployment and have it forgotten."""
+        """Stop and delete a deployment."""
         _checked(await self._send("DELETE", f"deployments/{name}"))
 
     async def _send(

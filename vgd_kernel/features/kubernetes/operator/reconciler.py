@@ -1,4 +1,4 @@
-"""One task for each resource: looks at everything, changes what differs, says how it is."""
+"""The reconciliation loop of one resource: compare, apply the differences, update the status."""
 
 from __future__ import annotations
 
@@ -43,29 +43,29 @@ from vgd_kernel.system.retry import backoff_s
 FINALIZER = "visualgriddev.io/deployment"
 
 LOOK_S = 1.0
-"""Between two questions to the server; Kubernetes is asked only for what has changed."""
+"""The server polling interval. Kubernetes is queried only for objects that have changed."""
 
 IDLE_LOOK_S = 10.0
-"""The same for a resource that has no deployment."""
+"""The polling interval for a resource that has no deployment."""
 
 GATHER_S = 0.2
-"""Between two passes at least: a hundred pods that become ready are a hundred events."""
+"""The minimum time between passes, because a hundred ready pods cause a hundred events."""
 
 RESYNC_S = 60.0
-"""Everything is read again after so long, whatever the watches say."""
+"""The interval at which everything is reread, regardless of watch events."""
 
 FIGURES_S = 15.0
-"""A status in which only the queue has changed is written no more often."""
+"""The minimum interval between status updates in which only the queue length changed."""
 
 LONGEST_PAUSE_S = 8.0
-"""After a pass that failed. kopf's own pause is 60 s, in which a flow would not be scaled."""
+"""The maximum backoff after a failed pass. kopf's 60 s would delay scaling too long."""
 
 logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
 class World:
-    """What all flows share; ``digest_key`` keeps digests of secrets from being guessed."""
+    """Dependencies shared by all reconcilers; ``digest_key`` makes secret digests unguessable."""
 
     api: KubernetesApi
     platform: Platform
@@ -75,7 +75,7 @@ class World:
 
 
 class Reconciler:
-    """Keeps one resource. All that it remembers only saves requests."""
+    """Reconciles one resource. Its state is only a cache that saves requests."""
 
     def __init__(self, name: str, world: World) -> None:
         """Prepare; `run` does the work."""
@@ -97,12 +97,12 @@ class Reconciler:
         self._last_target = 0
 
     def notice(self, kind: str, metadata: Mapping[str, Any]) -> None:
-        """Hear from a watch."""
+        """Handle a watch event."""
         if self._objects.notice(kind, metadata):
             self._woken.set()
 
     async def run(self) -> None:
-        """Make passes until the resource is gone."""
+        """Reconcile repeatedly until the resource is deleted."""
         failures, synced_s = 0, time.monotonic()
         while True:
             if failures or time.monotonic() - synced_s > RESYNC_S:
@@ -169,7 +169,7 @@ class Reconciler:
         await self._objects.apply(manifests.service(resource))
         await self._apply_budget(resource)
         needs, moving = await self._needs_of(deployment), None
-        # the pods of a revision that goes on must keep their secrets and their image
+        # The pods of a revision that keeps running must retain their secrets and image.
         if accepted.holds or stateful_set is None:
             digest, template = self._digest(authority.encode(), *secrets), self._world.pod_template
             claim = manifests.claim_for(spec, needs, template, stateful_set)
@@ -278,7 +278,7 @@ class Reconciler:
         return None
 
     async def _certify(self, resource: Json, pods: int) -> str:
-        """Have a good certificate in the Secret for each pod; return that of the authority."""
+        """Ensure that each pod has a valid certificate; return the CA certificate."""
         secret = await self._objects.get("Secret", self._own_name)
         count, checked, root = self._certified
         if pods <= count and secret == checked and root:
@@ -302,7 +302,7 @@ class Reconciler:
         return hmac.new(self._world.digest_key, parts, "sha256").hexdigest()[:16]
 
     async def _clean_up(self) -> None:
-        """Undo what is outside of Kubernetes, which collects the objects by their owner."""
+        """Clean up on the server; Kubernetes garbage-collects the owned objects."""
         deployment = await self._platform.deployment(self._name)
         if deployment is not None and self._deploying.is_ours(deployment):
             await self._platform.remove(self._name)
@@ -333,7 +333,7 @@ class Reconciler:
     async def _report_failure(self, error: Exception) -> None:
         if isinstance(error, KubernetesError):
             logger.warning("%s: %s", self._name, error)
-            # the others pass by themselves; apply answers a malformed field with 500
+            # Other errors are transient. Server-side apply returns 500 for a malformed field.
             if error.status not in (400, 403, 413, 422, 500):
                 return
             ready = Condition(False, "RefusedByKubernetes", str(error))

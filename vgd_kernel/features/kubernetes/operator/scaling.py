@@ -1,13 +1,13 @@
-"""How many pods a flow needs. Pure: readings in, a number out.
+"""Autoscales a flow's pods and plans the placement of its replicas. No I/O.
 
-Up, at once and in one step: a pod for every ``queuedPerReplica`` waiting messages. Workers that
-answer late get more pods in proportion, at most twice as many, and only when all pods that were
-asked for have joined: until then it is not known whether they will do. Either must last
-`PRESSED_S`, so that a burst starts nothing.
+Scaling up happens in one step, with a pod for every ``queuedPerReplica`` waiting messages. High
+latency adds pods proportionally, at most doubling them, and only after all requested pods have
+joined, since they may be enough. Either condition must last `PRESSED_S`, so that bursts are
+ignored.
 
-Down, late: to the most that any reading of the last ``calmSeconds`` needed, as Kubernetes' own
-autoscaler does. A flow that keeps up has no queue, so here the busy cores count, too. An operator
-that has just started knows no readings of before, and waits a whole such time.
+Scaling down uses the highest need of the last ``calmSeconds``, as the Kubernetes autoscaler does. A
+flow that keeps up has no queue, so CPU load also counts. A newly started operator has no history,
+and waits one full window.
 """
 
 from __future__ import annotations
@@ -22,17 +22,17 @@ from vgd_kernel.features.deployments.control.scaling import LIGHT_LOAD
 from vgd_kernel.features.kubernetes.operator.spec import Autoscaling
 
 PRESSED_S = 2.0
-"""Workers report every second: two reports in a row."""
+"""Two consecutive reports, since workers report every second."""
 
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """How a flow is.
+    """A flow's load metrics.
 
     Attributes:
-        queued: Messages that wait in all its copies.
-        latencies_s: Of each worker that has joined: the time from a question to its answer.
-        load: Busy cores of all its workers.
+        queued: The messages waiting in all its replicas.
+        latencies_s: The round-trip time of each worker that has joined.
+        load: The busy cores of all its workers.
     """
 
     queued: int
@@ -41,7 +41,7 @@ class Reading:
 
 
 class Autoscaler:
-    """Decides for one flow."""
+    """Decides the number of pods for one flow."""
 
     def __init__(self) -> None:
         """Begin without readings."""
@@ -50,13 +50,10 @@ class Autoscaler:
         self._needs: deque[tuple[float, int]] = deque()
 
     def look(self, rules: Autoscaling, pods: int, reading: Reading, now_s: float) -> int:
-        """Return how many pods there are to be.
+        """Return the target number of pods.
 
-        Args:
-            rules: Of the resource.
-            pods: That there are; counts for the first reading only.
-            reading: The newest.
-            now_s: Monotonic time.
+        ``pods`` is the current number, which is used only for the first reading. ``now_s`` is
+        monotonic.
         """
         if self._target is None:
             self._target = pods
@@ -68,7 +65,7 @@ class Autoscaler:
             self._pressed_since = now_s
         elif now_s - self._pressed_since >= PRESSED_S:
             target, self._pressed_since = need, None
-        # pods that have not joined say nothing, and silence is no calm
+        # Pods that have not joined report nothing, which must not count as idle.
         floor = math.ceil(reading.load / LIGHT_LOAD) if reading.latencies_s else target
         self._needs.append((now_s, max(need, floor)))
         while self._needs[0][0] < now_s - rules.calm_seconds:

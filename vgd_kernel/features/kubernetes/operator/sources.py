@@ -1,4 +1,4 @@
-"""What a resource refers to: its flow file, and the values of its secrets."""
+"""Resolves the flow file and the secret values that a resource refers to."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from vgd_kernel.system.encodings import marked_encoding
 from vgd_kernel.system.retry import backoff_s
 
 RETRY_S = 10.0
-"""Until a fetch that failed is tried again; twice as long each time, up to its interval."""
+"""The first retry delay after a failed fetch; it doubles up to the fetch interval."""
 
 
 class Sources:
-    """Reads for one flow. Every method raises `ResourceError`, naming what is missing."""
+    """Reads one flow's sources. Every method raises `ResourceError` if one is missing."""
 
     def __init__(self, objects: Objects, fetcher: Fetcher) -> None:
         """Prepare."""

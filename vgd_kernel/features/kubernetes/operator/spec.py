@@ -1,4 +1,4 @@
-"""The ``spec`` of a resource. The chart's definition describes each field and checks its range."""
+"""Models of a resource's ``spec``. The chart's CRD documents and validates each field."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ class GitFile(_Part):
 
 
 class FlowFrom(_Part):
-    """Where the flow file is."""
+    """The source of the flow file."""
 
     config_map_key_ref: KeyRef | None = None
     url: str = ""
@@ -71,7 +71,7 @@ class SecretUse(_Part):
 
 
 class Autoscaling(_Part):
-    """Bounds of the number of pods, and what makes it change."""
+    """The bounds and thresholds for the number of pods."""
 
     max_replicas: int
     min_replicas: int = 1
@@ -81,7 +81,7 @@ class Autoscaling(_Part):
 
 
 class PodPlacement(_Part):
-    """Where the pods run, and what they do without their server."""
+    """The pods' scheduling constraints and offline behavior."""
 
     node_selector: dict[str, str] | None = None
     tolerations: list[dict[str, Any]] | None = None
@@ -91,7 +91,7 @@ class PodPlacement(_Part):
 
 
 class Rollout(_Part):
-    """How a changed flow takes the place of the running one."""
+    """The strategy for replacing the running revision."""
 
     strategy: str = "at-once"
     duration_seconds: int | None = None
@@ -101,7 +101,7 @@ class Rollout(_Part):
 
 
 class Storage(_Part):
-    """The volume of each pod; what is empty comes from the chart."""
+    """The volume of each pod; empty fields default to the chart's values."""
 
     mode: Literal["auto", "always", "never"] = "auto"
     size: str = ""
@@ -109,7 +109,7 @@ class Storage(_Part):
 
 
 class FlowSpec(_Part):
-    """All of it."""
+    """The complete ``spec`` of a ``VisualGridDevflow``."""
 
     nodes: list[InlineNode] = Field(default_factory=list)
     connections: list[dict[str, Any]] = Field(default_factory=list)

@@ -1,7 +1,7 @@
-"""The status of a resource, and the events that a change of it is worth. Pure.
+"""Computes a resource's status, and the events for changes to it. No I/O.
 
-``Accepted`` says whether the server has the flow of this generation. ``Ready`` says whether that
-flow runs on all pods. While a change is refused, the revision before it goes on running.
+``Accepted`` means that the server has this generation's flow, and ``Ready`` that the flow runs on
+all pods. While a change is rejected, the previous revision keeps running.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _ON_THE_WAY = frozenset({
 
 @dataclass(frozen=True, slots=True)
 class Condition:
-    """What holds, why, and the same for people; ``holds`` is None when it is not known."""
+    """A status condition; ``holds`` is None if it is unknown."""
 
     holds: bool | None
     reason: str
@@ -37,16 +37,15 @@ class Condition:
 
 @dataclass(frozen=True, slots=True)
 class Observation:
-    """What a pass has seen.
+    """The state that a reconciliation pass observed.
 
     Attributes:
         accepted: Whether the server has the flow.
-        deployment: As the server describes it; None when it has none of ours.
-        workers: The StatefulSet; None when there is none.
-        joined: Pods that the server knows as workers.
-        target: Pods that there are to be.
-        needs: Of the flow.
-        moving: The state of a move to volumes, while there is one.
+        deployment: The server's description; None if it has no deployment for this resource.
+        workers: The StatefulSet, if any.
+        joined: The number of pods that the server knows as workers.
+        target: The desired number of pods.
+        moving: The progress of a migration to volumes, if any.
         absent: The first pod that has not joined the server.
         unused_claim: The name of the first volume that a scale-down has left behind.
     """
@@ -80,7 +79,7 @@ def status_of(resource: Json, seen: Observation, now: str) -> Json:
 
 
 def status_after_failure(resource: Json, ready: Condition, now: str) -> Json:
-    """Return the status when a pass could not be finished: the figures of before stay."""
+    """Return the status after a failed pass, preserving the previous metrics."""
     conditions = _conditions(resource, {"Ready": ready}, now)
     return {**resource.get("status", {}), "conditions": conditions}
 
@@ -183,7 +182,7 @@ def _by_type(status: Json) -> dict[str, Json]:
 
 
 def events_for(resource: Json, status: Json, now: str) -> list[Json]:
-    """Return the events that tell how a status differs from the one that the resource has."""
+    """Return the events for the differences between a new status and the current one."""
     before = resource.get("status", {})
     news: dict[str, tuple[bool, str]] = {}
     for kind, condition in _by_type(status).items():

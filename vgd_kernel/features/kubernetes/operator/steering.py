@@ -1,11 +1,11 @@
-"""What to ask of the server so that each pod runs one copy of the flow. Pure.
+"""Plans the server requests that make each pod run one replica of the flow. No I/O.
 
-Copies follow the pods that have joined, so a hundred never start on one. Before pods go, their
-copies are ended or moved, which loses no message. The server does not even out by itself: when a
-pod has come back, a copy that had moved in with another is moved out again.
+The replica count follows the pods that have joined, so a hundred never start on one pod. Replicas
+are stopped or moved before their pods are deleted, so no message is lost. The server does not
+rebalance, so when a pod returns, a replica that shares another pod is moved to it.
 
-A pod with a volume or with HTTP routes is *pinned*: it runs only the replica of its own number. It
-keeps that replica until it has left the Service and drained, so there the pod goes first.
+A pod with a volume or HTTP routes is *pinned* to the replica with its number. It retains that
+replica until it has left the Service and drained, so in that case the pod is deleted first.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ def own_workers(name: str, workers: Sequence[Json]) -> dict[int, Json]:
 
 
 def reading_of(deployment: Json, workers: Mapping[int, Json]) -> Reading:
-    """Return how a flow is."""
+    """Return a flow's load metrics."""
     return Reading(
         sum(copy["queued"] for copy in deployment["partitions"]),
         [worker["latency_s"] for worker in workers.values()],
@@ -47,7 +47,7 @@ def reading_of(deployment: Json, workers: Mapping[int, Json]) -> Reading:
 
 
 def pods_for(deployment: Json, workers: Mapping[int, Json], target: int, pods: int) -> int:
-    """Return how many pods there may be now: the target, unless those beyond it still work."""
+    """Return the target pod count, or more while the surplus pods still run replicas."""
     drains_itself = {} if deployment["rollout"] else _pinned(workers)
     busy = {
         copy["worker"]
@@ -60,12 +60,12 @@ def pods_for(deployment: Json, workers: Mapping[int, Json], target: int, pods: i
 
 
 def steps_for(deployment: Json, workers: Mapping[int, Json], target: int) -> list[Step]:
-    """Return what to ask of the server now, in order."""
+    """Return the requests to send to the server now, in order."""
     path = f"deployments/{deployment['name']}"
     pinned = _pinned(workers)
     if (deployment["desired"] == "running") != bool(target):
         return [Step(f"{path}/{'start' if target else 'stop'}")]
-    if not target or deployment["rollout"]:  # the server keeps the copies of a rollout as they are
+    if not target or deployment["rollout"]:  # replicas are fixed during a rollout
         return []
     steps = [
         Step(f"workers/{worker['name']}/drain", {"on": ordinal >= target})

@@ -1,7 +1,7 @@
-"""kopf watches the namespace, and wakes the reconcilers that an event concerns.
+"""Watches the namespace with kopf, and wakes the reconcilers that an event affects.
 
-Only its plain event handlers are used. Its other handlers copy every resource into an annotation,
-which ends at 256 KiB, and rest for 60 s after an exception.
+Only kopf's plain event handlers are used. Its other handlers copy every resource into an
+annotation, which is limited to 256 KiB, and wait 60 s after an exception.
 """
 
 from __future__ import annotations
@@ -34,14 +34,14 @@ class Reconcilers:
         self._running: dict[str, Reconciler] = {}
 
     def notice(self, kind: str, metadata: Mapping[str, Any]) -> None:
-        """Hear from a watch."""
+        """Dispatch a watch event, starting a reconciler for a new resource."""
         for reconciler in self._running.values():
             reconciler.notice(kind, metadata)
         if kind == FLOW:
             self._begin(metadata["name"])
 
     async def list_once(self) -> None:
-        """Begin with every resource; wait while the API server does not serve their kind."""
+        """Start a reconciler for every resource, retrying until their kind is served."""
         while True:
             try:
                 names = await self._world.api.names(FLOW)
@@ -63,7 +63,7 @@ class Reconcilers:
 
 
 async def operate(world: World, health_url: str | None) -> None:
-    """Be the operator until a signal ends it; ``health_url`` answers while it is."""
+    """Run the operator until a stop signal, serving liveness probes at ``health_url``."""
     tasks = TaskSet("operator")
     reconcilers = Reconcilers(world, tasks)
     settings = kopf.OperatorSettings()

@@ -1,4 +1,4 @@
-"""``vgd libp2p install|status``: js-libp2p, which the libp2p nodes run."""
+"""``vgd libp2p install|status``: install js-libp2p for the libp2p nodes."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Do it; 1 when it is not installed."""
+    """Run the verb; return 1 if js-libp2p is not installed."""
     from vgd_kernel.features.community.palette.specs import as_allowed, parse_spec
     from vgd_kernel.features.libp2p.run_services import js_libp2p
     from vgd_kernel.features.libp2p.service import JS_LIBP2P

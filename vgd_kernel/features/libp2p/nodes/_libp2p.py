@@ -1,4 +1,4 @@
-"""What the libp2p nodes have in common: their peer, their status, payloads as bytes and back."""
+"""Helpers for the libp2p nodes: peer lookup, node status and payload conversion."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ FRAMINGS = {
 
 
 def join(ctx: Context, id: str) -> Peer | None:
-    """Return the peer of a config node, and show beside the node how it is doing."""
+    """Return the peer of a config node, and show its state as this node's status."""
     peer: Peer | None = ctx.shared(id) if id else None
     if peer is None:
         ctx.error("No peer is selected. Choose or add a libp2p-peer in this node.")
@@ -85,20 +85,12 @@ def as_bytes(payload: Any) -> bytes:
 
 
 def as_payload(data: bytes, datatype: Datatype) -> Any:
-    """Return bytes in the form that a node asks for.
-
-    Raises:
-        FlowError: They are not the JSON that they should be.
-    """
+    """Convert bytes to a datatype; raise `FlowError` if JSON is required but invalid."""
     return read_payload(MqttMessage("", data), datatype, version=4)
 
 
 def name_of(own: str, msg: Message, field: str) -> str:
-    """Return what a node names, else the text that a message has under a field.
-
-    Raises:
-        MessageError: Neither names anything.
-    """
+    """Return a node's setting, or else a message field; raise `MessageError` without either."""
     name = own or msg.get(field)
     if isinstance(name, str) and 0 < len(name) <= _MOST_CHARACTERS:
         return name
@@ -109,13 +101,13 @@ def name_of(own: str, msg: Message, field: str) -> str:
 
 
 def seconds(text: str) -> float:
-    """Return the time limit that a field says; `TIMEOUT_S` when it says none."""
+    """Parse a timeout field, which defaults to `TIMEOUT_S`."""
     limit_s = number(text, TIMEOUT_S)
     return min(limit_s, _LONGEST_TIMEOUT_S) if math.isfinite(limit_s) and limit_s > 0 else TIMEOUT_S
 
 
 def sender(ctx: Context, datatype: Datatype, **fields: str) -> Callable[[Arrival], None]:
-    """Return what sends a message, with some more fields, for each that comes from a peer."""
+    """Return a callback that sends each arrival as a message with additional ``fields``."""
 
     def take(arrival: Arrival) -> None:
         msg: Message = {"_msgid": ctx.new_id(), **fields, "peer": arrival.peer}

@@ -70,7 +70,6 @@ class Libp2pDht(Node):
     timeout: NumberText = text_field("30", title="Timeout", description="Seconds.")
 
     def start(self, ctx: Context) -> Receive | None:
-        """Return the handler."""
         if (peer := libp2p.join(ctx, self.peer)) is None:
             return None
         action, timeout_s = self.action, libp2p.seconds(self.timeout)

@@ -1,4 +1,4 @@
-"""The libp2p in node: streams that other peers open."""
+"""The libp2p in node, which accepts streams from other peers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The libp2p out node: writes to a direct stream, a new one or the one that a message came by."""
+"""The libp2p out node, which writes to a new stream or replies on a message's stream."""
 
 from __future__ import annotations
 
@@ -69,7 +69,6 @@ class Libp2pOut(Node):
     timeout: NumberText = text_field("30", title="Timeout", description="Seconds.")
 
     def start(self, ctx: Context) -> Receive | None:
-        """Return the handler."""
         if (peer := libp2p.join(ctx, self.peer)) is None:
             return None
         if self.mode == "reply":

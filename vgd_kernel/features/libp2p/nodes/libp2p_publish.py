@@ -1,4 +1,4 @@
-"""The libp2p publish node: a message to a gossipsub topic."""
+"""The libp2p publish node, which sends messages to a gossipsub topic."""
 
 from __future__ import annotations
 
@@ -40,7 +40,6 @@ class Libp2pPublish(Node):
     topic: Text = text_field("", title="Topic", description="Defaults to msg.topic.")
 
     def start(self, ctx: Context) -> Receive | None:
-        """Return the handler."""
         if (peer := join(ctx, self.peer)) is None:
             return None
         was_heard = True
@@ -53,6 +52,4 @@ class Libp2pPublish(Node):
                 ctx.log(f'No other peer is subscribed to "{topic}"')
             was_heard = bool(hearers)
 
-        return ctx.parallel(
-            publish, at_once=1
-        )  # signing takes its time, and would change the order
+        return ctx.parallel(publish, at_once=1)  # concurrent signing would reorder messages

@@ -34,7 +34,6 @@ class Libp2pSubscribe(Node):
     datatype: Datatype = Field(default="auto-detect", title="Output")
 
     def start(self, ctx: Context) -> None:
-        """Subscribe."""
         if not self.topic:
             ctx.error("No topic is set. Enter one in this node.")
             return

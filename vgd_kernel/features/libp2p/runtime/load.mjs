@@ -1,2 +1,2 @@
-// Lies beside node_modules once that is installed, so that scripts elsewhere can import from it.
+// Installed beside node_modules, so that scripts elsewhere can import packages through it.
 export default name => import(name);

@@ -1,7 +1,7 @@
 // Look-ups in the Kademlia DHT: peers, providers and values.
 'use strict';
 
-/** A record travels in one message of the DHT; IPNS allows as much. */
+/** A record must fit in one DHT message; IPNS has the same limit. */
 const MOST_VALUE_BYTES = 10240;
 const MOST_PROVIDERS = 20;
 
@@ -12,7 +12,7 @@ function checkSize(value) {
     );
 }
 
-/** Of values without a signature or a time, take the one that most peers have. */
+/** Values have no signature or timestamp, so select the one that most peers have. */
 function commonest(_, values) {
   const counts = values.map(value => values.filter(other => !Buffer.compare(value, other)).length);
   return counts.lastIndexOf(Math.max(...counts)); // the first is this peer's own, and may be stale
@@ -65,7 +65,7 @@ async function dhtVerbs(load, node, { namespaces }) {
     );
   }
 
-  /** How many peers have taken a message of a type. */
+  /** Count the peers that acknowledged a message of a type. */
   async function takers(events, messageName) {
     const peers = new Set();
     for await (const event of events)

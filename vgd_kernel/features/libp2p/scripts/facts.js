@@ -1,10 +1,10 @@
-// A peer's status and connections; services/libp2p_peers.py lists the keys.
+// Reports a peer's status and connections to Python.
 'use strict';
 
 const MOST_CONNECTIONS = 200;
 const MOST_TOPICS = 20;
 const MOST_CHARACTERS = 200;
-/** Changes of this time are told together. */
+/** Changes within this interval are reported together. */
 const SETTLE_MS = 50;
 /** Latencies change without an event. */
 const REFRESH_MS = 10000;
@@ -15,7 +15,7 @@ function transportOf(address) {
   return /\/wss?(\/|$)/.test(address) ? 'websocket' : 'tcp';
 }
 
-/** Call `tell` with the facts now, and whenever they have changed; returns what gives them. */
+/** Call `tell` with the status now and after each change; returns a status getter. */
 function watchFacts(node, tell) {
   const agents = new Map();
   const { pubsub } = node.services;

@@ -1,9 +1,9 @@
-// Where a message of a stream ends: `whole`, `length` (an unsigned varint before each, as libp2p's
-// own protocols have it), `lines` or `none`.
+// Splits a stream into messages. The framings are `whole`, `length` (an unsigned varint prefix, as
+// in libp2p's own protocols), `lines` and `none`.
 'use strict';
 
 const NEWLINE = 10;
-/** Bytes of a varint that can say more than any limit. */
+/** A varint of this length can exceed any size limit. */
 const MOST_VARINT_BYTES = 5;
 
 function frame(framing, data) {
@@ -15,7 +15,7 @@ function frame(framing, data) {
   return Buffer.concat([Buffer.of(...head, rest), data]);
 }
 
-/** Where the first message begins and ends, and where the next begins; null when more must come. */
+/** The first message's start and end, and the next one's start; null if more data is needed. */
 function bounds(framing, bytes) {
   if (framing === 'lines') {
     const end = bytes.indexOf(NEWLINE);
@@ -30,7 +30,7 @@ function bounds(framing, bytes) {
   return null;
 }
 
-/** Yield the messages of a stream; throws at one that is too long, or cut off. */
+/** Yield the messages of a stream; throws if one is too long or truncated. */
 async function* messages(stream, framing, mostBytes) {
   const tooLong = () =>
     new Error(

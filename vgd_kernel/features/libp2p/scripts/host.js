@@ -17,7 +17,7 @@ const load = async name => (await loader).default(name);
 /** Topics by the number of their route. */
 const topics = new Map();
 let node, streams, verbs;
-/** What changes routes happens in order, and after the start. */
+/** Route changes run in order, after startup. */
 let turn = Promise.resolve();
 
 function inTurn(work) {
@@ -48,7 +48,7 @@ async function start(options) {
   inTurn(() => (verbs.self = watchFacts(node, tell))); // after the first routes
 }
 
-/** Returns how many other peers it was handed to. */
+/** Returns the number of other peers that the message was sent to. */
 async function publish({ topic, data }) {
   const { recipients } = await node.services.pubsub.publish(topic, data);
   return recipients.filter(peer => String(peer) !== String(node.peerId)).length;
@@ -89,5 +89,5 @@ border.listen({
   stop: () => inTurn(() => node.stop().finally(border.exitAfterTurn))
 });
 
-// what a stranger breaks in one connection must not end the others
+// An error that a remote peer causes in one connection must not close the others.
 process.on('unhandledRejection', error => console.error(String(error?.stack ?? error)));

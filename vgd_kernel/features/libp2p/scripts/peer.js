@@ -1,5 +1,5 @@
-// Makes the js-libp2p node. It contacts only what its options name: the library's public STUN
-// servers are switched off, and it has no bootstrap list of its own.
+// Creates the js-libp2p node. It contacts only the addresses in its options: the library's public
+// STUN servers are disabled, and there is no default bootstrap list.
 'use strict';
 const { createHash, X509Certificate } = require('node:crypto');
 const { dhtOptions } = require('./dht');
@@ -33,7 +33,7 @@ async function parseKey(load, text) {
   }
 }
 
-/** The two WebRTC transports; none where their native part is missing and nobody needs it. */
+/** The two WebRTC transports; none if their native module is missing and no address needs it. */
 async function webRtcTransports(load, options) {
   let webrtc;
   try {

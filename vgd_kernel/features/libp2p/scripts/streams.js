@@ -1,13 +1,13 @@
-// Direct streams: those that other peers open for a protocol, and those that this one opens.
+// Manages a peer's inbound and outbound direct streams.
 'use strict';
 const { randomUUID } = require('node:crypto');
 const { once } = require('node:events');
 const border = require('../../../services/nodejs/scripts/border');
 const { frame, messages } = require('./framing');
 
-/** How long a flow may still reply after the other side has said all. */
+/** How long a flow may reply after the other side has finished sending. */
 const REPLY_MS = 60000;
-/** Streams of one protocol and connection at a time, in each direction. */
+/** The limit of concurrent streams per protocol, connection and direction. */
 const MOST_STREAMS = 256;
 
 const shown = text => JSON.stringify(text.slice(0, 200));
@@ -26,7 +26,7 @@ async function write(stream, bytes, signal) {
 }
 
 class Streams {
-  /** What nodes listen to, by number: `protocol` and `framing`, or `name`. */
+  /** The nodes' routes by number: `protocol` and `framing`, or `name`. */
   #routes = new Map();
   /** By id: `stream`, `framing`, `route`. */
   #open = new Map();
@@ -76,7 +76,7 @@ class Streams {
         stream[isHeld ? 'pause' : 'resume']();
   }
 
-  /** Write to a stream that this peer opens; a `whole` one returns its answer. */
+  /** Write to an outbound stream; with `whole` framing, return the response. */
   async send({ name, target, protocol, framing, data }, signal) {
     if (framing === 'whole') {
       const { stream, peer } = await this.#dial(target, protocol, signal);
@@ -108,7 +108,7 @@ class Streams {
     await write((await this.#dialled.get(key)).stream, frame(framing, data), signal);
   }
 
-  /** Write to a stream that a message came by. */
+  /** Write to the stream that a message arrived on. */
   async reply({ id, data, ends }, signal) {
     const { stream, framing } = this.#open.get(id) ?? {};
     if (stream?.writeStatus !== 'writable')

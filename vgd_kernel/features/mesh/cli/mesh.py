@@ -32,7 +32,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Print the picture, or the changes."""
+    """Print a snapshot or the history of changes."""
     from vgd_kernel.features.mesh.reading import seconds_of
 
     at_s = None if arguments.at is None else seconds_of(arguments.at, time.time())

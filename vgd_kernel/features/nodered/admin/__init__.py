@@ -1,8 +1,8 @@
-"""Node-RED's admin HTTP API over a runtime.
+"""Node-RED's admin HTTP API for a runtime.
 
-Answers are Node-RED's. What differs: refusals say why; entries without an id or a type and ids that
-stand twice are refused; nothing is installed; secrets inside subflows are not shown; ``admin_cors``
-counts for this API alone, log-in included.
+Responses match Node-RED's, with these differences: errors give a reason, entries without an ID or
+type are rejected, secrets inside subflows are hidden, and ``admin_cors`` applies only to this API,
+including login.
 """
 
 from __future__ import annotations

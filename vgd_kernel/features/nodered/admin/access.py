@@ -1,7 +1,7 @@
-"""Who may use the admin API: tokens, log-ins with a password, permissions.
+"""Authentication and authorization for the admin API: tokens, passwords and permissions.
 
-Without tokens and users everybody may do everything, and nobody is asked. Log-ins are kept in
-``.sessions.json``, so that they outlive a restart. Source: Node-RED, ``editor-api/lib/auth``.
+If no tokens or users are configured, all requests are allowed. Sessions are stored in
+``.sessions.json``, so that they survive a restart. Source: Node-RED, ``editor-api/lib/auth``.
 """
 
 from __future__ import annotations
@@ -21,19 +21,19 @@ from vgd_kernel.services.rights.passwords import password_matches
 from vgd_kernel.system.http import host_name, is_local_host, is_own_origin
 
 TOKEN_BYTES = 128
-"""Random bytes of a token; Node-RED has as many."""
+"""The random bytes in a token, as in Node-RED."""
 
 ATTEMPTS = 5
-"""Log-ins that one name may try within `ATTEMPTS_WINDOW_S`."""
+"""The login attempts allowed per username within `ATTEMPTS_WINDOW_S`."""
 
 ATTEMPTS_WINDOW_S = 600.0
 
 MOST_LOOKED_UP = 10_000
-"""Tokens whose users are remembered for their open WebSockets."""
+"""The size of the cache of users by token, which open WebSockets rely on."""
 
 
 class UnauthorizedError(RefusedError):
-    """Nobody is logged in, or not as somebody who may do this.
+    """The request is unauthenticated, or its user lacks a permission.
 
     Attributes:
         challenge: Value of the header ``WWW-Authenticate``; empty for none.
@@ -47,14 +47,7 @@ class UnauthorizedError(RefusedError):
 
 @dataclass(frozen=True, slots=True)
 class Session:
-    """A log-in.
-
-    Attributes:
-        user: Who.
-        client: What they logged in with.
-        scope: What they may do.
-        expires: Seconds since the epoch.
-    """
+    """A login session; ``scope`` lists its permissions, and ``expires`` is in epoch seconds."""
 
     user: str
     client: str
@@ -63,7 +56,7 @@ class Session:
 
 
 class Access:
-    """Decides about requests."""
+    """Authenticates and authorizes admin API requests."""
 
     def __init__(
         self,
@@ -73,17 +66,17 @@ class Access:
         now: Callable[[], float] = time.time,
         functions: LoginFunctions | None = None,
     ) -> None:
-        """Read the log-ins that are kept.
+        """Load the stored sessions.
 
         Args:
-            settings: Tokens and users.
-            files: Where log-ins are kept.
-            own_name: The name or address that the server was told to listen on.
-            now: Gives seconds since the epoch.
-            functions: Find further users.
+            settings: The configured tokens and users.
+            files: Stores the sessions.
+            own_name: The host name or address that the server listens on.
+            now: Returns seconds since the epoch.
+            functions: The ``adminAuth`` functions, which provide additional users.
 
         Raises:
-            FlowSyntaxError: The file of log-ins is not JSON.
+            FlowSyntaxError: The sessions file is not valid JSON.
         """
         self._settings = settings
         self._own_name = own_name
@@ -100,15 +93,11 @@ class Access:
 
     @property
     def is_guarded(self) -> bool:
-        """Everybody is asked who they are."""
+        """Whether authentication is required."""
         return self._settings.is_guarded
 
     def refuse_strangers(self, headers: Mapping[str, Any]) -> None:
-        """Refuse what a web page of somebody else asks for, where nobody logs in.
-
-        Raises:
-            RefusedError: It is such a request.
-        """
+        """Without authentication, raise `RefusedError` for a foreign host or origin."""
         if self.is_guarded or self._settings.insecure:
             return
         host, origin = str(headers.get("host", "")), headers.get("origin")
@@ -163,14 +152,11 @@ class Access:
             del self._looked_up[next(iter(self._looked_up))]
 
     def user(self, token: str | None, permission: str) -> User | None:
-        """Return who asks; None when nobody has to log in.
-
-        Args:
-            token: Of the request.
-            permission: That is needed; empty: any user will do.
+        """Return a token's user, or None if authentication is off.
 
         Raises:
-            UnauthorizedError: They may not.
+            UnauthorizedError: The user is unknown, or lacks the ``permission`` (unless it is
+                empty).
         """
         if not self.is_guarded:
             return None
@@ -210,7 +196,7 @@ class Access:
         if session.expires < self._now():
             return None
         today = self._settings.user(session.user) or self._looked_up.get(token)
-        if today is None:  # taken out of the settings since
+        if today is None:  # since removed from the settings
             return None
         return User(session.user, common(session.scope, today.permissions))
 
@@ -222,7 +208,7 @@ class Access:
 
     @property
     def has_users(self) -> bool:
-        """Somebody can log in with a password."""
+        """Whether password login is available."""
         return bool(
             self._settings.admin_users or {"users", "authenticate"} & {*self._functions.names}
         )
@@ -269,7 +255,7 @@ class Access:
         return user if matches and hashed else None
 
     async def revoke(self, token: str) -> None:
-        """End a log-in; harmless when there is none."""
+        """Delete a session, if it exists."""
         self._looked_up.pop(token, None)
         if self._sessions.pop(token, None) is not None:
             await self._keep()
@@ -301,11 +287,11 @@ def _texts(value: Any) -> tuple[str, ...]:
 
 
 _NOBODY = "$2b$08$nzI6AvV1yojb56jlJtR/zOpspzkQSkijREYc2jct95e1/4QaHIncC"
-"""A hash for users who are not there, so that the answer takes as long."""
+"""A dummy hash for unknown users, so that the response takes equally long."""
 
 
 def common(scope: tuple[str, ...], permissions: tuple[str, ...]) -> tuple[str, ...]:
-    """Return what a log-in may still do: what it was given, as far as its user has that today.
+    """Return the intersection of a session's scope and its user's current permissions.
 
     >>> common(("*",), ("read",)), common(("flows.read", "flows.write"), ("read",))
     (('read',), ('flows.read',))

@@ -1,4 +1,4 @@
-"""What the handlers of the admin API act on."""
+"""`AdminApi`, the shared state of the admin API's handlers."""
 
 from __future__ import annotations
 
@@ -20,19 +20,14 @@ NODE_RED_VERSION = "5.0.7"
 
 @dataclass(frozen=True, slots=True)
 class AdminApi:
-    """What the handlers act on.
+    """The dependencies of the admin API's handlers.
 
     Attributes:
-        runtime: The flows.
-        access: Who may do what.
-        comms: The WebSocket.
-        files: Of the runtime.
-        admin_root: Path that the API is below.
-        node_root: Path that http in nodes are below.
-        version: Of VGD.
-        palette: Returns what installs packages into the user directory.
+        admin_root: The path prefix of the API.
+        node_root: The path prefix of http in nodes.
+        version: The VGD version.
+        palette: Returns the manager that installs packages into the user directory.
         writing: Held while a file is read, changed and written back.
-        scheme: ``https`` if the port has TLS.
     """
 
     runtime: Runtime
@@ -47,11 +42,11 @@ class AdminApi:
     scheme: str = "http"
 
     def node_sets(self) -> list[NodeSet]:
-        """Return the node types that there are, by set."""
+        """Return the available node types, by set."""
         return node_sets(self.runtime.registry, NODE_RED_VERSION)
 
     def context_stores(self) -> dict[str, Any]:
-        """Return the names of the context stores, and which one is used when none is named."""
+        """Return the names of the context stores and of the default one."""
         run = self.runtime.last_run
         if run is None:
             return {"default": MEMORY, "stores": [MEMORY]}

@@ -1,4 +1,4 @@
-"""``/auth``: log in, get a token, give it back (OAuth 2, resource owner password).
+"""``/auth``: issues and revokes tokens (OAuth 2, resource owner password grant).
 
 Source: Node-RED, ``editor-api/lib/auth/index.js``; RFC 6749, section 4.3 and 5.2.
 """
@@ -13,13 +13,13 @@ from vgd_kernel.features.nodered.runtime.errors import NotFoundError, RefusedErr
 from vgd_kernel.services.network.responses import Answer
 
 CLIENTS = frozenset({"node-red-editor", "node-red-admin"})
-"""Who may ask for tokens; their secret is ``not_available``, as in Node-RED."""
+"""The allowed OAuth clients; their secret is ``not_available``, as in Node-RED."""
 
 _SECRET = "not_available"  # noqa: S105 - it is no secret
 
 
 async def get_login(api: AdminApi, request: AdminRequest) -> Answer:
-    """Tell how to log in: an empty object when nobody has to."""
+    """Describe the login form; return an empty object if no login is needed."""
     if not api.access.has_users:
         return json_answer({})
     prompts = [
@@ -59,7 +59,7 @@ async def post_token(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 async def post_revoke(api: AdminApi, request: AdminRequest) -> Answer:
-    """End a log-in."""
+    """Revoke a token."""
     if not api.access.is_guarded:
         raise NotFoundError("Login is not required because no users are configured.")
     await api.access.revoke(str(request.fields().get("token", "")))
@@ -71,7 +71,7 @@ def _failed(status: int, error: str, description: str) -> Answer:
 
 
 def _scope(given: Any) -> tuple[str, ...]:
-    """Return the permissions that are asked for: a text with spaces, or a list."""
+    """Parse the requested permissions from a space-separated string or a list."""
     if isinstance(given, str):
         return tuple(given.split())
     return tuple(str(item) for item in given) if isinstance(given, list) else ()

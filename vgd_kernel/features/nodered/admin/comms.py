@@ -1,8 +1,8 @@
-"""``/comms``: the WebSocket that tells editors what happens: ``[{"topic": …, "data": …}, …]``.
+"""``/comms``: the WebSocket that sends events to editors: ``[{"topic": …, "data": …}, …]``.
 
-Every client gets every topic; what is *retained* (the status of nodes) comes again to a client
-that subscribes to it. Messages are collected for a moment and sent as one array of at most
-`BATCH`. Source: Node-RED, ``editor-api/lib/editor/comms.js`` and ``runtime/lib/api/comms.js``.
+Every client gets every topic. *Retained* messages, such as node statuses, are resent to a client
+when it subscribes. Messages are batched into arrays of at most `BATCH`. Source: Node-RED,
+``editor-api/lib/editor/comms.js`` and ``runtime/lib/api/comms.js``.
 """
 
 from __future__ import annotations
@@ -22,16 +22,14 @@ from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord, St
 from vgd_kernel.services.json_text import read_json, write_json
 
 BATCH = 50
-"""Most messages of one array."""
 
 PAUSE_S = 0.05
-"""What comes within this time goes out together; Node-RED waits as long."""
+"""The batching delay, as in Node-RED."""
 
 HEARTBEAT_S = 15.0
-"""A client that hears nothing for so long gets a sign of life."""
 
 MOST_WAITING = 10_000
-"""Messages that wait for one client; when it is slower the oldest are dropped."""
+"""The queue limit per client; beyond it, the oldest messages are dropped."""
 
 _LEVELS = {"error": 20, "warn": 30}
 _SPECIAL = re.compile(r"([\[\]?()\\$^*.|])")
@@ -50,7 +48,7 @@ class Comms:
         runtime.events.observe_notices(self._notice)
 
     async def serve(self, socket: MessageSocket) -> None:
-        """Serve one client until it goes."""
+        """Serve one client until it disconnects."""
         client = _Client(socket)
         if not self._access.is_guarded:
             self._clients.add(client)
@@ -78,7 +76,7 @@ class Comms:
             client.send(topic, data)
 
     async def _take(self, client: _Client, text: str | bytes) -> bool:
-        """Handle a message of a client; False ends the connection."""
+        """Handle a client's message; return False to close the connection."""
         try:
             message = read_json(text.encode() if isinstance(text, str) else text, "the message")
         except FlowSyntaxError:
@@ -154,7 +152,7 @@ class Comms:
         return {**shown, "timestamp": int(event.time_s * 1000), **encode(event.text)}
 
     def _place(self, id: str) -> dict[str, Any]:
-        """Return the tab or instance that a node stands in, and the way to it."""
+        """Return the tab or subflow instance that contains a node, and its path."""
         run = self._runtime.run
         plan = run.plan_of(id) if run is not None else None
         if run is None or plan is None:
@@ -206,7 +204,7 @@ class _Client:
 
 
 def _pattern(topic: str) -> re.Pattern[str]:
-    """Return what matches the topics of a subscription: ``+`` is one level, ``/#`` all below."""
+    """Compile a subscription, in which ``+`` matches one level and ``/#`` all below."""
     text = _SPECIAL.sub(r"\\\1", topic).replace("+", "[^/]+")
     if text.endswith("/#"):
         text = text[:-2] + "(/.*)?"

@@ -15,7 +15,7 @@ from vgd_kernel.services.network.responses import Answer
 
 
 async def read(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return one value, or all of a context by store; with ``keysOnly`` only what is there."""
+    """Return one value, or a context's values by store; with ``keysOnly``, only the keys."""
     query = _query(api, request)
     return json_answer({} if query is None else await _answer(api, query))
 
@@ -31,7 +31,7 @@ async def delete(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 def _query(api: AdminApi, request: AdminRequest) -> ContextQuery | None:
-    """Return what a request asks; None when there is no such context."""
+    """Parse a request into a query; return None if the context does not exist."""
     stores, runtime = _stores(api, request), api.runtime
     scope, id = request.params["scope"].lower(), request.params.get("id", "")
     if runtime.last_run is None:
@@ -51,7 +51,7 @@ async def _answer(api: AdminApi, query: ContextQuery) -> dict[str, Any]:
 
 
 def _stores(api: AdminApi, request: AdminRequest) -> list[str]:
-    """Return the store that is asked for; for a whole context without one all stores."""
+    """Return the requested store, or else the default for a key and all for a context."""
     known, asked = api.context_stores(), request.query.get("store")
     if asked:
         if asked not in known["stores"]:

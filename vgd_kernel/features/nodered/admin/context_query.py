@@ -1,4 +1,4 @@
-"""A question about a context, as plain data: the process that has the context answers it."""
+"""A serializable context query, which the process that owns the context answers."""
 
 from __future__ import annotations
 
@@ -15,15 +15,13 @@ from vgd_kernel.model.message import UNDEFINED
 
 @dataclass(frozen=True, slots=True)
 class ContextQuery:
-    """What a request asks of a context.
+    """A request to read or delete context values.
 
     Attributes:
         scope: ``global``, ``flow`` or ``node``.
-        id: Of the flow or the node.
-        key: Path of one value; empty for all of them.
-        stores: Their names; of one value the first counts.
-        keys_only: Only what is there is asked for, not the values.
-        deletes: The value is deleted.
+        id: The flow or node ID.
+        key: The path of one value; empty for all values.
+        stores: The store names; only the first is used for a single value.
     """
 
     scope: str
@@ -34,14 +32,14 @@ class ContextQuery:
     deletes: bool = False
 
     def answer(self, run: Run) -> dict[str, Any]:
-        """Do it, and return the body of the answer."""
+        """Run the query, and return the response body."""
         context, store = self._context(run), self.stores[0]
         if context is None:
             return {}
         if not self.key:
             return {name: _all(context, name, keys_only=self.keys_only) for name in self.stores}
         value = UNDEFINED
-        with contextlib.suppress(ExpressionError):  # no path leads to a value
+        with contextlib.suppress(ExpressionError):  # the key is not a valid path
             if self.deletes:
                 context.set(self.key, UNDEFINED, store)
             else:

@@ -8,6 +8,6 @@ from vgd_kernel.services.network.responses import Answer
 
 
 async def read(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return texts as they are, and of passwords whether there is one (``has_password``)."""
+    """Return a node's credentials, with passwords replaced by ``has_password`` flags."""
     kind, id = request.params["type"], request.params["id"]
     return json_answer(api.runtime.credentials.shown(kind, id))

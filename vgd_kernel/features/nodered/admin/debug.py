@@ -20,7 +20,7 @@ async def switch_one(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 async def switch_several(api: AdminApi, request: AdminRequest) -> Answer:
-    """Switch the nodes that the body lists; those that do not run are passed over."""
+    """Switch the nodes that the body lists, skipping those that are not running."""
     state = request.params["state"]
     if state not in _STATES:
         return status_answer(404)
@@ -33,7 +33,7 @@ async def switch_several(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 def switch_node(run: Run | None, id: str, state: str) -> int:
-    """Switch a node (``enable``, ``disable``) and return the HTTP status that tells how it went."""
+    """Set a debug node to ``enable`` or ``disable``, and return the HTTP status."""
     plan = run.plan_of(id) if run is not None else None
     if run is None or plan is None or state not in _STATES:
         return 404

@@ -1,4 +1,4 @@
-"""``/diagnostics``: what a person attaches to a report of a problem; no secret, no path."""
+"""``/diagnostics`` and ``/metrics``: a bug report without secrets, and Prometheus metrics."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from vgd_kernel.system.host import PLATFORM
 
 
 async def report(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return facts about the process, the machine and the runtime."""
+    """Describe the process, the machine and the runtime, without secrets or paths."""
     import psutil  # type: ignore[import-untyped]  # it has no types; only reports need it
 
     now = time.time()

@@ -1,4 +1,4 @@
-"""The editor's routes: its page, its files, its questions and its WebSocket."""
+"""The editor's routes: its page, static files, requests and WebSocket, and the welcome page."""
 
 from __future__ import annotations
 
@@ -50,11 +50,7 @@ _HEADERS = (
 
 
 class EditorPage:
-    """Serves the editor of one runtime.
-
-    Attributes:
-        routes: What it adds to the admin API.
-    """
+    """Serves the editor of one runtime; ``routes`` extends the admin API."""
 
     def __init__(self, settings: Settings) -> None:
         """Take the settings of the server; nothing is loaded yet."""

@@ -1,7 +1,8 @@
-"""Values as Node-RED's editor gets them: a text and its format, long ones cut.
+"""Encodes values for Node-RED's editor as a string and a format, truncating long ones.
 
-``{"msg": "[1,2]", "format": "array[2]"}``; what JSON has no form for stands inside as
-``{"__enc__": true, "type": ...}``. Source: Node-RED, ``encodeObject`` in ``util/lib/util.js``.
+An example is ``{"msg": "[1,2]", "format": "array[2]"}``. Nested values that JSON cannot represent
+become ``{"__enc__": true, "type": ...}``. Source: Node-RED, ``encodeObject`` in
+``util/lib/util.js``.
 """
 
 from __future__ import annotations
@@ -25,26 +26,21 @@ from vgd_kernel.model.net.http import HttpResponse
 from vgd_kernel.model.values.serialize import to_jsonable
 
 LENGTH = 1000
-"""Characters of a text and items of an array; Node-RED's ``debugMaxLength`` is the same."""
+"""The limit for string characters and array items, like Node-RED's ``debugMaxLength``."""
 
 _MOST_LEVELS = 200
 _CUT = "..."
 
 Way = tuple[tuple[int, str], ...]
-"""The objects around a value, from the outermost one: the id of each, and the key that led on."""
+"""The ID and key of each object that contains a value, outermost first."""
 
 
 class Encoded(dict[str, Any]):
-    """What `encode` has returned in another process; it is not encoded again."""
+    """A result of `encode` from another process, which is not encoded again."""
 
 
 def encode(value: Any, length: int = LENGTH) -> dict[str, Any]:
-    """Return the text and the format of a value; a BigInt has a mark in place of the text.
-
-    Args:
-        value: Anything that a message or a context holds.
-        length: Where texts and arrays are cut.
-    """
+    """Encode a value, truncating strings and arrays at ``length``. A BigInt becomes a marker."""
     if isinstance(value, Encoded):
         return dict(value)
     text, name = _encode(value, length)
@@ -107,7 +103,7 @@ def _error(error: BaseException | ErrorValue) -> dict[str, Any]:
 
 
 def _circle(value: Any, way: Way) -> str | None:
-    """Return what stands for an object inside of itself: the keys that lead to it."""
+    """Return the placeholder for a circular reference, or None if the value is not one."""
     for level, (around, _) in enumerate(way):
         if around == id(value):
             return f"[Circular {'.'.join(['~', *(key for _, key in way[:level])])}]"

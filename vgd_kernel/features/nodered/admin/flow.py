@@ -21,7 +21,7 @@ async def get_flow(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 async def post_flow(api: AdminApi, request: AdminRequest) -> Answer:
-    """Add a flow under a new id."""
+    """Add a flow with a new ID."""
     flow, id = _flow(request), secrets.token_hex(8)
     await api.runtime.edit(lambda entries: add_flow(entries, id, flow))
     logger.info("Added flow: %s", _name(flow.get("label"), id))

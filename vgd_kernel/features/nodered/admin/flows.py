@@ -1,4 +1,4 @@
-"""``/flows`` and ``/flows/state``: the whole of the flows, and whether they run.
+"""``/flows``, ``/flows/state`` and ``/flow``: read, deploy, start and stop flows or one tab.
 
 Source: Node-RED, ``editor-api/lib/admin/flows.js`` and ``runtime/lib/api/flows.js``.
 """
@@ -28,7 +28,7 @@ async def get_flows(api: AdminApi, request: AdminRequest) -> Answer:
 async def post_flows(api: AdminApi, request: AdminRequest) -> Answer:
     """Deploy flows."""
     collector.note_large()
-    with without_collector():  # it would walk flows that are as large as they come, in vain
+    with without_collector():  # it would needlessly traverse very large flows
         return await _deploy(api, request)
 
 
@@ -49,7 +49,7 @@ async def _deploy(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 async def get_state(api: AdminApi, request: AdminRequest) -> Answer:
-    """Tell whether the flows run."""
+    """Return whether the flows are running."""
     return json_answer({"state": api.runtime.state})
 
 

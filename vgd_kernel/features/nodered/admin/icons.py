@@ -1,9 +1,8 @@
-"""``/icons`` and ``/locales``: what scripts of Node-RED's editor ask for beside the flows.
+"""``/icons``, ``/locales`` and ``/plugins``: placeholders for Node-RED's editor resources.
 
-The canvas draws the icons of its own; whoever asks here by name gets one drawing for all of them,
-as Node-RED answers for icons that it does not have. There are no translations.
-
-Source: Node-RED, ``editor-api/lib/editor/ui.js`` and ``editor-api/lib/editor/locales.js``.
+The canvas draws its own icons, so every icon name returns the same image, as Node-RED does for
+unknown icons. There are no translations or editor plug-ins. Source: Node-RED,
+``editor-api/lib/editor/ui.js`` and ``editor-api/lib/editor/locales.js``.
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ ARROW = (
     '<svg xmlns="http://www.w3.org/2000/svg" width="40" height="60" viewBox="0 0 40 60">'
     '<path d="M6 30h22M20 20l10 10-10 10" fill="none" stroke="#fff" stroke-width="4"/></svg>'
 )
-"""The drawing, in the size and colour of Node-RED's icons."""
+"""The placeholder icon, in the size and color of Node-RED's icons."""
 
 
 async def get_all(api: AdminApi, request: AdminRequest) -> Answer:

@@ -1,4 +1,4 @@
-"""``/inject/:id``: press the button of an inject node, or hand a message to any node."""
+"""``/inject/:id``: trigger an inject node, or send a message to any node."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ OWN_PROPERTIES = "__user_inject_props__"
 
 
 async def press(api: AdminApi, request: AdminRequest) -> Answer:
-    """Hand a node an empty message, or the body when it brings its own properties."""
+    """Send a node an empty message, or the body if it overrides the node's properties."""
     return status_answer(press_node(api.runtime.run, request.params["id"], request.fields()))
 
 
 def press_node(run: Run | None, id: str, body: dict[str, Any]) -> int:
-    """Press a node's button and return the HTTP status that tells how it went."""
+    """Press a node's button, and return the HTTP status."""
     if run is None or run.plan_of(id) is None:
         return 404
     run.send(id, body if truthy(body.get(OWN_PROPERTIES)) else {})

@@ -1,6 +1,6 @@
-"""``/library/local``: flows and texts that an editor keeps, as files in ``lib/TYPE`` of the folder.
+"""``/library/local``: the editor's saved flows and snippets, stored in ``lib/TYPE``.
 
-A text of another type than ``flows`` begins with its facts as comments: ``// name: value``.
+A file of any type except ``flows`` starts with its metadata as comments: ``// name: value``.
 Source: Node-RED, ``storage/localfilesystem/library.js``.
 """
 
@@ -24,7 +24,7 @@ _FACT = re.compile(r"// (\w+): (.*)")
 
 
 async def read(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return a file, or what is in a folder: names of folders, then files with their facts."""
+    """Return a file, or a folder's subfolder names followed by its files' metadata."""
     return await asyncio.to_thread(_read, api, request)
 
 
@@ -99,7 +99,7 @@ def _listed(folder: Path) -> list[Any]:
 
 
 def _split(text: str) -> tuple[dict[str, str], list[str]]:
-    """Return the facts at the beginning of a text, and the lines after them."""
+    """Split a file into its leading metadata and the remaining lines."""
     lines = text.splitlines(keepends=True)
     facts: dict[str, str] = {}
     for index, line in enumerate(lines):

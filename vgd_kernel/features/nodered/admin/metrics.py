@@ -24,6 +24,6 @@ async def runtime_samples(flow: str, runtime: Runtime) -> list[Sample]:
 
 
 async def report(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return the metrics of now; the flow is named as its file."""
+    """Return the current metrics, labeled with the flows file's name."""
     samples = await runtime_samples(api.files.flows.name, api.runtime)
     return 200, (("Content-Type", CONTENT_TYPE),), expose(samples)

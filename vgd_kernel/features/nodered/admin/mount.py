@@ -1,4 +1,4 @@
-"""The admin API on the HTTP server of flows: finds the handler of a request and calls it."""
+"""Mounts the admin API on the flows' HTTP server, and dispatches its requests."""
 
 from __future__ import annotations
 
@@ -41,14 +41,7 @@ class AdminMount:
         cors: CorsSettings | None = None,
         editor: EditorPage | None = None,
     ) -> None:
-        """Compile the table.
-
-        Args:
-            api: What the handlers act on.
-            root: Path that the API is below; ``/`` for none.
-            cors: What pages of other origins may ask for; None: nothing.
-            editor: Serves the editor; None if it is disabled.
-        """
+        """Compile the routes below ``root``; None disables ``cors`` or the ``editor``."""
         self._api = api
         self._cors = cors
         self.has_page = True
@@ -61,7 +54,7 @@ class AdminMount:
             self._heads.setdefault(head, []).append((route, compile_route(route.url)))
 
     def find(self, method: str, path: str) -> Serve | None:
-        """Return what serves a request; looks at the first part of the path before all else."""
+        """Return the handler for a request, looked up by its first path segment."""
         if self._root:
             path = below(self._root, path)
         found = self._heads.get(path[1:].partition("/")[0].lower())
@@ -82,7 +75,7 @@ class AdminMount:
         return None
 
     def find_last(self, method: str, path: str) -> Serve | None:
-        """Return what serves the root and the metrics, when no flow does."""
+        """Return the fallback handler for the root page or the metrics."""
         if self.has_page and method in ("GET", "HEAD") and path.rstrip("/") == self._root:
             return partial(self._serve, self._welcome, {})
         if method == "GET" and path == self._root + METRICS.url:
@@ -90,7 +83,7 @@ class AdminMount:
         return None
 
     def find_socket(self, scope: Any) -> Callable[[MessageSocket], Awaitable[None]] | None:
-        """Return what serves the WebSocket of the API, or that of the editor."""
+        """Return the handler for the API's or the editor's WebSocket."""
         editor = self._editor if scope["path"] == self._root + SOCKET else None
         if editor is None and scope["path"] != f"{self._root}/comms":
             return None
@@ -176,7 +169,7 @@ def _unauthorized(error: UnauthorizedError) -> Answer:
 
 
 async def _closed(socket: MessageSocket) -> None:
-    """Serve a client that may not come: it is closed at once."""
+    """Reject a WebSocket by closing it immediately."""
 
 
 async def _preflight(cors: CorsSettings, scope: Any, path: str, receive: Receive) -> Answer:
@@ -189,7 +182,7 @@ async def _allow(text: str, scope: Any, path: str, receive: Receive) -> Answer:
 
 
 def _unchanged(answer: Answer, request: AdminRequest) -> Answer:
-    """Return 304 when the client has this very answer."""
+    """Return 304 if the client's ETag matches the response."""
     known = request.headers.get("if-none-match")
     if known is None or request.method != "GET" or answer[0] != 200:
         return answer

@@ -1,7 +1,7 @@
-"""The node types as Node-RED lists them: modules of sets of types.
+"""Groups node types into modules and sets, as Node-RED's API lists them.
 
-Node-RED's own types are the module ``node-red`` in the sets that its files make; the others are
-the module of the package that defines them, each a set of its own.
+Node-RED's core types form the module ``node-red``, with a set for each of its source files. Every
+other type is a separate set in the module of the package that defines it.
 """
 
 from __future__ import annotations
@@ -59,20 +59,12 @@ _CORE_SETS = {
     "file": ("file", "file in"),
     "watch": ("watch",),
 }
-"""Name of a set of Node-RED 5.0.7 to its types, in its order."""
+"""The types in each core set of Node-RED 5.0.7, in its order."""
 
 
 @dataclass(frozen=True, slots=True)
 class NodeSet:
-    """Types that are switched on and off together.
-
-    Attributes:
-        module: Name of the package.
-        version: Of the package.
-        name: Of the set.
-        types: In it.
-        local: It was installed beside the core.
-    """
+    """A set of node types in the package ``module``; ``local`` is true outside the core."""
 
     module: str
     version: str
@@ -82,11 +74,9 @@ class NodeSet:
 
     @property
     def id(self) -> str:
-        """Module and name."""
         return f"{self.module}/{self.name}"
 
     def to_json(self) -> dict[str, Any]:
-        """Return what the API shows."""
         return {
             "id": self.id,
             "name": self.name,
@@ -117,7 +107,7 @@ def node_sets(registry: Registry, core_version: str) -> list[NodeSet]:
 
 
 def _packages() -> dict[str, tuple[str, str]]:
-    """Return the packages that define nodes: name and version of what they were installed by."""
+    """Return the distribution name and version of each package that defines nodes."""
     found = {}
     for point in entry_points(group=GROUP):
         if point.dist is not None:

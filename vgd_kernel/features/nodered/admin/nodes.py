@@ -44,7 +44,7 @@ async def get_set(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 async def put_module(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return a module that is to be on, which it is; refuse to switch it off."""
+    """Accept enabling a module, which is always enabled, and refuse to disable it."""
     enabled, module = _enabled(request), request.params["module"]
     try:
         found = _module(api, module)
@@ -56,7 +56,7 @@ async def put_module(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 async def put_set(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return a set that is to be on, which it is; refuse to switch it off."""
+    """Accept enabling a set, which is always enabled, and refuse to disable it."""
     enabled = _enabled(request)
     try:
         found = _set(api, request)

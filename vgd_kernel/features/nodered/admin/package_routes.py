@@ -1,4 +1,4 @@
-"""What packages add below the admin root: their ``resources`` and routes of ``RED.httpAdmin``."""
+"""Serves packages' ``resources``, and authenticates their ``RED.httpAdmin`` routes."""
 
 from __future__ import annotations
 

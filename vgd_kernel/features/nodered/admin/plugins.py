@@ -8,7 +8,7 @@ from vgd_kernel.services.network.responses import Answer
 
 
 async def get_all(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return an empty list, or an empty page for an editor."""
+    """Return an empty list of editor plug-ins, as JSON or HTML."""
     wants_json = request.headers.get("accept") == "application/json"
     return json_answer([]) if wants_json else html_answer("")
 

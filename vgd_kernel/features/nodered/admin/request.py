@@ -1,4 +1,4 @@
-"""A request to the admin API and the forms of its answers, those of Express."""
+"""Admin API requests, and response helpers that match Express."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ from vgd_kernel.services.network.query import parse_query
 from vgd_kernel.services.network.responses import Answer
 
 LIMIT_BYTES = 200 * 1024 * 1024
-"""Largest body. Node-RED's ``apiMaxLength`` is 5 MB at first and has to be raised for big flows."""
+"""The body size limit. Node-RED's default ``apiMaxLength`` of 5 MB is too low for big flows."""
 
 _HALF = re.compile(rb"\\u[dD][89a-fA-F]")
-"""Half a character, or a whole one in two; a JSON text in UTF-8 holds halves in this form only."""
+"""Matches a surrogate escape, the only way that UTF-8 JSON can contain a lone surrogate."""
 
 _HASH_CHARACTERS = 27
 """Characters of a SHA-1 in base64, without the padding, as Express has it."""
@@ -28,12 +28,11 @@ _HASH_CHARACTERS = 27
 
 @dataclass(slots=True)
 class User:
-    """Who asks.
+    """The user of a request.
 
     Attributes:
-        name: Empty for one who did not say.
-        permissions: ``*``, ``read`` or single ones such as ``flows.write``.
-        anonymous: They did not log in.
+        name: Empty for an anonymous user.
+        permissions: ``*``, ``read``, or individual ones such as ``flows.write``.
     """
 
     name: str
@@ -52,13 +51,11 @@ class AdminRequest:
     """A request to the admin API.
 
     Attributes:
-        method: In capital letters.
-        path: Below the API's root.
-        params: From the path.
-        query: Of the URL.
-        headers: Names in small letters.
-        body: As it came.
-        user: Who asks; None when nobody has to log in.
+        method: In uppercase.
+        path: Relative to the API's root.
+        params: The path parameters.
+        headers: With lowercase names.
+        user: None if authentication is off.
     """
 
     method: str
@@ -102,33 +99,30 @@ class AdminRequest:
 
 
 def json_answer(value: Any, status: int = 200) -> Answer:
-    """Return a value as JSON."""
     return tagged(status, "application/json; charset=utf-8", write_json(value))
 
 
 def html_answer(text: str) -> Answer:
-    """Return a text as a page."""
     return tagged(200, "text/html; charset=utf-8", text.encode())
 
 
 def status_answer(status: int) -> Answer:
-    """Return a status with its name as text."""
+    """Return a response whose body is the status phrase."""
     name = http.HTTPStatus(status).phrase
     return tagged(status, "text/plain; charset=utf-8", name.encode())
 
 
 def empty_answer(status: int = 204) -> Answer:
-    """Return a status alone."""
     return status, (), b""
 
 
 def error_answer(error: RefusedError) -> Answer:
-    """Return what was refused, as Node-RED does."""
+    """Return an error response in Node-RED's format."""
     return json_answer({"code": error.code, "message": str(error)}, error.status)
 
 
 def tagged(status: int, kind: str, body: bytes) -> Answer:
-    """Return a body of a media type, with the tag that Express gives it."""
+    """Return a response with a media type and an Express-style ETag."""
     digest = hashlib.sha1(body, usedforsecurity=False).digest()
     tag = f'W/"{len(body):x}-{base64.b64encode(digest).decode()[:_HASH_CHARACTERS]}"'
     return status, (("Content-Type", kind), ("ETag", tag)), body

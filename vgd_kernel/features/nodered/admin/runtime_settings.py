@@ -1,4 +1,4 @@
-"""``/settings``: what a client must know of the runtime."""
+"""``/settings``: the runtime's public settings, and each user's editor preferences."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ LOCAL_LIBRARY = {
 
 
 async def read(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return the settings that may be seen."""
+    """Return the runtime's public settings."""
     shown: dict[str, Any] = {"httpNodeRoot": api.node_root, "version": NODE_RED_VERSION}
     if request.user is not None:
         shown["user"] = request.user.as_json()

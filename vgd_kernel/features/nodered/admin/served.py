@@ -1,4 +1,4 @@
-"""A runtime with its admin API: what ``vgd serve`` opens and closes."""
+"""`ServedRuntime`, which ``vgd serve`` opens: a runtime together with its admin API."""
 
 from __future__ import annotations
 
@@ -34,11 +34,7 @@ logger = logging.getLogger(__name__)
 
 
 class ServedRuntime:
-    """A runtime and the HTTP server that it shares with its flows.
-
-    Attributes:
-        runtime: The flows.
-    """
+    """A runtime and the HTTP server that it shares with its flows."""
 
     def __init__(
         self,
@@ -53,18 +49,10 @@ class ServedRuntime:
         closing: Sequence[Callable[[], Awaitable[None]]] = (),
         logins: LoginFunctions | None = None,
     ) -> None:
-        """Join the parts; nothing listens yet.
+        """Assemble the parts; `open` starts them.
 
-        Args:
-            runtime: Opened and closed here.
-            files: Of the runtime.
-            server: Where flows listen.
-            network: Tells the address.
-            serve: Tells who may do what.
-            editor: Serves the editor, unless that is disabled.
-            palette: See `AdminApi`.
-            closing: Called in the end, when nothing runs any more.
-            logins: Find further users of the admin API.
+        ``editor`` is None if the editor is disabled. The ``closing`` callbacks run after everything
+        has stopped, and ``logins`` provides additional admin API users.
         """
         self._closing = closing
         self.runtime = runtime
@@ -90,7 +78,7 @@ class ServedRuntime:
 
     @property
     def url(self) -> str:
-        """Where the admin API answers."""
+        """The URL of the admin API."""
         return self._url(self._serve.admin_root)
 
     def _url(self, root: str) -> str:
@@ -98,7 +86,7 @@ class ServedRuntime:
         return f"{self._server.scheme}://{host}:{self._server.port}/{root.strip('/')}"
 
     async def open(self) -> None:
-        """Listen, then start the flows: a client that is early waits.
+        """Listen, then start the flows, so that early clients wait instead of failing.
 
         Raises:
             FlowError: The port is taken, or a file is wrong.
@@ -144,7 +132,7 @@ class ServedRuntime:
         logger.warning("%s (--insecure)", open_to)
 
     async def close(self) -> None:
-        """Stop the flows, then listening."""
+        """Stop the flows, then the server."""
         await self.runtime.close()
         if self._unmount is not None:
             self._unmount()
@@ -153,7 +141,7 @@ class ServedRuntime:
 
 
 class _Nothing:
-    """A mount without a route: it keeps the port, and flows answer all requests."""
+    """A mount without routes, which holds the port open while flows handle all requests."""
 
     def find(self, method: str, path: str) -> None:
         """Return nothing."""

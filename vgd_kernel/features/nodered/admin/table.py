@@ -1,4 +1,4 @@
-"""The table of the admin API: method, path, permission, handler."""
+"""The admin API's routing table: method, path, permission and handler."""
 
 from __future__ import annotations
 
@@ -35,10 +35,9 @@ class AdminRoute:
     """A route of the admin API.
 
     Attributes:
-        method: In capital letters; a GET answers HEAD too.
-        url: As Express writes it; its first part has no parameter.
-        permission: That the user must have; None: nobody has to log in.
-        handle: Answers.
+        method: In uppercase; GET also handles HEAD.
+        url: An Express pattern whose first segment has no parameter.
+        permission: The required permission; None for a public route.
     """
 
     method: str
@@ -94,10 +93,10 @@ ROUTES = (
     AdminRoute("GET", "/library/:library/:type/*", "library.read", library.read),
     AdminRoute("POST", "/library/:library/:type/*", "library.write", library.save),
 )
-"""Looked at in this order."""
+"""Matched in this order."""
 
 WELCOME = AdminRoute("GET", "/", None, welcome.show)
-"""Asked when no flow answers; it tells nothing that one would have to log in for."""
+"""A fallback if no flow handles the path. It reveals nothing that needs a login."""
 
 METRICS = AdminRoute("GET", "/metrics", "diagnostics.read", metrics.report)
-"""Asked when no flow answers: many flows serve metrics of their own there."""
+"""Only a fallback, because many flows serve their own metrics at this path."""

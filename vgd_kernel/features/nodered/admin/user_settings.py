@@ -13,13 +13,13 @@ _NOBODY = "_"
 
 
 async def read(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return what is remembered for the user."""
+    """Return the user's editor preferences from ``.config.users.json``."""
     users = await asyncio.to_thread(_all, api)
     return json_answer(users.get(_name(request)) or {})
 
 
 async def update(api: AdminApi, request: AdminRequest) -> Answer:
-    """Merge the body into what is remembered; null forgets a value."""
+    """Merge the body into the user's preferences; null deletes a value."""
     given, name = request.fields(), _name(request)
 
     def merge() -> None:

@@ -1,4 +1,4 @@
-"""``vgd serve``: the process that is always up: flows as in Node-RED, jobs, deployments.
+"""``vgd serve``: the long-running server for Node-RED flows, jobs and deployments.
 
 With a flows file, it is a drop-in replacement for Node-RED that starts as quickly and is as small.
 Without one, a second process runs the folder's jobs and deployments and serves the REST API.
@@ -123,7 +123,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Serve until a signal ends it."""
+    """Serve until a stop signal arrives."""
     if arguments.hub:
         if not CAN_REPLACE_PROCESS:
             raise PlatformError("JupyterHub does not support Windows, so run it on Linux.")
@@ -141,7 +141,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _spawn_early(arguments: argparse.Namespace) -> list[PrestartedServer]:
-    """Return the process of jobs and deployments, if there is to be one, while it imports."""
+    """Spawn the process for jobs and deployments early, so that its imports overlap ours."""
     folder = Path(arguments.folder or "")
     if arguments.file or not folder.is_dir() or importlib.util.find_spec("jupyter_server") is None:
         return []
@@ -187,7 +187,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[PrestartedServer])
     ended = asyncio.Event()
     on_stop_request(ended.set)
     logger = logging.getLogger(__name__)
-    # Node-RED keeps credentials there, wherever its flows file lies
+    # Node-RED stores credentials there, regardless of the flows file's location.
     node_red = Path.home() / ".node-red" if arguments.folder is None else None
     logger.info("VisualGridDev %s, Python %s", version("visualgriddev"), platform.python_version())
     js = read_settings_js(
@@ -216,7 +216,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[PrestartedServer])
             "through Node-RED's admin API without a login. Set VGD_ADMIN_TOKEN, or pass "
             "--no-admin."
         )
-    sys.path.append(str(files.folder))  # flows may import what lies in the folder
+    sys.path.append(str(files.folder))  # flows may import modules from the folder
     served = await open_runtime(settings, files, installed(), strict=arguments.strict, js=js)
     collector.begin(lambda: served.runtime.queued)
     beside = None
@@ -251,7 +251,7 @@ def _user_folder(file: Path | None) -> Path:
 
 
 async def _join(invitation: str, settings: Settings, folder: Path, *, has_file: bool) -> None:
-    """Make the folder's server one of several; nothing is asked when it is one of them already."""
+    """Join the folder's server to a server group, unless it is already a member."""
     from vgd_kernel.features.servers.seat import require_extra
     from vgd_kernel.model.errors import FlowError
     from vgd_kernel.settings import identity_folder, security_folder, state_folder
@@ -281,7 +281,7 @@ async def _keep_platform(
     folder: Path,
     waiting: list[PrestartedServer],
 ) -> None:
-    """Keep the process of jobs and deployments running, where Jupyter Server is installed."""
+    """Supervise the process for jobs and deployments, if Jupyter Server is installed."""
     if importlib.util.find_spec("jupyter_server") is None:
         from vgd_kernel.model.python.libraries import install_command
 

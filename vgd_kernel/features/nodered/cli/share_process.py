@@ -1,4 +1,4 @@
-"""A further process of ``vgd serve --processes``; its argument is the socket to the main one."""
+"""The entry point of a ``vgd serve --processes`` child; its argument is the parent's socket."""
 
 from __future__ import annotations
 

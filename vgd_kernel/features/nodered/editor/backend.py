@@ -1,4 +1,4 @@
-"""Answers the questions of the editor: those of any canvas, and ``flows.*`` for the draft."""
+"""Handles the editor's requests: the general canvas ones, and ``flows.*`` for the draft."""
 
 from __future__ import annotations
 
@@ -44,15 +44,11 @@ _PERMISSIONS = {
 """Any other question needs ``flows.write``, unless it is marked as read-only."""
 
 _WHOLE_MESSAGES = ("data.", "peek.", "run.seen", "record.at", "record.steps", "record.text")
-"""Not for readers, as in Node-RED: ``msg.req`` has the passwords and cookies of visitors."""
+"""Denied to read-only users, as in Node-RED: ``msg.req`` has visitors' passwords and cookies."""
 
 
 class EditorBackend:
-    """Serves all editors of one runtime.
-
-    Attributes:
-        feed: Their WebSockets.
-    """
+    """Serves all editors of one runtime; ``feed`` holds their WebSockets."""
 
     def __init__(self, api: AdminApi, settings: Settings) -> None:
         """Join the questions."""
@@ -119,7 +115,7 @@ class EditorBackend:
         return _PERMISSIONS.get(question, default)
 
     async def _route(self, question: str, args: Mapping[str, Any]) -> Any:
-        """Ask the process that has the node, context or value in question."""
+        """Send a request to the process that owns its node, context or value."""
         node, spreading = str(args.get("node", "")), self._runtime.spreading
         if (question, args.get("name")) == ("node.do", "admin") and (run := self._runtime.run):
             request = args.get("args") or {}
@@ -176,7 +172,7 @@ class EditorBackend:
         return await self._api.palette().ask(question, arguments)
 
     async def _reach(self, flow: list[Entry], sandbox: bool | None = None) -> dict[str, Any]:
-        """Return what a flow that is being imported reaches."""
+        """Return the resources that a flow being imported would access."""
         folder = folder_of(self._services.__getitem__).path.absolute()
         access = Access(self._settings.sandbox, folder, sandbox_site(self._settings))
         choice = access.changed("imported", SandboxChoice(), sandbox, None)

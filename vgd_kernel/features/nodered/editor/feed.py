@@ -25,7 +25,7 @@ from vgd_kernel.system.http import is_own_origin
 logger = logging.getLogger(__name__)
 
 PERMISSIONS = ("flows.read", "status.read")
-"""What a user needs to open the editor."""
+"""The permissions required to open the editor."""
 
 _HEARTBEAT_FRAMES = 15 * FRAMES_PER_SECOND
 """Proxies close a silent connection."""

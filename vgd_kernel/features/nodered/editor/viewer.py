@@ -13,7 +13,7 @@ from vgd_kernel.model.telemetry.faults import failures
 from vgd_kernel.services.inspection import Inspection
 
 REFS_PER_PROCESS = 10**12
-"""The ``ref`` of a value tells which process has it."""
+"""Each process has this range of ``ref`` values, so a ``ref`` identifies its process."""
 
 
 class Viewer(Inspection):

@@ -1,6 +1,6 @@
-"""``vgd serve --processes``: the tabs of one flows file on all cores of a machine.
+"""``vgd serve --processes``: runs the tabs of one flows file on all cores of a machine.
 
-The *main* process keeps the port, the admin API, the files and the tabs that cannot leave it; each
-further process runs a *share* of the other tabs. `bonds` finds what tabs have in common, `planner`
-makes shares of that, `spread` carries a plan out.
+The *main* process has the port, the admin API, the files and the tabs that cannot move. Each child
+process runs a *share* of the other tabs. `affinity` finds the tabs that must stay together,
+`planner` assigns them to processes, and `spread` carries out the plan.
 """

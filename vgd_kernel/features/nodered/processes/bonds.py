@@ -1,7 +1,7 @@
-"""What the tabs of a flows file have in common in memory; pure.
+"""Finds the tabs of a flows file that share memory and must run in one process. No I/O.
 
-A tab stands for all that it needs: its nodes, the subflows of its instances, and the config nodes
-that any of these name. A *bond* joins tabs that must run in one process, and says why.
+A tab includes its nodes, the subflows of its instances, and the config nodes that these refer to. A
+*bond* joins tabs that must run together, and gives the reason.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.registry import has_type
 
 LOOSE = ""
-"""Stands for a tab with all that is on none and that no tab needs; it never moves."""
+"""A pseudo-tab for entries that are on no tab and that no tab needs. It never moves."""
 
 _CONFIG_FIELDS = frozenset({"broker", "client", "proxy", "server", "tls"})
 _PLAIN_START = re.compile(r"[\w/.~-]*")
@@ -33,12 +33,11 @@ _PLAIN_START = re.compile(r"[\w/.~-]*")
 
 @dataclass(frozen=True, slots=True)
 class Bond:
-    """Tabs that run in one process.
+    """Tabs that must run in one process.
 
     Attributes:
-        tabs: Their ids.
-        reason: Why, as the end of a sentence.
-        is_to_main: That process is the main one.
+        reason: The explanation, as the end of a sentence.
+        is_to_main: Whether they must run in the main process.
     """
 
     tabs: tuple[str, ...]
@@ -47,12 +46,7 @@ class Bond:
 
 
 class Bonds:
-    """The bonds of a flows file.
-
-    Attributes:
-        needs: Each tab that runs, and `LOOSE`, to the ids of the entries that it needs.
-        all: The bonds.
-    """
+    """The bonds of a flows file; ``needs`` has the entry IDs of each enabled tab and `LOOSE`."""
 
     def __init__(self, entries: Mapping[str, Entry]) -> None:
         """Read the entries, by id."""
@@ -79,7 +73,7 @@ class Bonds:
         self.all = tuple(self._bonds())
 
     def _container(self, entry: Entry) -> str:
-        """Return the tab or subflow that an entry stands in, `LOOSE` when there is none."""
+        """Return the tab or subflow that contains an entry, or `LOOSE`."""
         z = str(entry.get("z") or "")
         return z if self._entries.get(z, {}).get("type") in ("tab", "subflow") else LOOSE
 
@@ -102,7 +96,7 @@ class Bonds:
             yield from self._inside[id]
 
     def _follow(self, tab: str, entry: Entry) -> Iterator[str]:
-        """Yield the config nodes that an entry names; note where it names nodes of other tabs."""
+        """Yield an entry's config nodes, and record its references to other tabs."""
         for key, text in texts_in(entry):
             if key in _CONFIG_FIELDS and is_variable(text):  # it may become any of them
                 yield from self._configs
@@ -151,10 +145,10 @@ class Bonds:
 
 
 def _rival_routes(routes: Iterable[tuple[str, str, str]]) -> Iterator[Bond]:
-    """Join tabs whose routes may match one request: the first wins, and only one run has an order.
+    """Join tabs whose routes may match the same request, since only one run can order them.
 
-    Two routes may when they are equal, or when one begins as a pattern does before its first
-    variable part. In sorted order these follow the pattern directly.
+    Two routes may conflict if they are equal, or if one starts with the other's prefix before its
+    first variable part. In sorted order, such routes directly follow the pattern.
     """
     starts = []
     for tab, method, url in routes:

@@ -1,4 +1,4 @@
-"""One further process as the main one sees it: started, told its share, and brought back."""
+"""Supervises one child process from the main process: starts, deploys to and restarts it."""
 
 from __future__ import annotations
 
@@ -28,43 +28,42 @@ ANSWER_S = 120.0
 """A process that takes longer to start, deploy or stop is killed; 25,000 nodes start in 10 s."""
 
 LOOK_S = 5.0
-"""When a process takes longer to show something, the main one answers without it."""
+"""The timeout for queries; after it, the main process responds without this child."""
 
 BEAT_S, HUNG_BEATS = 1.0, 30
 """A process whose loop leaves a heartbeat unanswered for so many beats hangs, and is replaced.
 Beats are counted, not seconds, so that a main process that was held up itself blames nobody."""
 
 STEADY_S = 60.0
-"""A process that lived so long is restarted at once; those that keep dying wait up to 30 s."""
+"""A process that ran this long is restarted immediately; others back off for up to 30 s."""
 
 
 class Parent(Protocol):
-    """What a further process needs of the main one."""
+    """The main process's interface for a child."""
 
     @property
     def hears_debug(self) -> bool:
-        """Somebody looks at debug messages."""
+        """Whether any client is viewing debug messages."""
 
     def opening(self, number: int) -> tuple[Mapping[str, Any], list[Entry], list[Value]]:
-        """Return what a process starts from now: its setup, its share, its values."""
+        """Return a process's current startup data: its setup, entries and context values."""
 
     def take_values(self, number: int, values: list[Value]) -> None:
-        """Keep what has changed in the contexts of a process."""
+        """Store a process's context changes."""
 
     def observe(self, event: Event) -> None:
-        """Take an event of its run."""
+        """Handle an event from a child's run."""
 
 
 class Child:
-    """Keeps one further process running until `stop`.
+    """Keeps one child process running until `stop`.
 
     Attributes:
         number: Its number in the plan.
-        pid: Of the process; 0 while there is none.
-        restarts: How often it has died.
-        link: To the process; closed while there is none.
+        pid: 0 while no process is running.
+        link: The connection to the process; closed while none is running.
         routes: Its HTTP and WebSocket paths.
-        problems: Why nodes of it did not start.
+        problems: The reasons why some of its nodes did not start.
         started: Set when the first process has started its flows, or has failed to.
     """
 
@@ -80,20 +79,20 @@ class Child:
         self.started = asyncio.Event()
         self._command, self._parent = command, parent
         self._with_status: set[str] = set()
-        self._orders = 0  # that wait for their answer
+        self._orders = 0  # commands awaiting a response
         self._leaving = asyncio.Event()
         self._supervisor = asyncio.ensure_future(self._supervise())
 
     async def deploy(self, entries: list[Entry], kind: DeployKind, values: list[Value]) -> None:
-        """Have it run other entries; one that is away gets them when it comes back."""
+        """Deploy new entries; a process that is down gets them when it restarts."""
         self._take_problems(await self._order("deploy", entries, kind, values))
 
     async def park(self, entries: list[Entry], leaving: set[str]) -> None:
-        """Have it stop what the entries disable, and hand over the values of these scopes."""
+        """Stop the nodes that the entries disable, and collect the ``leaving`` scopes' values."""
         await self._order("park", entries, leaving)
 
     async def look(self, *call: Any) -> dict[str, Any] | None:
-        """Return what it answers to a question; None when it is away, or too busy."""
+        """Return the response to a query, or None if the process is down or busy."""
         try:
             answer: dict[str, Any] = await asyncio.wait_for(self.link.ask(*call), LOOK_S)
         except (LinkError, TimeoutError):
@@ -101,7 +100,7 @@ class Child:
         return answer
 
     async def stop(self) -> None:
-        """Stop its flows, take their last values, and end it."""
+        """Stop the flows, collect their final values, and stop the process."""
         self._leaving.set()
         await self._order("stop")
         self.link.close()
@@ -109,7 +108,7 @@ class Child:
         self.routes.settle()
 
     async def _order(self, *call: Any) -> Any:
-        """Return what the process answers; None when it is away, or had to be killed."""
+        """Return the response to a command, or None if the process is down or was killed."""
         link = self.link
         self._orders += 1
         try:
@@ -147,7 +146,7 @@ class Child:
                 await asyncio.wait_for(self._leaving.wait(), delay_s)
 
     async def _run(self) -> str:
-        """Run one process to its end, and return how it ended."""
+        """Run one process until it exits, and describe its exit."""
         near, far = socket.socketpair()
         with near, far:
             process = await start([*self._command, str(far.fileno())], pass_fds=(far.fileno(),))
@@ -160,7 +159,7 @@ class Child:
             finally:
                 self.pid = 0
                 link.close()
-                kill_group(process.popen)  # with what its nodes have started
+                kill_group(process.popen)  # including its nodes' subprocesses
                 self.routes.detach()
                 for id in tuple(self._with_status):
                     self._on_events([[id, "", "", "", 0.0]], [], [])

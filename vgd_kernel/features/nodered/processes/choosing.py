@@ -15,7 +15,7 @@ logger = logging.getLogger(__name__)
 def further_processes(
     setting: int | Literal["auto"], stores: Mapping[str, ContextBackend | None]
 ) -> int:
-    """Return how many processes may run beside the main one; the log says why there are none."""
+    """Return the number of child processes to use, and log the reason if it is zero."""
     count = usable_cores() if setting == "auto" else setting
     watched = [name for name, store in stores.items() if store and store.refresh is not None]
     if count == 1:

@@ -1,6 +1,7 @@
-"""The socket between the main process and a further one: calls in both directions, in order.
+"""Ordered, bidirectional RPC over the socket between the main process and a child.
 
-A frame is four bytes of length and a list in the encoding of kept values: name, then arguments.
+A frame is a four-byte length followed by a list of the name and arguments, encoded like stored
+context values.
 """
 
 from __future__ import annotations
@@ -18,19 +19,19 @@ from vgd_kernel.system.tasks import TaskSet
 logger = logging.getLogger(__name__)
 
 MOST_UNSENT_BYTES = 64 * 1024 * 1024
-"""With more than this waiting the other side counts as busy, and what can be refused is."""
+"""Above this backlog, the other side counts as busy, and optional traffic is refused."""
 
 
 class LinkError(PlatformError):
-    """The other process has ended, or could not do what it was asked."""
+    """The other process has exited, or the call failed there."""
 
 
 class Link(asyncio.Protocol):
-    """One end.
+    """One end of the connection.
 
     Attributes:
-        handlers: What the other side may `tell` (functions) and `ask` (coroutine functions).
-        closed: Done when the other side is gone.
+        handlers: Functions that the other side may `tell`, and coroutines that it may `ask`.
+        closed: Done when the connection is lost.
     """
 
     def __init__(self, handlers: Mapping[str, Callable[..., Any]] | None = None) -> None:
@@ -45,21 +46,21 @@ class Link(asyncio.Protocol):
 
     @property
     def is_ready(self) -> bool:
-        """The other side is there, and reads what it is told."""
+        """Whether the other side is connected and keeping up."""
         transport = self._transport
         return transport is not None and transport.get_write_buffer_size() < MOST_UNSENT_BYTES
 
     def tell(self, *call: Any) -> None:
-        """Call a handler of the other side by its name; nothing happens when that is gone.
+        """Call a remote handler without waiting; do nothing if the link is closed.
 
         Raises:
-            ValueError: An argument is no plain data.
+            ValueError: An argument is not plain data.
         """
         if self._transport is not None and not self._transport.is_closing():
             self._transport.write(framed(encode(list(call)), "little"))
 
     def ask(self, *call: Any) -> asyncio.Future[Any]:
-        """Call a handler now; the future gives what it returns, or raises `LinkError`."""
+        """Call a remote handler; the future has its result or a `LinkError`."""
         number = self._pending.next_number()
         self.tell("?", number, *call)
         answer = self._pending.add(number)
@@ -68,16 +69,14 @@ class Link(asyncio.Protocol):
         return answer
 
     def close(self) -> None:
-        """Hang up."""
         if self._transport is not None:
             self._transport.abort()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Take the socket."""
         self._transport = cast("asyncio.Transport", transport)
 
     def data_received(self, data: bytes) -> None:
-        """Handle the frames that have come whole."""
+        """Dispatch all complete frames."""
         self._incoming += data
         for frame in take_frames(self._incoming, "little"):
             try:
@@ -87,7 +86,7 @@ class Link(asyncio.Protocol):
                 logger.exception("A call from another process failed")
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Fail what waits for an answer."""
+        """Fail all pending calls."""
         self._transport = None
         self._pending.fail_all(_ended)
         self.closed.set_result(None)
@@ -96,7 +95,7 @@ class Link(asyncio.Protocol):
         async def answer() -> None:
             try:
                 self.tell("!", number, "", await self.handlers[name](*arguments))
-            except Exception as error:  # noqa: BLE001 - raised in who asked
+            except Exception as error:  # noqa: BLE001 - reraised in the caller
                 self.tell("!", number, f"{type(error).__name__}: {error}", None)
 
         self._answering.spawn(answer())

@@ -1,9 +1,9 @@
-"""Which process runs which tab, and why tabs stay together; pure.
+"""Assigns tabs to processes, and explains why tabs stay together. No I/O.
 
-Tabs that bonds join are a *group*. A group that is bound to the main process runs there; the others
-go to the further processes, the largest first, each to the one with the fewest nodes (Graham's
-LPT rule). Moving a tab restarts it, so a group stays where it runs, unless a deployment restarts
-everything anyway and another arrangement is clearly more even.
+Tabs that bonds join form a *group*. A group that is bound to the main process runs there. The
+others are assigned largest first to the child with the fewest nodes (Graham's LPT rule). Moving a
+tab restarts it, so a group stays in place unless a deployment restarts everything anyway and
+another arrangement is clearly more balanced.
 """
 
 from __future__ import annotations
@@ -18,24 +18,23 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import has_type
 
 MAIN = 0
-"""Number of the process that serves; the others count from 1."""
+"""The number of the main process; children count from 1."""
 
 WORTH_MOVING = 0.8
-"""Tabs are arranged anew when the fullest process then has at most this part of its nodes."""
+"""Tabs are rebalanced if that shrinks the fullest process to at most this fraction."""
 
 _NAMED_TABS = 6
 
 
 @dataclass(frozen=True, slots=True)
 class ProcessPlan:
-    """Where the entries of a flows file run.
+    """The assignment of a flows file's entries to processes.
 
     Attributes:
-        entries: The flows, by id.
-        homes: Each tab, and each config node that holds a connection, to its process; what is
-            absent belongs to the main one.
-        needs: Each tab to the ids of the entries that it needs.
-        reasons: Sentences that say why tabs stay together, or in the main process.
+        entries: The flows, by ID.
+        homes: The process of each tab and each stateful config node; the default is the main one.
+        needs: The entry IDs that each tab needs.
+        reasons: Sentences that explain why tabs stay together or in the main process.
     """
 
     entries: Mapping[str, Entry]
@@ -45,7 +44,7 @@ class ProcessPlan:
 
     @property
     def numbers(self) -> list[int]:
-        """The further processes that have something to run."""
+        """The child processes that have something to run."""
         return sorted(set(self.homes.values()) - {MAIN})
 
     def tabs(self, number: int) -> list[str]:
@@ -53,7 +52,7 @@ class ProcessPlan:
         return [tab for tab in self.needs if self.homes.get(tab) == number]
 
     def labels(self, number: int) -> str:
-        """Return the tabs of a process as a sentence names them."""
+        """Return the names of a process's tabs as a phrase."""
         return _labels(self.tabs(number), self.entries)
 
     def share(self, number: int, leaving: Collection[str] = ()) -> dict[str, Entry]:
@@ -84,12 +83,12 @@ def plan_processes(
     may_rearrange: bool = True,
     islands: Collection[str] = (),
 ) -> ProcessPlan:
-    """Return where the tabs of a flows file run.
+    """Assign the tabs of a flows file to processes.
 
     Args:
-        entries: The flows, by id.
-        count: Most processes beside the main one.
-        before: The plan that is in force.
+        entries: The flows, by ID.
+        count: The maximum number of child processes.
+        before: The current plan.
         may_rearrange: All nodes restart anyway; otherwise tabs move only when a bond demands it.
         islands: Tabs that run in Node-RED's runtime, which belongs to the main process.
     """

@@ -1,4 +1,4 @@
-"""A further process: runs the share of the flows that the main process gives it."""
+"""The child process's side: runs the tabs that the main process assigns to it."""
 
 from __future__ import annotations
 
@@ -32,20 +32,20 @@ if TYPE_CHECKING:
     from vgd_kernel.features.nodered.editor.viewer import Viewer
 
 VALUES_S = 0.5
-"""How often changed contexts go to the main process: what a killed process loses of them."""
+"""How often context changes go to the main process; a killed child loses at most this much."""
 
 EVENTS_S = 0.02
-"""Events of this time go out together, and of a node's statuses only the last."""
+"""The batching interval for events. Only each node's latest status is sent."""
 
 MOST_DEBUG = 1000
-"""Debug messages of one such batch, the newest; an editor gets a thousand a second."""
+"""The limit of debug messages per batch, newest first; an editor gets 1,000 a second."""
 
 Equip = Callable[[Mapping[str, Any]], tuple[Registry, RunOptions]]
-"""Returns node types and options for what the main process says of its settings."""
+"""Builds the registry and run options from the main process's settings."""
 
 
 class Share:
-    """Answers the main process until the link closes."""
+    """Handles the main process's commands until the link closes."""
 
     def __init__(self, link: Link, equip: Equip) -> None:
         """Take the link; nothing runs before the main process says so."""
@@ -108,7 +108,7 @@ class Share:
             self._tell_values(whole=True, leaving=leaving)
 
     async def stop(self) -> None:
-        """Stop the flows, and hand over what they leave."""
+        """Stop the flows, and send their final values and events."""
         async with self._turn:
             if self._changes is not None:
                 await self._run.stop()
@@ -138,7 +138,7 @@ class Share:
         return await self._viewer.questions.frame(frame)
 
     async def _beat(self) -> None:
-        """Show that the loop turns."""
+        """Respond, which shows that the event loop is running."""
 
     async def _reading(self) -> dict[str, Any]:
         return {"process": read_process(), "run": self._run.meter.read(LATENCY_BOUNDS_S)}
@@ -156,7 +156,7 @@ class Share:
 
 
 class _Events:
-    """Observes the run for the main process; values cross in the form that editors get."""
+    """Batches the run's events for the main process, with values encoded for editors."""
 
     def __init__(self, link: Link) -> None:
         self.hears_debug = False
@@ -206,7 +206,7 @@ def _shown(event: DebugMessage) -> list[Any]:
 
 
 class LinkLog(logging.Handler):
-    """Hands the records of this process to the log of the main one; from any thread."""
+    """Forwards log records to the main process, from any thread."""
 
     def __init__(self, link: Link) -> None:
         """Take the link, on its loop."""
@@ -214,7 +214,6 @@ class LinkLog(logging.Handler):
         self._link, self._loop = link, asyncio.get_running_loop()
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Send one record."""
         if not self._loop.is_closed():
             text = self.format(record)
             self._loop.call_soon_threadsafe(self._link.tell, "log", record.levelno, text)

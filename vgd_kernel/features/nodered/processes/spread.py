@@ -1,8 +1,8 @@
-"""A run whose tabs are spread over processes; to the runtime it looks like any other.
+"""A run whose tabs are spread over processes, with the interface of an ordinary run.
 
-A deployment has two steps. First each process *parks* the tabs that leave it: it stops them, and
-their values reach the main process. Then each takes its new share, with the values of the tabs that
-arrive. So no tab ever runs twice, and one that moves only loses the messages on its wires.
+A deployment has two steps. First, each process *parks* its departing tabs: it stops them and sends
+their values to the main process. Then each receives its new entries, with the values of arriving
+tabs. A tab therefore never runs twice, and a moved tab loses only the messages on its wires.
 """
 
 from __future__ import annotations
@@ -35,17 +35,17 @@ from vgd_kernel.model.telemetry.events import Event, StatusChanged
 logger = logging.getLogger(__name__)
 
 LOGGED_REASONS = 20
-"""More sentences than these stand only in the diagnostics."""
+"""Further reasons appear only in the diagnostics."""
 
 
 @dataclass(slots=True)
 class Processes:
-    """Implements `runtime.spreading.Spreading`.
+    """Implements `runtime.runtime.ProcessPool`.
 
     Attributes:
-        count: Most processes beside the main one.
-        command: Starts one.
-        setup: What each needs to equip its run; plain data.
+        count: The maximum number of child processes.
+        command: The command that starts a child.
+        setup: Plain data from which each child configures its run.
     """
 
     count: int
@@ -62,26 +62,21 @@ class Processes:
         return cast("Run", run)
 
     async def context(self, query: Any) -> dict[str, Any] | None:
-        """Return the answer of the process that has a context; None when this one has to answer."""
         child = self._run.child_of(query.id) if self._run and query.scope != GLOBAL else None
         return None if child is None else await child.look("context", asdict(query))
 
     async def readings(self) -> dict[int, dict[str, Any]]:
-        """Return ``process`` and ``run`` of each further process that answers, for metrics."""
         children = dict(self._run.children) if self._run else {}
         answers = await asyncio.gather(*(child.look("reading") for child in children.values()))
         return {number: each for number, each in zip(children, answers, strict=True) if each}
 
     def numbers(self) -> list[int]:
-        """Return the numbers of the further processes."""
         return list(self._run.children) if self._run else []
 
     def number_of(self, id: str) -> int:
-        """Return the number of the process that has a node or scope."""
         return self._run.home(id) if self._run else MAIN
 
     async def inspect(self, number: int, question: str, args: Mapping[str, Any]) -> Any:
-        """Return a further process's answer to a question of the editor."""
         child = self._run.children.get(number) if self._run else None
         frame = {"question": question, "args": args}
         answer = None if child is None else await child.look("inspect", number, frame)
@@ -92,21 +87,16 @@ class Processes:
         return answer["value"]
 
     def hear_debug(self, is_wanted: bool) -> None:
-        """Tell all processes whether anybody looks at debug messages."""
         for child in self._run.children.values() if self._run else ():
             child.link.tell("debug", is_wanted)
 
     def describe(self) -> dict[str, Any]:
-        """Return the further processes with their tabs, and why tabs stay together."""
+        """Return the child processes with their tabs, and why tabs stay together."""
         return {"further": [], "reasons": []} if self._run is None else self._run.describe()
 
 
 class SpreadRun:
-    """Stands for the run of the main process, and adds the nodes of the others.
-
-    Attributes:
-        children: The further processes, by number.
-    """
+    """A proxy for the main process's run that adds the nodes of the child processes."""
 
     def __init__(self, processes: Processes, registry: Registry, options: RunOptions) -> None:
         """Take the parts; `begin` does the rest."""
@@ -119,15 +109,11 @@ class SpreadRun:
         self._logged: set[str] = set()
 
     def __getattr__(self, name: str) -> Any:
-        """Return what the run of the main process has."""
+        """Delegate to the main process's run."""
         return getattr(object.__getattribute__(self, "_main"), name)
 
     async def begin(self, document: FlowDocument) -> None:
-        """Start all processes.
-
-        Raises:
-            FlowInvalidError: Strict, and there is an error; nothing runs.
-        """
+        """Start all processes; in strict mode, raise `FlowInvalidError` on any error."""
         whole = self._compile(document)
         self._adopt(
             whole,
@@ -144,7 +130,7 @@ class SpreadRun:
             raise
 
     async def deploy(self, document: FlowDocument, kind: DeployKind = "full") -> Deployed:
-        """Run another document; return what that did in the main process.
+        """Deploy another document, and return the result in the main process.
 
         Raises:
             FlowInvalidError: Strict, and there is an error; nothing was changed.
@@ -183,7 +169,7 @@ class SpreadRun:
         return deployed
 
     async def stop(self) -> None:
-        """Stop the further processes, then the main run, which writes all that is kept."""
+        """Stop the children, then the main run, which persists all state."""
         await asyncio.gather(*(child.stop() for child in self.children.values()))
         self.children = {}
         await self._main.stop()
@@ -197,7 +183,7 @@ class SpreadRun:
 
     @property
     def problems(self) -> tuple[Problem, ...]:
-        """What was left out in any process, and why."""
+        """The problems of all processes."""
         far = (problem for child in self.children.values() for problem in child.problems)
         return tuple(dict.fromkeys((*self._whole.problems, *self._main.problems, *far)))
 
@@ -206,14 +192,14 @@ class SpreadRun:
         return self._whole.nodes.get(node_id)
 
     def send(self, node_id: str, msg: Message) -> None:
-        """Hand a message of plain data to a node."""
+        """Send a message of plain data to a node."""
         if (child := self.child_of(node_id)) is not None:
             child.link.tell("inject", node_id, msg)
         elif self._main.plan_of(node_id) is not None:  # else it is on its way here
             self._main.send(node_id, msg)
 
     def child_of(self, id: str) -> Child | None:
-        """Return the further process of a node or a scope; None for those of the main process."""
+        """Return the child that has a node or scope, or None for the main process."""
         return self.children.get(self.home(id))
 
     def describe(self) -> dict[str, Any]:
@@ -224,15 +210,13 @@ class SpreadRun:
         ]
         return {"further": further, "reasons": list(self._plan.reasons)}
 
-    # what the children ask for
+    # the `Parent` protocol
 
     @property
     def hears_debug(self) -> bool:
-        """Somebody looks at debug messages."""
         return bool(getattr(self._options.observer, "hears_debug", True))
 
     def opening(self, number: int) -> tuple[Mapping[str, Any], list[Entry], list[Value]]:
-        """Return what a process starts from now: its setup, its share, its values."""
         contexts, server = self._main.contexts, self._options.services[HttpServer]
         setup = {
             **self._processes.setup,
@@ -246,7 +230,7 @@ class SpreadRun:
         return setup, share, self._values(number, self._plan.homes)
 
     def take_values(self, number: int, values: list[Value]) -> None:
-        """Keep what has changed in a process, of the tabs that are its own."""
+        """Store a process's context changes, but only for its own tabs."""
         put(self._main.contexts, (value for value in values if self.home(value[1]) == number))
         if any(value[1] == GLOBAL for value in values):
             self._log_once(
@@ -257,7 +241,6 @@ class SpreadRun:
             )
 
     def observe(self, event: Event) -> None:
-        """Hand an event on."""
         if self._options.observer is not None:
             self._options.observer(event)
 
@@ -319,7 +302,7 @@ class SpreadRun:
     def _forget_restarted(
         self, moving: Collection[str], plan: ProcessPlan, kind: DeployKind
     ) -> None:
-        """Forget of moving nodes what this deployment would forget with one process."""
+        """Clear the state of moving nodes that a single-process deployment would restart."""
         if not moving:
             return
         old = self._plan.entries

@@ -1,8 +1,8 @@
-"""Contexts and node states on their way between processes.
+"""Transfers context values and node states between processes.
 
-The main process holds a copy of all of them in its own run, where the tabs of others are disabled.
-So its stores, its ``--state`` file and its snapshots keep everything as they do with one process,
-and a tab that moves, or whose process died, starts from that copy.
+The main process holds a copy of all of them in its own run, where the children's tabs are disabled.
+Its stores, ``--state`` file and snapshots therefore work as with one process, and a tab that moves,
+or whose process died, starts from that copy.
 """
 
 from __future__ import annotations
@@ -71,7 +71,7 @@ def take(contexts: Contexts, scopes: Container[str]) -> list[Value]:
 
 
 def put(contexts: Contexts, values: Iterable[Value]) -> None:
-    """Set and delete values; who keeps the stores hears of it."""
+    """Set and delete values, and notify the stores' persistence hooks."""
     for name, scope, key, data in values:
         store = None if name == STATES else contexts.stores[name]
         table = (contexts.states if store is None else store.values).setdefault(scope, {})
@@ -84,7 +84,7 @@ def put(contexts: Contexts, values: Iterable[Value]) -> None:
 
 
 async def park(run: Run, entries: dict[str, Entry]) -> tuple[str, ...]:
-    """Stop what the entries disable, but forget none of its values; return those nodes."""
+    """Stop the nodes that the entries disable, preserving their values; return their IDs."""
     contexts = run.contexts
     scopes = contexts.stores[contexts.default].values
     before, states = dict(scopes), dict(contexts.states)
@@ -103,7 +103,7 @@ async def park(run: Run, entries: dict[str, Entry]) -> tuple[str, ...]:
 
 
 class Changes:
-    """Finds what has changed in the contexts of a share since the last look."""
+    """Tracks the changes to a child's contexts."""
 
     def __init__(self, contexts: Contexts, lasting: Collection[str]) -> None:
         """Watch all stores; the main process writes the ``lasting`` ones to the disk."""
@@ -118,16 +118,16 @@ class Changes:
         self._marked[store, scope, key] = None
 
     def put(self, values: list[Value]) -> None:
-        """Take values that the main process has already."""
+        """Set values that the main process already has."""
         put(self._contexts, values)
         self._digests.update({(name, scope, key): hash(data) for name, scope, key, data in values})
 
     def look(self, *, whole: bool = False, leaving: Container[str] = ()) -> list[Value]:
-        """Return what changed.
+        """Return the changes since the last call.
 
         Args:
-            whole: Compare everything; else states, and the values that were set or handed out.
-            leaving: Scopes and nodes that move; the log names what of them is no plain data.
+            whole: Compare everything, not only states and the values that were set or read.
+            leaving: The scopes and nodes that are moving; their unserializable values are logged.
         """
         tables, keys = _tables(self._contexts), self._marked
         self._marked = {}
@@ -151,7 +151,7 @@ class Changes:
         try:
             return encode(value)
         except ValueError as error:
-            if key[0] in self._lasting:  # as a file would, keep what there is of it
+            if key[0] in self._lasting:  # retain the JSON form, as a file store would
                 return encode(to_jsonable(value))
             if is_leaving:
                 _left_behind(key, error)

@@ -1,4 +1,4 @@
-"""A runtime: one flows file that runs, as Node-RED does it."""
+"""The runtime, which runs one flows file as Node-RED does."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a runtime refuses, with the codes of Node-RED's admin API."""
+"""Runtime errors, with the codes of Node-RED's admin API."""
 
 from __future__ import annotations
 
@@ -6,12 +6,7 @@ from vgd_kernel.model.errors import FlowError
 
 
 class RefusedError(FlowError):
-    """A request that the runtime does not carry out.
-
-    Attributes:
-        status: HTTP status code.
-        code: Node-RED's name of the reason.
-    """
+    """A rejected request, with its HTTP ``status`` and Node-RED's error ``code``."""
 
     def __init__(self, text: str, *, status: int = 400, code: str = "unexpected_error") -> None:
         """Keep the text, the status and the code."""
@@ -21,7 +16,7 @@ class RefusedError(FlowError):
 
 
 class NotFoundError(RefusedError):
-    """Nothing is there under this id."""
+    """The requested item does not exist."""
 
     def __init__(self, text: str) -> None:
         """Keep the text."""

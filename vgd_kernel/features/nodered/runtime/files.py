@@ -1,8 +1,8 @@
-"""The files of a runtime: Node-RED's user directory, written so that no crash loses them.
+"""Reads, locks and crash-safely writes the files in Node-RED's user directory.
 
-``flows.json`` holds the flows, ``flows_cred.json`` their credentials, ``.config.runtime.json``
-what the runtime itself remembers. A file is written beside the old one and then put in its
-place; the old one stays as ``.NAME.backup``.
+``flows.json`` holds the flows, ``flows_cred.json`` their credentials, and ``.config.runtime.json``
+the runtime's own state. Files are replaced atomically, and the previous version stays as
+``.NAME.backup``.
 """
 
 from __future__ import annotations
@@ -25,10 +25,8 @@ class RuntimeFiles:
 
     Attributes:
         folder: The user directory.
-        flows: The flows file.
-        credentials: The file of their credentials.
-        config: What the runtime remembers.
-        users: What editors remember for their users.
+        config: The file with the runtime's own state.
+        users: The file with users' editor preferences.
         project: The project that has the flows and the credentials, if any.
     """
 
@@ -40,13 +38,9 @@ class RuntimeFiles:
         node_red: Path | None = None,
         project: Project | None = None,
     ) -> None:
-        """Name the files.
+        """Resolve the paths; ``flows`` defaults to ``flows.json`` in the folder.
 
-        Args:
-            folder: The user directory; made when it is not there.
-            flows: The flows file; ``flows.json`` in the folder when absent.
-            node_red: Another user directory, which a Node-RED of before may have used.
-            project: See the attributes.
+        ``node_red`` is another user directory, in which Node-RED may have stored the credentials.
         """
         self.folder = folder
         self.project = project
@@ -56,10 +50,7 @@ class RuntimeFiles:
         self.users = folder / ".config.users.json"
 
     def _find_credentials(self, node_red: Path | None) -> Path:
-        """Return where credentials are: beside the flows, or where Node-RED has kept them.
-
-        Node-RED has them in its user directory, wherever its ``flowFile`` lies.
-        """
+        """Look for the credentials beside the flows, and then in Node-RED's user directory."""
         beside = self.flows.with_name(f"{self.flows.stem}_cred{self.flows.suffix}")
         places = [beside, self.folder / beside.name]
         if node_red is not None and not (node_red / self.flows.name).exists():
@@ -67,11 +58,7 @@ class RuntimeFiles:
         return next((place for place in places if place.exists()), beside)
 
     def prepare(self) -> None:
-        """Make the folders.
-
-        Raises:
-            PlatformError: One cannot be made.
-        """
+        """Create the folders; raise `PlatformError` on failure."""
         for folder in (self.folder, self.flows.parent):
             try:
                 folder.mkdir(parents=True, exist_ok=True)
@@ -82,14 +69,10 @@ class RuntimeFiles:
                 ) from None
 
     def read(self, path: Path, parse: Callable[[bytes, str], Any] = read_json) -> Any:
-        """Return the JSON of a file, None when it is not there; of its backup when it is empty.
-
-        Args:
-            path: The file.
-            parse: Reads a JSON text, whose name in errors it gets too.
+        """Parse a JSON file, or its backup if it is empty; return None if it is missing.
 
         Raises:
-            FlowSyntaxError: It is not JSON.
+            FlowSyntaxError: It is not valid JSON.
             PlatformError: It cannot be read.
         """
         data = _bytes_of(path)
@@ -110,30 +93,15 @@ class RuntimeFiles:
         return any((self.folder / name).exists() for name in ("settings.js", ".config.nodes.json"))
 
     def remembered(self, key: str) -> Any:
-        """Return what the runtime remembers under a key, None when nothing.
-
-        Raises:
-            FlowSyntaxError: The file is not JSON.
-            PlatformError: It cannot be read.
-        """
+        """Return a value from the runtime's config file, or None; raises as `read` does."""
         return self._config(self.config).get(key)
 
     def remembered_with_credentials(self, key: str) -> Any:
-        """Return what stands beside the credentials: where Node-RED keeps them, also their secret.
-
-        Raises:
-            FlowSyntaxError: The file is not JSON.
-            PlatformError: It cannot be read.
-        """
+        """Return a value from the config file beside the credentials, such as their secret."""
         return self._config(self.credentials.with_name(self.config.name)).get(key)
 
     def remember(self, key: str, value: Any) -> None:
-        """Keep a value under a key; None forgets it.
-
-        Raises:
-            FlowSyntaxError: The file is not JSON.
-            PlatformError: It cannot be read or written.
-        """
+        """Store a value in the config file, or delete it if None; raises as `read` does."""
         config = self._config(self.config)
         if config.get(key) != value:
             changed = {**config, key: value}
@@ -166,7 +134,7 @@ class RuntimeFiles:
 
 
 def backup_of(path: Path) -> Path:
-    """Return where the last version of a file stays."""
+    """Return the path of a file's previous version."""
     return path.with_name(f".{path.name}.backup")
 
 

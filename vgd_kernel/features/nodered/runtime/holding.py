@@ -20,18 +20,18 @@ class ServedElsewhereError(PlatformError):
 
 
 class FlowsHold:
-    """A flows file that this process alone serves, until `close`."""
+    """Locks a flows file until `close`, because two servers would overwrite each other.
+
+    The lock file, ``.NAME.lock``, holds the server's address. Without file locks (Windows), the
+    last writer wins.
+    """
 
     def __init__(self, flows: Path) -> None:
-        """Take a flows file.
-
-        Raises:
-            ServedElsewhereError: Another process has it; names its address.
-        """
+        """Acquire the lock, or raise `ServedElsewhereError` with the holder's address."""
         flows = flows.resolve()
         self._path = flows.with_name(f".{flows.name}.lock")
         self._file: IO[str] | None = None
-        with contextlib.suppress(PermissionError):  # then nobody writes the flows either
+        with contextlib.suppress(PermissionError):  # the flows are read-only, too
             self._file = self._lock(flows)
         self._write("")
 
@@ -53,10 +53,10 @@ class FlowsHold:
                 )
             if self._path.exists() and os.path.samestat(os.fstat(file.fileno()), self._path.stat()):
                 return file
-            file.close()  # the one before has just removed it
+            file.close()  # the previous holder has just deleted it
 
     def announce(self, url: str) -> None:
-        """Say where this process answers."""
+        """Write this server's URL to the lock file."""
         self._write(f"{url}, ")
 
     def _write(self, url: str) -> None:
@@ -66,7 +66,7 @@ class FlowsHold:
             self._file.flush()
 
     async def close(self) -> None:
-        """Leave the file to others; harmless when it is."""
+        """Release the lock, if it is held."""
         if self._file is not None:
             delete_locked(self._path, self._file)
             self._file = None

@@ -1,4 +1,4 @@
-"""What runs tell: into the log, and to whoever observes the runtime."""
+"""Logs the events of a runtime's runs, and dispatches them to observers."""
 
 from __future__ import annotations
 
@@ -38,17 +38,15 @@ class Logbook:
 
     @property
     def hears_debug(self) -> bool:
-        """An observer wants debug messages; the log itself shows none."""
+        """Whether an observer wants debug messages; they are never logged."""
         return any(wanted() for wanted in self._debug_wanted)
 
     def observe(
         self, observer: Observer, *, debug: Callable[[], bool] = lambda: True
     ) -> Callable[[], None]:
-        """Hand every event of all runs to an observer; return what ends that.
+        """Subscribe to the events of all runs; return a function that unsubscribes.
 
-        Args:
-            observer: Called with each event.
-            debug: Tells whether debug messages are wanted at the moment, which cost a copy each.
+        ``debug`` returns whether debug messages are currently wanted, since each costs a copy.
         """
         self._observers = (*self._observers, observer)
         self._debug_wanted = (*self._debug_wanted, debug)
@@ -60,16 +58,16 @@ class Logbook:
         return forget
 
     def observe_notices(self, observer: NoticeObserver) -> None:
-        """Hand what happens to the runtime itself to an observer: its id, and what it says."""
+        """Subscribe to the runtime's own notifications, as an ID and a payload."""
         self._notices = (*self._notices, observer)
 
     def notify(self, id: str, payload: Mapping[str, Any]) -> None:
-        """Tell what happened to the runtime: ``runtime-state`` or ``runtime-deploy``."""
+        """Publish a ``runtime-state`` or ``runtime-deploy`` notification."""
         for observer in self._notices:
             observer(id, payload)
 
     def refused(self, problems: Iterable[Problem]) -> None:
-        """Tell that nothing was started, and which types are missing."""
+        """Report that nothing was started, and which types are missing."""
         self.refusal = tuple(problems)
         types = dict.fromkeys(p.type for p in self.refusal if p.code == "unknown-type")
         text = {"state": "stop", "error": "missing-types", "type": "warning"}
@@ -77,7 +75,6 @@ class Logbook:
         self.notify("runtime-state", shown)
 
     def __call__(self, event: Event) -> None:
-        """Take an event."""
         if isinstance(event, LogRecord):
             extra = about(event.to_json())
             logger.log(LEVELS[event.level], "%s%s", self._name(event.node), event.text, extra=extra)
@@ -88,13 +85,13 @@ class Logbook:
             observer(event)
 
     def tell_problems(self, problems: Iterable[Problem]) -> None:
-        """Write what was left out of a run; the nodes that are wrong say so themselves."""
+        """Log a run's problems, except config errors, which the nodes report themselves."""
         for problem in problems:
             if problem.code != "config":
                 logger.log(_SEVERITIES[problem.severity], "%s", problem)
 
     def stopped(self, nodes: Iterable[str]) -> None:
-        """Tell that nodes were stopped by a deployment: their statuses are over."""
+        """Clear the statuses of nodes that a deployment stopped."""
         for id in nodes:
             self._tell(StatusChanged(id, "", "", "", 0.0))
 

@@ -1,7 +1,7 @@
-"""A runtime: one flows file, the run of it, and what may be done with both.
+"""`Runtime`, which loads, deploys, starts and stops the flows of one file.
 
-It holds the flows without their credentials, the revision, the run that is going and the state
-that a person wants. Deployments come one after the other; each is saved before it is started.
+It holds the flows without their credentials, the revision, the current run and the desired state.
+Deployments are serialized, and each is saved before it starts.
 """
 
 from __future__ import annotations
@@ -39,21 +39,19 @@ DeployKind = Literal["full", "flows", "nodes"]
 State = Literal["start", "stop"]
 
 STATE_KEY = "runtimeFlowState"
-"""Where the files remember the state that a person wants."""
+"""The config key that persists the desired state."""
 
 
 class Runtime:
-    """Runs one flows file. All methods on one event loop.
+    """Runs one flows file. Call all methods on one event loop.
 
     Attributes:
-        registry: The node types.
-        credentials: Of the flows.
-        vault: How they are kept.
-        state: ``start`` when the flows are wanted to run.
-        run: What runs; None when stopped.
-        last_run: What runs or ran last; its contexts can be looked at when it is stopped.
-        events: Observers of all runs.
-        spreading: Runs the flows in several processes; None: this one runs them all.
+        vault: Stores the credentials.
+        state: The desired state.
+        run: The current run; None when stopped.
+        last_run: The current or last run, whose contexts remain readable after it stops.
+        events: Dispatches the events of all runs.
+        spreading: Runs the flows in several processes; None for a single process.
     """
 
     def __init__(
@@ -66,15 +64,9 @@ class Runtime:
         keep: Callable[[], StateKeeper] | None = None,
         spreading: Spreading | None = None,
     ) -> None:
-        """Take the parts; `open` does the rest.
+        """Configure the runtime, replacing the observer in ``options``; `open` starts it.
 
-        Args:
-            files: Where everything is kept.
-            vault: Keeps the credentials.
-            registry: The node types.
-            options: How to run; the observer is the runtime's own.
-            keep: Opens what keeps the state of a run beyond it; blocks. Absent: nothing does.
-            spreading: See the attributes.
+        ``keep`` is a blocking factory for the object that persists a run's state.
         """
         self.registry = registry
         self.vault = vault
@@ -89,7 +81,7 @@ class Runtime:
         self._options = replace(
             options, observer=self.events, services={**options.services, CredentialsFile: self}
         )
-        self._typed: set[str] = set()  # secrets that the file has as they were typed
+        self._typed: set[str] = set()  # secrets stored as literals in the file
         self._renewed: dict[str, Any] = {}
         self._saving_renewed: asyncio.Task[None] | None = None
         self._snapshot: Mapping[str, Any] | None = options.snapshot
@@ -155,13 +147,13 @@ class Runtime:
         revision: str | None = None,
         respects_file: bool = False,
     ) -> str:
-        """Put other flows in place of the present ones, and start them if these run.
+        """Replace the flows, and restart them if they are running.
 
         Args:
-            entries: The flows as they came in; checked here, the runtime's own from now on.
-            kind: What may be restarted.
-            credentials: All credentials, plain or encrypted; None: those in the entries.
-            revision: That the flows were made from; refused when it is not the present one.
+            entries: The new flows, which the runtime validates and takes ownership of.
+            kind: Selects the nodes that restart.
+            credentials: All credentials, plain or encrypted; None uses those in the entries.
+            revision: The revision that the flows are based on, which must be the current one.
             respects_file: Refuse if another program has changed the flows file, and keep it
                 readable for Node-RED, which cannot resolve references to secrets.
 
@@ -169,8 +161,8 @@ class Runtime:
             The new revision.
 
         Raises:
-            RefusedError: The flows are wrong, somebody else was faster, or secrets do not open.
-            PlatformError: They cannot be saved; nothing was changed.
+            RefusedError: The flows are invalid or outdated, or credentials cannot be decrypted.
+            PlatformError: The flows cannot be saved; nothing was changed.
         """
         async with self._lock:
             if revision is not None:
@@ -179,7 +171,7 @@ class Runtime:
             return await self._deploy(entries, kind, credentials, references, muted=False)
 
     def check_revision(self, revision: str) -> None:
-        """Raise a `RefusedError` unless a revision is the present one."""
+        """Raise `RefusedError` unless a revision is the current one."""
         if revision != self.revision:
             raise RefusedError(
                 f"The flows have changed since revision {revision}; the current revision is "
@@ -189,7 +181,7 @@ class Runtime:
             )
 
     def _check_file(self) -> set[str]:
-        """Return the references to secrets in the flows file; refuse if its flows are others."""
+        """Return the secret references in the flows file; refuse if it was modified."""
         if not self._files.flows.exists():
             return set()
         entries, secrets = self._read_flows(), self.credentials.copy()
@@ -204,14 +196,11 @@ class Runtime:
         return set(references_in(entries))
 
     async def edit(self, change: Callable[[list[Entry]], list[Entry]]) -> str:
-        """Deploy what a function makes of the present flows, of kind ``flows`` and unlogged.
-
-        Returns:
-            The new revision.
+        """Deploy a function's result, as a quiet ``flows`` deployment; return the revision.
 
         Raises:
-            RefusedError: What the function raises, or what it makes is wrong.
-            PlatformError: It cannot be saved; nothing was changed.
+            RefusedError: The function raises it, or its result is invalid.
+            PlatformError: The flows cannot be saved; nothing was changed.
         """
         async with self._lock:
             return await self._deploy(change(self.entries), "flows", None, muted=True)
@@ -271,10 +260,10 @@ class Runtime:
         self._files.write(self._files.flows, entries)
 
     async def reload(self) -> str:
-        """Read the files again and start everything anew; return the revision.
+        """Reread the files, restart all flows, and return the revision.
 
         Raises:
-            RefusedError: A file is wrong; the flows go on as they were.
+            RefusedError: A file is invalid; the flows keep running unchanged.
         """
         async with self._lock:
             try:
@@ -287,7 +276,7 @@ class Runtime:
             return self.revision
 
     async def set_state(self, state: State) -> None:
-        """Start or stop the flows; harmless when they are so already."""
+        """Start or stop the flows, unless they are already in that state."""
         async with self._lock:
             await asyncio.to_thread(self._files.remember, STATE_KEY, state)
             if state == self.state:
@@ -302,7 +291,6 @@ class Runtime:
 
     @property
     def options(self) -> RunOptions:
-        """How the flows are run."""
         return self._options
 
     @property
@@ -312,7 +300,7 @@ class Runtime:
 
     @property
     def entries(self) -> list[Entry]:
-        """The flows, without credentials; replaced as a whole, never changed."""
+        """The flows, without credentials. The list is replaced, never mutated."""
         return self._flows.entries
 
     @property
@@ -346,7 +334,7 @@ class Runtime:
         return bool(state == "stop")
 
     def _read(self) -> tuple[list[Entry], dict[str, Any], bool, Any]:
-        """Return the flows, their credentials, whether those are in another form, the state."""
+        """Return the flows, the credentials, whether those need saving again, and the state."""
         return self._read_flows(), *self.vault.load(), self._files.remembered(STATE_KEY)
 
     def _read_flows(self) -> list[Entry]:
@@ -361,7 +349,7 @@ class Runtime:
     async def _restart(
         self, kind: DeployKind, *, muted: bool = False, loaded: bool = False
     ) -> None:
-        """Let the run take the present flows; what the kind leaves alone goes on."""
+        """Deploy the current flows to the run; unaffected nodes keep running."""
         what = "flows" if kind == "full" else f"modified {kind}"
         run = self.run
         if not muted:
@@ -370,9 +358,9 @@ class Runtime:
         if run is not None:
             try:
                 deployed = await run.deploy(self._flows.document(self.credentials), kind)
-            except FlowInvalidError:  # found again, and told, when it is begun
+            except FlowInvalidError:  # `_begin` reports it
                 await self._end()
-            except Exception:  # the boundary of the engine: it is reported, and all begun anew
+            except Exception:  # engine boundary: log it and restart everything
                 logger.exception("The deployment failed; restarting all flows")
                 await self._end()
             else:
@@ -420,7 +408,7 @@ class Runtime:
         run, self.run = self.run, None
         if run is not None:
             await run.stop()
-            self._snapshot = run.contexts.snapshot(held=False)  # as Node-RED, it forgets those
+            self._snapshot = run.contexts.snapshot(held=False)  # Node-RED also drops held messages
             self.events.notify("runtime-state", {"state": "stop"})
 
 

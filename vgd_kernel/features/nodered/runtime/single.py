@@ -1,9 +1,8 @@
-"""One flow (tab) of many, as the admin API reads and changes it; ``global`` is what is on no tab.
+"""Reads and edits a single tab for the admin API; ``global`` holds the entries on no tab.
 
-Pure: flows in, flows out. A node without ``x`` and ``y`` is a config node. What Node-RED's
-answers carry of its own bookkeeping (``_users``, ``subflow``) is left out.
-Source: Node-RED, ``getFlow``, ``addFlow``, ``updateFlow`` and ``removeFlow`` of
-``runtime/lib/flows/index.js``.
+All functions are pure. A node without ``x`` and ``y`` is a config node. Node-RED's internal fields
+(``_users``, ``subflow``) are omitted. Source: Node-RED, ``getFlow``, ``addFlow``, ``updateFlow``
+and ``removeFlow`` in ``runtime/lib/flows/index.js``.
 """
 
 from __future__ import annotations
@@ -81,7 +80,7 @@ def _is_config(entry: Entry) -> bool:
 
 
 def _tab(entries: Iterable[Entry], id: str) -> Entry:
-    """Return a tab; one that has nodes and no entry of its own counts too."""
+    """Return a tab, which may be implied by nodes that refer to it."""
     implied: Entry | None = None
     for entry in entries:
         if entry["id"] == id:
@@ -97,15 +96,10 @@ def _tab(entries: Iterable[Entry], id: str) -> Entry:
 
 
 def add_flow(entries: list[Entry], id: str, flow: Mapping[str, Any]) -> list[Entry]:
-    """Return the flows with another one at the end.
-
-    Args:
-        entries: The present flows.
-        id: Of the new tab.
-        flow: Label, nodes, configs and so on, as `read_flow` gives them.
+    """Append a tab with a new ``id``; ``flow`` has the format of `read_flow`.
 
     Raises:
-        RefusedError: It has no nodes, an id is taken, or a tab or subflow stands among its nodes.
+        RefusedError: It has no nodes, an ID is taken, or its nodes include a tab or subflow.
     """
     if not isinstance(flow.get("nodes"), list):
         raise RefusedError("The flow has no nodes; expected an object with a list of nodes.")
@@ -122,11 +116,11 @@ def add_flow(entries: list[Entry], id: str, flow: Mapping[str, Any]) -> list[Ent
 
 
 def change_flow(entries: list[Entry], id: str, flow: Mapping[str, Any]) -> list[Entry]:
-    """Return the flows with one replaced; the new one stands at the end.
+    """Return the flows with one tab replaced and moved to the end.
 
     Raises:
-        NotFoundError: There is no such tab.
-        RefusedError: What is given is no flow.
+        NotFoundError: The tab does not exist.
+        RefusedError: The flow is invalid.
     """
     if id == GLOBAL:
         return _change_global(entries, flow)

@@ -11,28 +11,28 @@ from vgd_kernel.model.registry import Registry
 
 
 class Spreading(Protocol):
-    """See `vgd_kernel.features.nodered.processes`."""
+    """Runs flows in several processes; see `vgd_kernel.features.nodered.processes`."""
 
     async def start(self, document: FlowDocument, registry: Registry, options: RunOptions) -> Run:
         """Start a flow, as `vgd_kernel.engine.start` does."""
 
     async def context(self, query: Any) -> dict[str, Any] | None:
-        """Return the answer to a ``ContextQuery``; None when the context is this process's."""
+        """Run a ``ContextQuery`` in a child; return None if the context is in this process."""
 
     async def readings(self) -> dict[int, dict[str, Any]]:
-        """Return ``process`` and ``run`` of each further process that answers, for metrics."""
+        """Return the ``process`` and ``run`` metrics of each child that responds."""
 
     def numbers(self) -> list[int]:
-        """Return the numbers of the further processes."""
+        """Return the numbers of the child processes."""
 
     def number_of(self, id: str) -> int:
         """Return the number of the process that has a node or scope; 0 for the main one."""
 
     async def inspect(self, number: int, question: str, args: Mapping[str, Any]) -> Any:
-        """Return a further process's answer to a question of the editor, or raise a `FlowError`."""
+        """Return a child's response to an editor request, or raise `FlowError`."""
 
     def hear_debug(self, is_wanted: bool) -> None:
-        """Take note of whether anybody looks at debug messages."""
+        """Set whether any client is viewing debug messages."""
 
     def describe(self) -> dict[str, Any]:
-        """Return the further processes with their tabs, and why tabs stay together; JSON data."""
+        """Return the child processes with their tabs, and why tabs stay together, as JSON."""

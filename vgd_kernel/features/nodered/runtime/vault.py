@@ -1,10 +1,9 @@
-"""Which secret the credentials of a runtime are encrypted with, and the file that holds them.
+"""Encrypts and stores a runtime's credentials, choosing the secret as Node-RED does.
 
-In Node-RED's order: the secret that is set; else the one that the runtime made once and keeps as
-``_credentialSecret`` in ``.config.runtime.json``; else a new one of that kind. Credentials that
-a generated secret closed are closed by the set one from then on. Without encryption they are
-plain JSON. A project has its own secret or none.
-Nothing is written before everything could be read.
+It uses the configured secret, or else one that is generated once and stored as
+``_credentialSecret`` in ``.config.runtime.json``. Once a secret is configured, credentials are
+reencrypted with it. Without encryption they are plain JSON. A project has its own secret or none.
+Nothing is written until everything has been read.
 """
 
 from __future__ import annotations
@@ -36,13 +35,7 @@ class Vault:
     """
 
     def __init__(self, files: RuntimeFiles, secret: str | None, *, encrypted: bool = True) -> None:
-        """Take the files and the secret.
-
-        Args:
-            files: Of the runtime.
-            secret: That is set; None or empty: a generated one.
-            encrypted: False: credentials are kept in plain text.
-        """
+        """An empty ``secret`` selects a generated one; ``encrypted=False`` stores plain text."""
         self._files = files
         self._secret = secret or ""
         self.kind = "disabled" if not encrypted else "user" if self._secret else "system"
@@ -71,7 +64,7 @@ class Vault:
         return self.open(data)
 
     def open(self, data: dict[str, Any]) -> tuple[dict[str, Any], bool]:
-        """Return credentials in plain, and whether they are in another form than they should be.
+        """Return decrypted credentials, and whether they must be saved in another form.
 
         Raises:
             CredentialsError: No known secret decrypts them.
@@ -93,7 +86,7 @@ class Vault:
         )
 
     def save(self, values: dict[str, Any]) -> None:
-        """Write the credentials; no file is made for none at all.
+        """Write the credentials, but do not create a file if there are none.
 
         Raises:
             PlatformError: The file cannot be written.

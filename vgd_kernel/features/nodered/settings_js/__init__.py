@@ -1,7 +1,7 @@
 """Applies Node-RED's ``settings.js`` to ``vgd serve``.
 
-`reading` runs the file once. `translation` turns its data into VGD's settings, and `coverage` names
-what does not apply. `port` puts the guards and static files on the flows' port, with `tls`.
+`reader` runs the file once. `translation` turns its data into VGD's settings, and `coverage` lists
+those that do not apply. `port` puts the guards and static files on the flows' port, with `tls`.
 `contexts` moves the values of a ``--state`` file into the stores of ``contextStorage``.
 """
 

@@ -1,4 +1,4 @@
-"""Which of Node-RED's settings apply, so that none is dropped in silence."""
+"""Reports the Node-RED settings that do not apply, so that none is ignored silently."""
 
 from __future__ import annotations
 

@@ -48,7 +48,7 @@ _STATIC_OPTIONS = {"index", "extensions", "maxAge", "dotfiles"}
 
 
 class PortSettings:
-    """What the file keeps running: Node.js for its functions, and the renewal of certificates.
+    """Applies ``settings.js`` to the port, running its functions and renewing certificates.
 
     Attributes:
         logins: The functions of ``adminAuth``.
@@ -86,7 +86,7 @@ class PortSettings:
             raise GuardError(js.file, ", ".join(self._with_code), error) from None
 
     async def close(self) -> None:
-        """End what runs."""
+        """Stop the certificate renewal and the Node.js process."""
         await cancel_and_wait(self._renewal)
         if self._nodejs is not None:
             await self._nodejs.close()

@@ -29,7 +29,7 @@ logger = logging.getLogger(__name__)
 TIMEOUT_S = 60
 
 CODE = {"$code": True}
-"""What stands for a function among the values."""
+"""The placeholder for a function among the values."""
 
 GUARDS = (
     "httpNodeAuth", "httpAuth", "httpNodeMiddleware", "httpNodeRoot: false", "httpRoot: false",
@@ -49,7 +49,6 @@ class GuardError(FlowError):
     def __init__(
         self, file: Path | None, names: str, cause: object, remedy: str = "Correct that"
     ) -> None:
-        """Say which, why, and what to do."""
         super().__init__(
             f"{file} protects this installation with {names}, which cannot be applied: "
             f"{str(cause).rstrip('.')}. The server was not started. {remedy}, or pass "

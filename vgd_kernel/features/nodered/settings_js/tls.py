@@ -1,4 +1,4 @@
-"""The setting ``https``, which has the options of Node.js's ``https.createServer``."""
+"""Builds a TLS context from the ``https`` setting (Node.js's ``https.createServer`` options)."""
 
 from __future__ import annotations
 

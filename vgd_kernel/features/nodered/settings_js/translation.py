@@ -231,7 +231,7 @@ def function_modules(js: SettingsJs) -> ModuleRules:
 
 
 def user_settings(js: SettingsJs, settings: Settings) -> UserSettings:
-    """Return what Node-RED's runtime must know, and which core nodes must run there."""
+    """Return the settings for Node-RED's runtime, and the core nodes that must run there."""
     by_type = {
         kind: name for name, kinds in NODE_SETTINGS.items() if js.get(name) for kind in kinds
     }

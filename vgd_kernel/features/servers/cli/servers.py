@@ -1,4 +1,4 @@
-"""``vgd servers``: the servers that share the state, and how there come to be more or fewer."""
+"""``vgd servers``: list, add and remove the servers that share state."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Carry out a verb; 1 when changes have to wait."""
+    """Run the verb; return 1 if changes are currently blocked."""
     with server() as client:
         match arguments.verb:
             case "token":

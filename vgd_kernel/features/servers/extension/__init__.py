@@ -1,4 +1,4 @@
-"""Lets a Jupyter server be one of several; a single server imports nothing else of this."""
+"""Lets a Jupyter server join a server group; a single server imports only this module."""
 
 from __future__ import annotations
 
@@ -23,10 +23,9 @@ if TYPE_CHECKING:
 
 
 class SeatKeeper(PlatformManager):
-    """Leaves the platform to a `GroupKeeper` while the state folder has a seat in a group."""
+    """Delegates the platform to a `GroupKeeper` while the state folder belongs to a group."""
 
     def __init__(self, *arguments: Any) -> None:
-        """See `PlatformManager`."""
         super().__init__(*arguments)
         self._group: GroupKeeper | None = None
         self._grouping: asyncio.Task[None] | None = None
@@ -99,7 +98,7 @@ class SeatKeeper(PlatformManager):
             await remove_server(self._group.member, name)
 
     async def dissolve(self, *, force: bool) -> None:
-        """Go on as the only server, with ``force`` also without a majority; see `invite`."""
+        """Continue as the only server; ``force`` needs no majority. Raises as `invite` does."""
         async with self._regrouping:
             await self._open()
             if (group := self._group) is None:

@@ -1,4 +1,4 @@
-"""From one server to several and back, while the platform runs."""
+"""Creates, shrinks and dissolves a server group while the platform runs."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ logger = logging.getLogger("vgd_server.grouping")  # logging configurations name
 
 
 async def begin_group(group: GroupKeeper, platform: Platform) -> None:
-    """Make the platform of a single server that of the leader of a new group.
+    """Make a single server's running platform the leader of a new group.
 
     Raises:
         PlatformError: etcd does not start; the server is as it was.
@@ -51,11 +51,7 @@ async def begin_group(group: GroupKeeper, platform: Platform) -> None:
 
 
 async def remove_server(member: Member, name: str) -> None:
-    """Take another server out of the group.
-
-    Raises:
-        GroupError: There is none of that name, or it is this one.
-    """
+    """Remove another server; raise `GroupError` if it is unknown or is this one."""
     await _require_majority(member)
     servers = {status.name: status for status in member.campaign.roster.all()}
     if name == member.seat.name:
@@ -64,24 +60,24 @@ async def remove_server(member: Member, name: str) -> None:
         raise GroupError(f"Server {name!r} was not found. Available servers: {', '.join(servers)}.")
     _require_state(member)
     await asyncio.to_thread(leaving.remove, member.etcd, servers[name])
-    with contextlib.suppress(TimeoutError):  # so that the list that is asked for next is without it
+    with contextlib.suppress(TimeoutError):  # so that the next listing omits it
         async with asyncio.timeout(member.lease_s):
             while any(each.name == name for each in member.campaign.roster.all()):  # noqa: ASYNC110 - a thread writes it
                 await asyncio.sleep(0.05)
 
 
 async def remove_others(group: GroupKeeper) -> None:
-    """Leave this server as the only one, leading, with all that was committed."""
+    """Remove all other servers, and wait until this one leads with all committed data."""
     member = group.member
     await _require_majority(member)
     _require_state(member)
     present = member.campaign.roster.present(boot_clock())
     others = [s for s in member.campaign.roster.all() if s.name != member.seat.name]
-    for server in sorted(others, key=lambda each: each.name in present):  # who is away goes first
+    for server in sorted(others, key=lambda each: each.name in present):  # unreachable ones first
         await asyncio.to_thread(leaving.remove, member.etcd, server)
     until_s = time.monotonic() + 4 * member.lease_s
     for server in others:  # they learn of it from our etcd, and then close their gates
-        # the gate tells who is there: the roster does not know yet who has just come back
+        # Probe the gate, because the roster may miss a server that has just returned.
         while time.monotonic() < until_s:
             if not await _listens(Address.parse(server.address)):
                 break
@@ -98,7 +94,7 @@ async def remove_others(group: GroupKeeper) -> None:
 
 
 async def take_what_is_here(member: Member) -> None:
-    """Bring the file up to what this server's etcd has, for going on without the others."""
+    """Apply the local etcd member's entries, in order to continue without the others."""
     _require_state(member)
     if member.term is None:
         try:
@@ -108,7 +104,7 @@ async def take_what_is_here(member: Member) -> None:
 
 
 def forget(member: Member) -> None:
-    """Make the state folder of a member that is closed that of a single server."""
+    """Convert a closed member's state folder to that of a single server."""
     for sharing in member.sharings:
         sharing.leave()
     leaving.forget_seat(member.state)
@@ -126,7 +122,7 @@ def retire(member: Member) -> None:
 
 
 async def reaches_majority(member: Member) -> bool:
-    """Tell whether etcd answers now; that is waited for as long as a takeover lasts."""
+    """Return whether etcd responds, waiting up to one takeover period."""
     asked_s = boot_clock()
     while member.campaign.answered_s <= asked_s:
         if boot_clock() > asked_s + member.lease_s and member.campaign.failure:

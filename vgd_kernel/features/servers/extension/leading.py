@@ -1,8 +1,8 @@
-"""The platform of one of several servers: it runs while this one leads.
+"""Runs the platform while this server is the leader, and a read-only standby without one.
 
-While another one leads, requests go to it through a tunnel. While nobody does, a platform that is
-never started answers reads from this server's copy, and refuses writes with the reason.
-A write first waits for the end of an election.
+While another server leads, requests are tunneled to it. Without a leader, a platform that is never
+started serves reads from the local replica. A write waits for the election, and is then rejected
+with the reason.
 """
 
 from __future__ import annotations
@@ -43,24 +43,17 @@ logger = logging.getLogger("vgd_server.leading")  # logging configurations name 
 
 
 class GroupKeeper:
-    """Starts and stops the platform as the lead moves. All calls on one loop.
+    """Starts and stops the platform as leadership changes. Use it on one event loop.
 
     Attributes:
-        member: This server among the others.
-        platform: The one that runs, while this server leads.
+        member: This server's group member.
+        platform: The running platform, while this server leads.
     """
 
     def __init__(
         self, settings: Settings, state: Path, place: ServerPlace, make: Callable[..., Platform]
     ) -> None:
-        """Prepare for a state folder that has a seat.
-
-        Args:
-            settings: Of the server.
-            state: Its state folder.
-            place: Its REST API.
-            make: Opens a platform; takes ``cluster`` and ``sequencer``.
-        """
+        """``place`` is the REST API; ``make`` opens a platform for a cluster and sequencer."""
         self._settings = settings
         self._state = state
         self._make = make
@@ -90,7 +83,7 @@ class GroupKeeper:
         return self._term is not None and self._term is self.member.term
 
     async def run(self) -> None:
-        """Follow the lead; return when the others have removed this server."""
+        """Follow leadership changes until the others remove this server."""
         warming = asyncio.ensure_future(asyncio.to_thread(_import_ahead))
         try:
             while not self.member.campaign.is_removed:
@@ -105,11 +98,11 @@ class GroupKeeper:
             await warming
 
     async def get(self) -> Platform:
-        """Return the platform that answers a request here.
+        """Return the platform that handles a request here.
 
         Raises:
             ElsewhereError: Another server leads.
-            PlatformError: Nobody does, and this server's copy cannot be read.
+            PlatformError: There is no leader, and the local replica cannot be read.
         """
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(PATIENCE * self.member.lease_s):
@@ -134,7 +127,7 @@ class GroupKeeper:
             await asyncio.sleep(ELECTION_POLL_S)
 
     async def until_leading(self, limit_s: float) -> Term:
-        """Wait for a term of this server; TimeoutError when none comes."""
+        """Wait until this server leads, or raise `TimeoutError`."""
         async with asyncio.timeout(limit_s):
             while (term := self.member.term) is None or not term.is_held:
                 await self._news.wait()
@@ -142,7 +135,7 @@ class GroupKeeper:
         return term
 
     def adopt(self, platform: Platform, term: Term) -> None:
-        """Have a platform that runs act only while the term is held."""
+        """Restrict a running platform to acting only while the term is held."""
         platform.servers = self.member.servers
         controller = platform[Deployments].controller
         controller.leading.follow(term, lambda: self._of_all("scheduler"))
@@ -152,7 +145,7 @@ class GroupKeeper:
         self.platform, self._term = platform, term
 
     async def release(self) -> Platform | None:
-        """Return the running platform as that of a single server, if this one has led until now."""
+        """Detach and return the platform for standalone use, if this server is the leader."""
         if self.platform is None or not self.is_leading:
             return None
         platform, self.platform = self.platform, None
@@ -162,7 +155,7 @@ class GroupKeeper:
         return platform
 
     async def close(self) -> None:
-        """Stop the platform, then give up the lead."""
+        """Stop the platform, then resign."""
         try:
             async with self._lock:
                 await self._stop_platforms()
@@ -239,7 +232,7 @@ class GroupKeeper:
         return cluster.scheduler or f"{scheme}://{scheduler}", door
 
     def _of_all(self, field: str) -> list[Any]:
-        """Return a field of the status of each server, the own one first."""
+        """Return a status field of every server, starting with this one."""
         name = self.member.seat.name
         statuses = sorted(self.member.campaign.roster.all(), key=lambda each: each.name != name)
         return list(dict.fromkeys(filter(None, (getattr(each, field) for each in statuses))))

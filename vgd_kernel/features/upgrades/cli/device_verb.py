@@ -58,7 +58,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Do it; the exit code is 1 if the upgrade has ended without reaching every device."""
+    """Run the command; return 1 if the upgrade ended without reaching every device."""
     options = {
         "devices": arguments.devices or None,
         "labels": read_pairs(arguments.on) or None,
