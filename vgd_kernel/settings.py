@@ -130,7 +130,7 @@ class Settings(_FeatureSettings):
         """
         return next((getattr(table, name) for _, table in self if name in vars(table)), None)
 
-    def with_values(self, given: Mapping[str, Mapping[str, Any]]) -> Settings:
+    def with_values(self, overrides: Mapping[str, Mapping[str, Any]]) -> Settings:
         """Return a copy with command-line overrides applied. None values are ignored.
 
         Args:
@@ -140,7 +140,7 @@ class Settings(_FeatureSettings):
             PlatformError: A value is invalid.
         """
         data = self.model_dump(exclude_unset=True)  # what is left at its default stays unset
-        for table, values in given.items():
+        for table, values in overrides.items():
             changes = {key: value for key, value in values.items() if value is not None}
             data.setdefault(table, {}).update(changes)
         return _validated(data)

@@ -145,7 +145,7 @@ class Methods(BaseRun):
     def greet(self): return self._inquire("greet.run")
 """,
     "notebook/canvas.py": """
-def attach(desk): desk.questions.add({"greet.canvas": lambda: "Hello, canvas"})
+def attach(backend): backend.questions.add({"greet.canvas": lambda: "Hello, canvas"})
 """,
 }
 
@@ -154,10 +154,10 @@ import asyncio, json, sys
 import vgd_kernel as vgd
 flow = vgd.Flow("flow")
 heavy = sorted({"dask", "distributed", "httpx", "pandas", "anywidget"} & set(sys.modules))
-from vgd_kernel.notebook.canvas_backend import Desk
+from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.services.inspection import read_only_questions
 flow.add("greet", id="greet") >> flow.add("debug", id="out")
-canvas = asyncio.run(Desk(flow, print).questions.answer("greet.canvas", {}))
+canvas = asyncio.run(CanvasBackend(flow, print).questions.answer("greet.canvas", {}))
 with flow.run() as run:
     messages = run.messages("out")
     run.send("greet", {"payload": "node"})

@@ -98,7 +98,7 @@ _create_comm = comm.create_comm
 
 def end_kernel() -> None:
     store._flush_all()
-    for drawn in list(store._shown):
+    for drawn in list(store._trackers):
         drawn.store.hand_over()
     for memory in (store._sent, drafts._unwritten, notebook._inodes):
         memory.clear()

@@ -298,7 +298,7 @@ def test_a_file_that_lost_its_notebook_is_asked_about_until_the_user_chooses(
     rewrite(file, strip)
     kernel = Kernel(monkeypatch, released, file.name)
     flow = kernel.cell(build, "0")
-    assert flow.canvas.widget._shown.frames()[0]["choices"] == ["cities-2.canvas.json"]
+    assert flow.canvas.widget._frames.frames()[0]["choices"] == ["cities-2.canvas.json"]
     kernel.save()
     with pytest.raises(FlowError, match=r'flow\.edits\.use\("cities-2\.canvas\.json"\)'):
         limit(by_papermill(monkeypatch, file))

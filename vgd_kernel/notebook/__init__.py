@@ -7,7 +7,7 @@ feature. A feature plugs in with these optional modules in its own ``notebook`` 
 - ``run_methods``: a subclass of `BaseRun`, for `LiveRun` and `Deployment`.
 - ``deployment_methods``, ``job_methods``: a subclass of `BaseDeployment` or `BaseJob`.
 - ``commands``: a subclass of `Commands`, for the magic ``%vgd``.
-- ``canvas``: ``attach(desk)``, which adds what the canvas may ask.
+- ``canvas``: ``attach(backend)``, which adds handlers for canvas requests.
 
 These modules are imported together with the class that they extend, so they import heavy parts
 inside their methods. Names such as ``vgd.jobs`` are declared in `Feature.public`.

@@ -132,17 +132,17 @@ def register(shell: Any) -> None:
     manager = getattr(getattr(shell, "kernel", None), "comm_manager", None)
     if manager is None:
         return
-    desks: dict[str, DocumentSession] = {}
+    sessions: dict[str, DocumentSession] = {}
 
     def opened(comm: Comm, message: Mapping[str, Any]) -> None:
         path = str(message["content"]["data"].get("path", "flow"))
-        if path not in desks:
-            desks[path] = DocumentSession(path, renamed)
-        desks[path].open(comm)
+        if path not in sessions:
+            sessions[path] = DocumentSession(path, renamed)
+        sessions[path].open(comm)
 
     def renamed(session: DocumentSession, path: str) -> None:
-        for old in [old for old, known in desks.items() if known is session]:
-            del desks[old]
-        desks[path] = session
+        for old in [old for old, known in sessions.items() if known is session]:
+            del sessions[old]
+        sessions[path] = session
 
     manager.register_target(TARGET, opened)

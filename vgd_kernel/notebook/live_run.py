@@ -133,12 +133,12 @@ class LiveRun(ExtendedRun):
             FlowInvalidError: A node's config is invalid or, with ``strict``, any part of the flow
                 cannot run.
         """
-        kept: BoundedBuffer[Event] = BoundedBuffer(MAX_EVENTS)
+        events: BoundedBuffer[Event] = BoundedBuffer(MAX_EVENTS)
         outcome = JobFlow()
 
         def keep(event: Event) -> None:
             outcome.observe(event)
-            kept.append(event, event.msg if isinstance(event, DebugMessage) else None)
+            events.append(event, event.msg if isinstance(event, DebugMessage) else None)
 
         inspector = inspection or Inspection()
         inspector.retention.policy = (
@@ -410,11 +410,11 @@ class LiveRun(ExtendedRun):
 
     def _tap(self, id: str) -> None:
         if id not in self._tapped:
-            kept = self._tapped[id] = BoundedBuffer(MAX_EVENTS)
+            buffer = self._tapped[id] = BoundedBuffer(MAX_EVENTS)
 
             def take(msg: Message) -> None:
                 copy = as_given(clone(msg))
-                kept.append(copy, copy)
+                buffer.append(copy, copy)
                 self._notify(id, copy)
 
             self._run.tap(id, take)

@@ -52,10 +52,10 @@ class _Chain(OutputMethods):
             if name.startswith("_") or hasattr(type(self), name):
                 return object.__getattribute__(self, name)
             registry = self.flow.registry
-            found = node_methods.type_of(registry, name, chained=True)
-            if found is None:
+            node_type = node_methods.type_of(registry, name, chained=True)
+            if node_type is None:
                 raise node_methods.no_such_method(registry, self, name, chained=True)
-            return node_methods.node_method(self.flow, self._outputs(), name, found, NodeRef)
+            return node_methods.node_method(self.flow, self._outputs(), name, node_type, NodeRef)
 
     def __dir__(self) -> list[str]:
         names = node_methods.method_names(self.flow.registry, type(self), chained=True)

@@ -169,12 +169,12 @@ class FlowRecording(Sequence[Delivery]):
 
     def __repr__(self) -> str:
         state = "recording" if self.running else "recorded"
-        deliveries = self.data
-        nodes = len({each.node for each in deliveries})
-        return f"<FlowRecording of {self.flow.name!r}: {len(deliveries)} steps, {nodes} nodes, {state}>"
+        data = self.data
+        nodes = len({each.node for each in data})
+        return f"<FlowRecording of {self.flow.name!r}: {len(data)} steps, {nodes} nodes, {state}>"
 
     def _repr_html_(self) -> str:
-        deliveries = self.data
+        data = self.data
         rows = (
             (
                 step,
@@ -183,12 +183,12 @@ class FlowRecording(Sequence[Delivery]):
                 label_of(self.flow, each.node),
                 each.msg.get("payload", ""),
             )
-            for step, each in enumerate(deliveries[:MAX_ROWS], 1)
+            for step, each in enumerate(data[:MAX_ROWS], 1)
         )
-        about = f"first {MAX_ROWS} of {len(deliveries):,} steps; at(step) returns the state after a step"
+        about = f"first {MAX_ROWS} of {len(data):,} steps; at(step) returns the state after a step"
         return card(
             f"recording of {self.flow.name}",
-            about=about if len(deliveries) > MAX_ROWS else f"{len(deliveries)} steps",
+            about=about if len(data) > MAX_ROWS else f"{len(data)} steps",
             columns=("step", "time", "from", "to", "payload"),
             rows=rows,
         )

@@ -7,7 +7,7 @@ import dataclasses
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any
 
 from vgd_kernel.features.community.flat_flow import CORE_CONFIGS, CORE_PACKAGE
@@ -86,7 +86,7 @@ class Delivery:
         parts: Counts what the current process has sent for it; see `engine.delivery.part_ids`.
     """
 
-    seat: HostedNode
+    hosted: HostedNode
     msg: Message
     acknowledged: asyncio.Future[None]
     is_sent: bool = False
@@ -108,7 +108,7 @@ class Culprit:
 
     kind: str
     name: str
-    node: str = field(default="", compare=False)
+    node: str = dataclasses.field(default="", compare=False)
     """The node that was processing an input."""
 
 
@@ -172,47 +172,47 @@ class HostedNodes:
 
     def admitted(self) -> dict[str, HostedNode]:
         """Return those that are not banned, by id."""
-        return {id: seat for id, seat in self.by_id.items() if not seat.is_banned}
+        return {id: hosted for id, hosted in self.by_id.items() if not hosted.is_banned}
 
     def of(self, node: str = "", package: str = "") -> list[HostedNode]:
         """Return a node, or without one the nodes of a package."""
         if node in self.by_id:
             return [self.by_id[node]]
-        return [seat for seat in self.by_id.values() if seat.package == package]
+        return [hosted for hosted in self.by_id.values() if hosted.package == package]
 
     def notice(self, fill: StatusFill = "", text: str = "") -> None:
         """Show on all nodes why they are waiting for Node.js. Without arguments, clear it."""
-        seats = [seat for seat in self.by_id.values() if not seat.failure]
-        seats = [seat for seat in seats if isinstance(seat.node, Guest)] or seats
-        for seat in seats:
-            if text or seat in self._noticed:
-                seat.ctx.status(fill, "ring" if text else "", text)
-        self._noticed = seats if text else []
+        nodes = [hosted for hosted in self.by_id.values() if not hosted.failure]
+        nodes = [hosted for hosted in nodes if isinstance(hosted.node, Guest)] or nodes
+        for hosted in nodes:
+            if text or hosted in self._noticed:
+                hosted.ctx.status(fill, "ring" if text else "", text)
+        self._noticed = nodes if text else []
 
-    def show(self, seat: HostedNode, reason: str) -> None:
+    def show(self, hosted: HostedNode, reason: str) -> None:
         """Show an error on a node, and for a config node also on the nodes that use it."""
-        seat.ctx.error(reason)
-        seat.ctx.status("red", "ring", reason)
-        if seat.is_config:
-            entries, name = self._view.entries(), seat.ctx.name or seat.ctx.node_type
+        hosted.ctx.error(reason)
+        hosted.ctx.status("red", "ring", reason)
+        if hosted.is_config:
+            entries, name = self._view.entries(), hosted.ctx.name or hosted.ctx.node_type
             for id, user in self.by_id.items():
-                if user is not seat and seat.ctx.id in strings_in(entries.get(id)):
+                if user is not hosted and hosted.ctx.id in strings_in(entries.get(id)):
                     user.ctx.status("red", "ring", f"{name}: {reason}")
 
-    def ban(self, seats: Iterable[HostedNode], reason: str) -> None:
+    def ban(self, nodes: Iterable[HostedNode], reason: str) -> None:
         """Disable nodes until they are restarted."""
-        for seat in seats:
-            if not seat.is_banned:
-                seat.is_banned = True
-                self._fail(seat, reason)
+        for hosted in nodes:
+            if not hosted.is_banned:
+                hosted.is_banned = True
+                self._fail(hosted, reason)
 
-    def _fail(self, seat: HostedNode, reason: str) -> None:
-        if seat.failure != reason:
-            seat.failure = reason
-            self._view.report_loaded(seat.ctx.id, reason)
-            self.show(seat, reason)
+    def _fail(self, hosted: HostedNode, reason: str) -> None:
+        if hosted.failure != reason:
+            hosted.failure = reason
+            self._view.report_loaded(hosted.ctx.id, reason)
+            self.show(hosted, reason)
         for delivery in self.deliveries.values():
-            if delivery.seat is seat:
+            if delivery.hosted is hosted:
                 delivery.give_up(reason)
 
     def started(self, failures: Mapping[str, str], unmet: Mapping[str, str]) -> None:
@@ -223,18 +223,18 @@ class HostedNodes:
             unmet: The unmet Node.js or Node-RED version requirements, by package name.
         """
         entries = self._view.entries()
-        for id, seat in self.admitted().items():
-            if not seat.is_ready or seat.failure or id in failures:
-                seat.is_ready = True
-                self._started(seat, entries[id], failures.get(id, ""))
-                if id not in failures and (need := unmet.get(seat.package)):
-                    seat.ctx.log(f"{need}; it may not work.", level="warn")
+        for id, hosted in self.admitted().items():
+            if not hosted.is_ready or hosted.failure or id in failures:
+                hosted.is_ready = True
+                self._started(hosted, entries[id], failures.get(id, ""))
+                if id not in failures and (need := unmet.get(hosted.package)):
+                    hosted.ctx.log(f"{need}; it may not work.", level="warn")
         for id in failures.keys() - self.by_id.keys():
             self._view.log("error", f'The config node "{id}" in Node.js: {failures[id]}')
 
-    def _started(self, seat: HostedNode, entry: Entry, failure: str) -> None:
+    def _started(self, hosted: HostedNode, entry: Entry, failure: str) -> None:
         present = entry.get("credentials") or {}
-        guest = seat.node if isinstance(seat.node, Guest) else None
+        guest = hosted.node if isinstance(hosted.node, Guest) else None
         absent = (
             [name for name in guest.credential_fields if not present.get(name)] if guest else []
         )
@@ -242,14 +242,14 @@ class HostedNodes:
         unreachable = self._unreachable_config(guest, entry) if guest else ""
         if failure:
             advice = unreachable or (advice if absent else "")
-            self._fail(seat, f"{failure.rstrip('.')}. {advice}".strip())
+            self._fail(hosted, f"{failure.rstrip('.')}. {advice}".strip())
             return
-        if seat.failure:
-            seat.failure = ""
-            seat.ctx.status()
-        self._view.report_loaded(seat.ctx.id)
+        if hosted.failure:
+            hosted.failure = ""
+            hosted.ctx.status()
+        self._view.report_loaded(hosted.ctx.id)
         if unreachable or (guest and set(absent).intersection(guest.needed_credentials)):
-            self.show(seat, unreachable or advice)
+            self.show(hosted, unreachable or advice)
 
     def _unreachable_config(self, guest: Guest, entry: Entry) -> str:
         """Return an error if a node uses a config node that Node.js does not have."""
@@ -268,24 +268,28 @@ class HostedNodes:
         """Fail the message, or disable the nodes, that crashed a process."""
         reason = f"Node.js {ending.reason}"
         guilty = suspect if is_guilty else None
-        seats = self.of(**{guilty.kind: guilty.name}) if guilty and guilty.kind != "input" else []
+        nodes = self.of(**{guilty.kind: guilty.name}) if guilty and guilty.kind != "input" else []
         for number, delivery in self.deliveries.items():
             delivery.ends += delivery.is_sent and suspect is None
             is_cause = guilty is not None and guilty == Culprit("input", str(number))
             if is_cause or delivery.ends >= MAX_EXITS:
-                seat = self.by_id.get(guilty.node if guilty and is_cause else "", delivery.seat)
-                seat.ctx.status("red", "ring", reason)
-                who = "this node" if seat is delivery.seat else f'"{seat.ctx.name or seat.ctx.id}"'
+                hosted = self.by_id.get(guilty.node if guilty and is_cause else "", delivery.hosted)
+                hosted.ctx.status("red", "ring", reason)
+                who = (
+                    "this node"
+                    if hosted is delivery.hosted
+                    else f'"{hosted.ctx.name or hosted.ctx.id}"'
+                )
                 delivery.give_up(
                     f"{reason} while {who} was processing the message, so the message failed."
                 )
-                seat.hangs += is_cause and ending.is_hung
-                seats += [seat] if seat.hangs >= MAX_HANGS else []
+                hosted.hangs += is_cause and ending.is_hung
+                nodes += [hosted] if hosted.hangs >= MAX_HANGS else []
         advice = (
             " If it just needs more time, increase VGD_NODE_SILENCE_S." if ending.is_hung else ""
         )
         self.ban(
-            seats,
+            nodes,
             f"{reason} in the code of this node or its package. The node is disabled until it is "
             f"changed or the flow is restarted.{advice}",
         )

@@ -86,20 +86,20 @@ class NodeRedSidecar:
 
     def admit(self, node: Node | None, ctx: PlatformContext) -> Receive | None:
         """Register a starting node. It is deployed to Node.js in `changed`."""
-        seat = self._hosted.by_id[ctx.id] = HostedNode(node, ctx, next(self._numbers))
-        ctx.on_close(partial(self._dismiss, seat))
-        ctx.on_room(partial(self._on_room, seat))
+        hosted = self._hosted.by_id[ctx.id] = HostedNode(node, ctx, next(self._numbers))
+        ctx.on_close(partial(self._dismiss, hosted))
+        ctx.on_room(partial(self._on_room, hosted))
         if isinstance(node, Guest):
             ctx.offer("admin", self.ask_admin)
         self._view.report_loading(ctx.id, "waiting for Node.js")
 
         async def receive(msg: Message) -> None:
-            if seat.failure:
-                raise FlowError(seat.failure)
+            if hosted.failure:
+                raise FlowError(hosted.failure)
             number = next(self._numbers)
-            delivery = self._deliveries[number] = Delivery(seat, msg, self._loop.create_future())
+            delivery = self._deliveries[number] = Delivery(hosted, msg, self._loop.create_future())
             try:
-                if seat.is_ready:
+                if hosted.is_ready:
                     self._send(number, delivery)
                 await delivery.acknowledged
             finally:
@@ -107,7 +107,7 @@ class NodeRedSidecar:
                 if self._full:
                     self._regulate()
 
-        return None if seat.is_config else receive
+        return None if hosted.is_config else receive
 
     def changed(self) -> None:
         """Synchronize Node.js with the run's current nodes."""
@@ -161,9 +161,9 @@ class NodeRedSidecar:
         """Wait until Node.js has started its nodes, or has failed to."""
         await self._deployed.wait()
 
-    def _dismiss(self, seat: HostedNode) -> None:
-        del self._hosted.by_id[seat.ctx.id]
-        self._on_room(seat, True)
+    def _dismiss(self, hosted: HostedNode) -> None:
+        del self._hosted.by_id[hosted.ctx.id]
+        self._on_room(hosted, True)
 
     # Process lifecycle
 
@@ -260,9 +260,9 @@ class NodeRedSidecar:
 
         It used to be the user directory, and still is for flows whose files exist only there.
         """
-        folder, seats = self._view.folder(), self._hosted.by_id
-        entries = [(seats[id], entry) for id, entry in self._view.entries().items() if id in seats]
-        guests = [entry for seat, entry in entries if isinstance(seat.node, Guest)]
+        folder, nodes = self._view.folder(), self._hosted.by_id
+        entries = [(nodes[id], entry) for id, entry in self._view.entries().items() if id in nodes]
+        guests = [entry for hosted, entry in entries if isinstance(hosted.node, Guest)]
         paths = list(quoted_paths(json.dumps(guests, ensure_ascii=False)))
         if folder is not NO_FOLDER:
             if not folder.path.is_dir():
@@ -281,8 +281,8 @@ class NodeRedSidecar:
         return None
 
     def _hold_messages(self) -> None:
-        for seat in self._hosted.by_id.values():
-            seat.is_ready = False
+        for hosted in self._hosted.by_id.values():
+            hosted.is_ready = False
 
     async def _leave(self, process: NodeProcess) -> None:
         self._is_leaving = True
@@ -291,8 +291,8 @@ class NodeRedSidecar:
         await process.stop(CLOSE_S)
 
     def _deploy(self, process: NodeProcess) -> None:
-        seats = self._hosted.admitted()
-        names = {seat.package for seat in seats.values()}
+        nodes = self._hosted.admitted()
+        names = {hosted.package for hosted in nodes.values()}
         standing = self._standing()
         required = self._catalogue.needed(names) | standing
         needed = {k: v for k, v in required.items() if k in names or v not in self._left_out}
@@ -302,7 +302,7 @@ class NodeRedSidecar:
             return
         process.silence_s = LOADING * self._silence_s
         self._loaded |= needed
-        marks = {id: seat.mark() for id, seat in seats.items()}
+        marks = {id: hosted.mark() for id, hosted in nodes.items()}
         entries, credentials = flat_flow(self._view, marks)
         written = [
             {k: v for k, v in e.items() if k != "credentials"} for e in self._view.document()
@@ -314,7 +314,7 @@ class NodeRedSidecar:
         surroundings = {"document": written, "moduleFolder": limits.module_folder}
         process.tell("deploy", self._deployment, entries, credentials, sources, surroundings)
         process.read(True)
-        if not seats and not standing:
+        if not nodes and not standing:
             self._is_leaving = True
             self._view.spawn(self._leave(process))
 
@@ -343,7 +343,7 @@ class NodeRedSidecar:
     def _on_send(self, reports: Reports, id: str, port: int, cause: int, msg: Message) -> None:
         delivery = self._deliveries.get(cause)
         if delivery is not None and not delivery.acknowledged.cancelled():
-            if delivery.seat.ctx.id == id:
+            if delivery.hosted.ctx.id == id:
                 self._view.resume_parts(id, delivery.msg, delivery.parts)
         elif cause and self._watching and self._watching.is_durable:
             return  # the node has stopped, and its successor gets the input again
@@ -355,19 +355,19 @@ class NodeRedSidecar:
                 delivery.acknowledged.set_result(None)
 
     def _on_uncaught(self, node: str, package: str, text: str, stack: str) -> None:
-        seats = self._hosted.of(node, package or package_in(stack, self._loaded.values()))
-        for seat in seats:
-            self._hosted.show(seat, text)
-        if not seats:
+        nodes = self._hosted.of(node, package or package_in(stack, self._loaded.values()))
+        for hosted in nodes:
+            self._hosted.show(hosted, text)
+        if not nodes:
             self._view.log("error", f"Uncaught exception in Node.js: {stack or text}")
 
     def _claim_early(self) -> None:
-        seats = self._hosted.admitted()
-        for claim in early_claims(e for id, e in self._view.entries().items() if id in seats):
+        nodes = self._hosted.admitted()
+        for claim in early_claims(e for id, e in self._view.entries().items() if id in nodes):
             self._on_claim(claim, "")
 
     def _on_claim(self, claim: list[Any], package: str) -> None:
-        seats = self._hosted.of(package=package) if package else list(self._hosted.by_id.values())
+        nodes = self._hosted.of(package=package) if package else list(self._hosted.by_id.values())
         try:
             server = self._view.services().get(HttpServer)
             if server is None and claim[0] not in ("only", "admin"):
@@ -375,14 +375,14 @@ class NodeRedSidecar:
             if server is not None and self._runtime_dir is not None:
                 self._runtime_dir.claim(claim, server)
         except VgdError as error:
-            for seat in seats:
-                self._hosted.show(seat, str(error))
-            if not seats:
+            for hosted in nodes:
+                self._hosted.show(hosted, str(error))
+            if not nodes:
                 self._view.log("error", f"{package or 'Node.js'}: {error}")
 
     def _context(self, id: str) -> PlatformContext | None:
-        seat = self._hosted.by_id.get(id)
-        return self._view.context(id) if seat is None else seat.ctx
+        hosted = self._hosted.by_id.get(id)
+        return self._view.context(id) if hosted is None else hosted.ctx
 
     # messages
 
@@ -394,16 +394,16 @@ class NodeRedSidecar:
         if self._is_watch_due:
             self._send_watching()
         delivery.is_sent, delivery.parts = True, {}
-        self._view.resume_parts(delivery.seat.ctx.id, delivery.msg, delivery.parts)
+        self._view.resume_parts(delivery.hosted.ctx.id, delivery.msg, delivery.parts)
         try:
-            self._tell("input", number, delivery.seat.ctx.id, with_live_parts(delivery.msg))
+            self._tell("input", number, delivery.hosted.ctx.id, with_live_parts(delivery.msg))
         except FlowError as error:
             delivery.acknowledged.set_exception(error)
         if self._full:
             self._regulate()
 
-    def _on_room(self, seat: HostedNode, has_room: bool) -> None:
-        (self._full.discard if has_room else self._full.add)(seat)
+    def _on_room(self, hosted: HostedNode, has_room: bool) -> None:
+        (self._full.discard if has_room else self._full.add)(hosted)
         self._regulate()
 
     def _regulate(self) -> None:

@@ -1,7 +1,7 @@
 """Writes canvas changes into the source code of the flow's cell.
 
 Simple changes are edited in place, so comments and layout are preserved. Each result is verified by
-replaying it (`cell_reading`). If that fails, values are computed or there are many changes, one
+replaying it (`cell_replay`). If that fails, values are computed or there are many changes, one
 line that loads the flow from a file is added after the code that builds it.
 """
 

@@ -6,7 +6,7 @@ add an *origin* to the metadata of each execute request, under ``vgd``:
 - ``notebook``: an excerpt of the notebook as the front end has it, saved or not.
 - ``path``: its current path; from a page, relative to ``root``.
 - ``keepsDirectory``: true if the user chose the kernel's working directory (``papermill --cwd``).
-- ``session``, ``page``, ``received``: only from a page; see `page`.
+- ``session``, ``page``, ``received``: only from a page; see `store`.
 
 With other front ends, the kernel finds the file through its environment or its parent process.
 """

@@ -61,7 +61,7 @@ _QUIET_S, _LATEST_S = 0.3, 2.0
 _OUTPUT_QUIET_S, _OUTPUT_LATEST_S = 1.0, 30.0
 """The notebook's output is refreshed less often, because it is as large as the flow."""
 
-_shown: WeakSet[EditTracker] = WeakSet()
+_trackers: WeakSet[EditTracker] = WeakSet()
 """The flows of this kernel whose edits are stored."""
 
 _created: Counter[tuple[str, str]] = Counter()
@@ -108,7 +108,7 @@ class EditStore:
     def read(self) -> Sheet:
         """Return the flow's edits; an empty sheet when it has none, or they are unclear."""
         self._take_over()
-        _shown.add(self._tracker)
+        _trackers.add(self._tracker)
         _watch_cells()
         flow = replace(self._claimant(), unsaved=self._unsaved_records())
         contents, ownership = self._look_up(flow)
@@ -120,7 +120,7 @@ class EditStore:
         self.record = replace(ownership.record, anchor=flow.anchor(contents))
         if self.record != ownership.record and self.record.sheet.edits:
             self.record = replace(self.record, revision=self.record.revision + 1)
-        for other in list(_shown):  # the same flow under its former name
+        for other in list(_trackers):  # the same flow under its former name
             if other.flow.name != flow.name and other.store.record.key == self.record.key:
                 other.store.hand_over()
         if ownership.warning:
@@ -132,7 +132,7 @@ class EditStore:
     def _same_name(self) -> list[EditTracker]:
         name = self._tracker.flow.name
         return [
-            each for each in list(_shown) if each is not self._tracker and each.flow.name == name
+            each for each in list(_trackers) if each is not self._tracker and each.flow.name == name
         ]
 
     def _take_over(self) -> None:
@@ -235,7 +235,7 @@ class EditStore:
         if not self.error:
             self.record = ownership.record
             self._tracker.rejoin(ownership.record.sheet)
-            self.soon()
+            self.schedule_save()
 
     # Unclear ownership
 
@@ -276,7 +276,7 @@ class EditStore:
     def forget(self) -> None:
         """Note that the user has decided which edits the flow has."""
         self.question, self.choices = "", {}
-        self.soon()
+        self.schedule_save()
 
     def after_cell(self, result: Any) -> None:
         """Follow a renamed notebook or a reloaded page, and report unclear edits once.
@@ -323,9 +323,9 @@ class EditStore:
         self._replaced = True
         self._save_timer.clear()
         self._output_timer.clear()
-        _shown.discard(self._tracker)
+        _trackers.discard(self._tracker)
 
-    def soon(self) -> None:
+    def schedule_save(self) -> None:
         """Schedule a save after a canvas change."""
         self._changed = True
         self._save_timer.set()
@@ -434,13 +434,13 @@ def _warn(text: str) -> None:
 
 def _settle_all(result: Any = None) -> None:
     """Bring all flows up to date between two cells."""
-    for tracker in list(_shown):
+    for tracker in list(_trackers):
         tracker.settle()
         tracker.store.after_cell(result)
 
 
 def _flush_all() -> None:
-    for tracker in list(_shown):
+    for tracker in list(_trackers):
         tracker.store.flush()
 
 

@@ -408,7 +408,7 @@ class EditTracker:
             if id in self.code:
                 passed.discard(state_of(self.code.entry(id)))
             self.edits[id] = replace(edit, passed=frozenset(passed))
-        self.store.soon()
+        self.store.schedule_save()
 
     def shown(self) -> None:
         """Connect to the flow's newly created canvas."""

@@ -310,14 +310,14 @@ async def test_the_data_panel_asks_for_slices(monkeypatch):
 
 def test_run_reuses_a_query_until_a_step_or_a_file_changes():
     flow = sales()
-    desk = CanvasBackend(flow, lambda frame: None)
-    flow.serve(desk)
+    backend = CanvasBackend(flow, lambda frame: None)
+    flow.serve(backend)
 
     def press_run():
-        desk.command({"command": "run"})
+        backend.command({"command": "run"})
         assert flow.live.wait(120)
         assert statuses(flow.live)["keep"] == IN_QUERY
-        return "sum" in desk.freshness.state()[1], flow.live.values()[0]["m"].sum() / KEPT[
+        return "sum" in backend.freshness.state()[1], flow.live.values()[0]["m"].sum() / KEPT[
             "n"
         ].sum()
 

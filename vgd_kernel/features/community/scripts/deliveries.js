@@ -4,11 +4,11 @@
 //
 // A node signals completion with `done`. Old nodes lack it, and some never call it. For those, a
 // hop ends when the message is sent on or after a timeout.
-'use strict';
-const blame = require('./blame');
-const core = require('./core');
-const lateWork = require('./late-work');
-const nextTurn = require('./turns');
+"use strict";
+const blame = require("./blame");
+const core = require("./core");
+const lateWork = require("./late-work");
+const nextTurn = require("./turns");
 
 /** How long a node that takes `done` may keep a message before it counts as stored there. */
 const PATIENCE_MS = 30000;
@@ -16,7 +16,7 @@ const PATIENCE_MS = 30000;
 const GRACE_MS = 1000;
 const SWEEP_MS = 250;
 /** The most open hops that are searched for the ID of a cloned message. */
-const MOST_SEARCHED = 200;
+const MAX_SEARCHED = 200;
 
 const waitedFor = new Set();
 let sweeper;
@@ -26,26 +26,29 @@ let openCount = 0;
 function ignoresDone(handler) {
   const source = String(handler);
   const name = /^[\w\s]*\(\s*\w+\s*,\s*\w+\s*,\s*(\w+)\s*\)/.exec(source)?.[1];
-  if (!name || /\b(arguments|eval)\b|\[native code\]/.test(source)) return false;
-  return source.match(new RegExp(`\\b${name}\\b`, 'g')).length === 1;
+  if (!name || /\b(arguments|eval)\b|\[native code\]/.test(source))
+    return false;
+  return source.match(new RegExp(`\\b${name}\\b`, "g")).length === 1;
 }
 
 function sweep() {
   const now = performance.now();
-  for (const hands of waitedFor) {
-    if (core.isDelaying(hands.node)) continue;
-    for (const hop of hands.open.values()) {
-      if ((hop.untilMs ||= now + hop.limitMs) > now || lateWork.isPending(hop)) continue;
-      hands.callsDone ??= false;
+  for (const tracker of waitedFor) {
+    if (core.isDelaying(tracker.node)) continue;
+    for (const hop of tracker.open.values()) {
+      if ((hop.untilMs ||= now + hop.limitMs) > now || lateWork.isPending(hop))
+        continue;
+      tracker.callsDone ??= false;
       hop.end();
     }
-    if (!hands.open.size) waitedFor.delete(hands);
+    if (!tracker.open.size) waitedFor.delete(tracker);
   }
   sweeper = waitedFor.size ? sweeper.refresh() : undefined;
 }
 
-const end = hop => hop.end();
-const endAfterWork = hop => (hop.msg && lateWork.isPending(hop) ? hop.waitFor(1) : hop.end());
+const end = (hop) => hop.end();
+const endAfterWork = (hop) =>
+  hop.msg && lateWork.isPending(hop) ? hop.waitFor(1) : hop.end();
 
 /** One message at one node. It also owns the async work that its handler starts (./blame.js). */
 class Hop {
@@ -55,10 +58,10 @@ class Hop {
   untilMs = 0;
 
   /** `delivery`: `{number, open, acknowledge}` of the message from Python that has led to it. */
-  constructor(hands, msg, delivery) {
-    this.hands = hands;
-    this.node = hands.id;
-    this.package = hands.package;
+  constructor(tracker, msg, delivery) {
+    this.tracker = tracker;
+    this.node = tracker.id;
+    this.package = tracker.package;
     this.msg = msg;
     this.delivery = delivery;
     openCount++;
@@ -66,32 +69,36 @@ class Hop {
   }
 
   fail(error) {
-    return this.msg !== undefined && (this.hands.node.error(error, this.msg), true);
+    return (
+      this.msg !== undefined && (this.tracker.node.error(error, this.msg), true)
+    );
   }
 
   waitFor(ms) {
-    const { open } = this.hands;
-    if (!this.key) open.set((this.key = open.has(this.msg) ? this : this.msg), this);
+    const { open } = this.tracker;
+    if (!this.key)
+      open.set((this.key = open.has(this.msg) ? this : this.msg), this);
     this.limitMs = ms;
     this.untilMs = 0;
     if (ms === 0) nextTurn(endAfterWork, this);
     else if (ms !== Infinity) {
-      waitedFor.add(this.hands);
+      waitedFor.add(this.tracker);
       sweeper ??= setTimeout(sweep, SWEEP_MS).unref();
     }
   }
 
   end() {
     if (this.msg === undefined) return;
-    if (this.key) this.hands.open.delete(this.key);
+    if (this.key) this.tracker.open.delete(this.key);
     this.msg = this.key = undefined;
     openCount--;
-    if (this.delivery && --this.delivery.open === 0) this.delivery.acknowledge();
+    if (this.delivery && --this.delivery.open === 0)
+      this.delivery.acknowledge();
   }
 }
 
 /** The open hops of one node. */
-class Hands {
+class HopTracker {
   open = new Map();
   callsDone = undefined;
   #isExamined = false;
@@ -111,12 +118,16 @@ class Hands {
   returned(hop) {
     const { node } = this;
     if (hop.key) return; // it is done already, and waits only for late work
-    if (this.isCore) return hop.waitFor(core.patienceMs(node, this.callsDone, PATIENCE_MS));
-    if (!this.#isExamined && ignoresDone(node._inputCallback)) this.callsDone = false;
+    if (this.isCore)
+      return hop.waitFor(core.patienceMs(node, this.callsDone, PATIENCE_MS));
+    if (!this.#isExamined && ignoresDone(node._inputCallback))
+      this.callsDone = false;
     this.#isExamined = true;
     const { expectsDone } = this;
-    if (expectsDone && (this.callsDone || !hop.hasSent)) hop.waitFor(PATIENCE_MS);
-    else if (expectsDone || (!hop.hasSent && node._wireCount)) hop.waitFor(GRACE_MS);
+    if (expectsDone && (this.callsDone || !hop.hasSent))
+      hop.waitFor(PATIENCE_MS);
+    else if (expectsDone || (!hop.hasSent && node._wireCount))
+      hop.waitFor(GRACE_MS);
     else if (lateWork.isOn()) hop.waitFor(0);
     else hop.end();
   }
@@ -124,13 +135,14 @@ class Hands {
   /** The parts of a sequence may share an ID, so prefer the same object, then the oldest hop. */
   #find(msg, mayBeNew) {
     const owner = blame.owner();
-    const own = owner.hands === this && owner.msg !== undefined ? owner : undefined;
+    const own =
+      owner.tracker === this && owner.msg !== undefined ? owner : undefined;
     if (own?.msg === msg) return own;
     const same = this.open.get(msg);
     if (same) return same;
     const id = msg?._msgid;
     if (own && own.msg._msgid === id) return own;
-    let left = id ? MOST_SEARCHED : 0;
+    let left = id ? MAX_SEARCHED : 0;
     for (const hop of this.open.values()) {
       if (!left--) break;
       if (hop.msg._msgid === id) return hop;
@@ -156,8 +168,12 @@ class Hands {
 
   /** `isRepeated`: its successor gets the messages too, so Python must recognize late results. */
   close(isRepeated) {
-    this.open.forEach(isRepeated ? hop => hop.waitFor(Math.min(hop.limitMs, PATIENCE_MS)) : end);
+    this.open.forEach(
+      isRepeated
+        ? (hop) => hop.waitFor(Math.min(hop.limitMs, PATIENCE_MS))
+        : end,
+    );
   }
 }
 
-module.exports = { Hands, Hop, openCount: () => openCount };
+module.exports = { HopTracker, Hop, openCount: () => openCount };

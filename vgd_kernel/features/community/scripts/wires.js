@@ -4,24 +4,24 @@
 // a message for a Python node, which has a *stand-in* here, is sent to Python. For other messages,
 // Python gets counts, and copies if the port is watched. In *step* mode every wire goes through
 // Python, for its breakpoints, hooks, traces and checkpoints.
-'use strict';
-const blame = require('./blame');
-const border = require('../../../services/nodejs/scripts/border');
-const codec = require('../../../services/nodejs/scripts/codec');
-const contexts = require('./contexts');
-const core = require('./core');
-const nextTurn = require('./turns');
-const web = require('./web');
-const { Hands, Hop, openCount } = require('./deliveries');
+"use strict";
+const blame = require("./blame");
+const border = require("../../../services/nodejs/scripts/border");
+const codec = require("../../../services/nodejs/scripts/codec");
+const contexts = require("./contexts");
+const core = require("./core");
+const nextTurn = require("./turns");
+const web = require("./web");
+const { HopTracker, Hop, openCount } = require("./deliveries");
 
 /** The detail that Python requests for a port besides counts; see `Interest` in Python. */
 const [SAMPLES, COPIES, STEPS] = [1, 2, 3];
 /** Samples of a port in each report; after these, the last message of each turn. */
-const MOST_SAMPLES = 100;
-const GIVEN_KEY = '__vgd_given__';
-const SEAT = Symbol('seat');
+const MAX_SAMPLES = 100;
+const GIVEN_KEY = "__vgd_given__";
+const WIRED = Symbol("wired");
 
-const seats = new Map();
+const wiredNodes = new Map();
 const uncounted = new Set();
 const statuses = new Map();
 /** Names of the hooks that packages have added. */
@@ -34,12 +34,13 @@ let cause;
 let inHooks = 0;
 let ownReceive;
 
-const isPythons = value => value instanceof codec.PythonObject;
+const isPythons = (value) => value instanceof codec.PythonObject;
 
 /** A message for Python, whose request is data there. */
 function outgoing(msg) {
   const plain = web.outgoing(msg);
-  if (plain !== msg && plain.res) requests.set(plain.res, { req: msg.req, res: msg.res });
+  if (plain !== msg && plain.res)
+    requests.set(plain.res, { req: msg.req, res: msg.res });
   return plain;
 }
 
@@ -63,9 +64,9 @@ function tellStatuses(tell) {
   for (const [id, describe] of statuses) {
     statuses.delete(id);
     try {
-      tell('status', id, ...describe());
+      tell("status", id, ...describe());
     } catch (error) {
-      tell('log', id, 'error', blame.textOf(error));
+      tell("log", id, "error", blame.textOf(error));
     }
   }
 }
@@ -75,8 +76,8 @@ function report() {
   tellStatuses(border.tellLater);
   if (!uncounted.size) return;
   border.tellLater(
-    'counts',
-    Array.from(uncounted, port => port.report())
+    "counts",
+    Array.from(uncounted, (port) => port.report()),
   );
   uncounted.clear();
 }
@@ -85,7 +86,7 @@ function tellAcknowledged() {
   report();
   if (watching.isDurable) contexts.saveChanged();
   else contexts.writeJournal();
-  border.tell('ack', acknowledged.splice(0));
+  border.tell("ack", acknowledged.splice(0));
 }
 
 function acknowledge() {
@@ -112,7 +113,7 @@ class Port {
       if (uncounted.add(this).size === 1) border.beforeLateFlush(report);
     }
     if (this.level < SAMPLES) return;
-    if (this.level >= COPIES || (!this.#last && this.#samples++ < MOST_SAMPLES))
+    if (this.level >= COPIES || (!this.#last && this.#samples++ < MAX_SAMPLES))
       return this.#show(msg);
     if (!this.#last) nextTurn(() => this.#show(this.#last)); // before the message is delivered
     this.#last = msg;
@@ -121,7 +122,7 @@ class Port {
   #show(msg) {
     this.#last = undefined;
     try {
-      border.tell('seen', this.id, this.number, this.#count, outgoing(msg));
+      border.tell("seen", this.id, this.number, this.#count, outgoing(msg));
       this.#count = 0;
     } catch {
       // it is only counted
@@ -137,7 +138,7 @@ class Port {
 }
 
 /** The wiring state of one node of the run. */
-class Seat extends Hands {
+class WiredNode extends HopTracker {
   ports = [];
   receiver = undefined;
 
@@ -157,7 +158,7 @@ class Seat extends Hands {
     const [given = 0, ...levels] = watching.ports[id] ?? [];
     this.given.level = given;
     this.ports = levels.map((level, at) =>
-      Object.assign(this.ports[at] ?? new Port(id, at), { level })
+      Object.assign(this.ports[at] ?? new Port(id, at), { level }),
     );
     this.isHeard = watching.heard.has(id);
   }
@@ -168,57 +169,76 @@ class Seat extends Hands {
       const caller = Array.isArray(msg._linkSource) && msg._linkSource.at(-1);
       return caller && !this.node._flow.getNode(caller.node)?.returnLinkMessage;
     }
-    return this.readsPython && codec.heldCount > 0 && Object.values(msg).some(isPythons);
+    return (
+      this.readsPython &&
+      codec.heldCount > 0 &&
+      Object.values(msg).some(isPythons)
+    );
   }
 }
 
-const receiveHop = hop => ownReceive.call(hop.hands.node, hop.msg);
+const receiveHop = (hop) => ownReceive.call(hop.tracker.node, hop.msg);
 
 /** Hand a message to its node; true if the node still works on it. */
 function run(hop) {
-  const { hands: seat, msg, delivery, node: id } = hop;
-  if (seat.isRemote || seat.needsPython(msg)) {
-    cross(seat.node, border.tell, seat.isRemote ? ['pass', '', id] : ['handle', id], msg);
+  const { tracker: wired, msg, delivery, node: id } = hop;
+  if (wired.isRemote || wired.needsPython(msg)) {
+    cross(
+      wired.node,
+      border.tell,
+      wired.isRemote ? ["pass", "", id] : ["handle", id],
+      msg,
+    );
     hop.end();
     return false;
   }
   if (blame.isMarkingAll())
-    blame.as(hop, delivery ? `input ${delivery.number} ${id}` : `node ${id}`, receiveHop);
-  else (seat.isTrusted ? blame.during : blame.within)(hop, receiveHop);
+    blame.as(
+      hop,
+      delivery ? `input ${delivery.number} ${id}` : `node ${id}`,
+      receiveHop,
+    );
+  else (wired.isTrusted ? blame.during : blame.within)(hop, receiveHop);
   const isAtWork = hop.msg !== undefined;
-  if (isAtWork) seat.returned(hop);
+  if (isAtWork) wired.returned(hop);
   return isAtWork;
 }
 
 /** Take a message from Python. */
 function deliver(number, node, msg) {
   Object.assign(msg, requests.get(msg.res));
-  if (node.type === 'inject' && msg[GIVEN_KEY]) {
+  if (node.type === "inject" && msg[GIVEN_KEY]) {
     const given = msg[GIVEN_KEY];
     const own = node.props.filter(({ p }) => !Object.hasOwn(given, p));
     msg = { _msgid: msg._msgid, ...given, __user_inject_props__: own };
   }
-  const hop = new Hop(node[SEAT], msg, { number, open: 0, acknowledge });
+  const hop = new Hop(node[WIRED], msg, { number, open: 0, acknowledge });
   blame.as(hop, `input ${number} ${node.id}`, run);
 }
 
 /** The number of the message from Python that caused the one being sent, or 0. */
 const causeNumber = () => (cause?.msg && cause.delivery?.number) || 0;
 
-const firstRunning = (node, port) => node.wires[port]?.find(id => node._flow.getNode(id)?.[SEAT]);
+const firstRunning = (node, port) =>
+  node.wires[port]?.find((id) => node._flow.getNode(id)?.[WIRED]);
 
 /** The last step of a wire; false leaves it to Node-RED, as inside a subflow module. */
 function carry({ source, destination, msg }) {
-  const seat = destination.node[SEAT];
-  const port = source.node?.[SEAT]?.ports[source.port];
-  if (!seat || !port) return false;
+  const wired = destination.node[WIRED];
+  const port = source.node?.[WIRED]?.ports[source.port];
+  if (!wired || !port) return false;
   if (port.level === STEPS) {
     if (destination.id === firstRunning(source.node, source.port))
-      cross(source.node, border.tell, ['send', source.id, source.port, causeNumber()], msg);
-  } else if (seat.isRemote) {
-    const tell = seat.canWait ? border.tellLater : border.tell;
-    cross(source.node, tell, ['pass', source.id, destination.id], msg);
-  } else nextTurn(run, new Hop(seat, msg, cause?.msg && cause.delivery));
+      cross(
+        source.node,
+        border.tell,
+        ["send", source.id, source.port, causeNumber()],
+        msg,
+      );
+  } else if (wired.isRemote) {
+    const tell = wired.canWait ? border.tellLater : border.tell;
+    cross(source.node, tell, ["pass", source.id, destination.id], msg);
+  } else nextTurn(run, new Hop(wired, msg, cause?.msg && cause.delivery));
   return true;
 }
 
@@ -226,18 +246,23 @@ function interceptHooks(hooks) {
   const { trigger, has } = hooks;
   const finish = (name, event, done, error) => {
     if (error !== undefined) {
-      if (name === 'onReceive') release(event.destination.node, event.msg);
-    } else if (name === 'preDeliver' && carry(event))
-      return trigger('postDeliver', event, late => late && done(late));
+      if (name === "onReceive") release(event.destination.node, event.msg);
+    } else if (name === "preDeliver" && carry(event))
+      return trigger("postDeliver", event, (late) => late && done(late));
     done(error);
   };
   const { add } = hooks;
-  hooks.add = (id, call) => (hooked.add(id.split('.')[0]), add(id, call));
+  hooks.add = (id, call) => (hooked.add(id.split(".")[0]), add(id, call));
   hooks.trigger = (name, event, done) => {
     if (!done) return trigger(name, event);
-    if (!hooked.size || !hooked.has(name) || !has(name)) return finish(name, event, done);
+    if (!hooked.size || !hooked.has(name) || !has(name))
+      return finish(name, event, done);
     inHooks++;
-    trigger(name, event, error => (inHooks--, finish(name, event, done, error)));
+    trigger(
+      name,
+      event,
+      (error) => (inHooks--, finish(name, event, done, error)),
+    );
   };
 }
 
@@ -245,61 +270,71 @@ function interceptNodes({ prototype }, { log, util }) {
   const { updateWires, send: ownSend, _complete, close } = prototype;
   ownReceive = prototype.receive;
 
-  function leaves(seat, number, msg, id) {
-    const port = seat.ports[number];
-    if (!port || !msg || typeof msg !== 'object') return id;
-    cause ??= seat.causeOf(msg);
+  function leaves(wired, number, msg, id) {
+    const port = wired.ports[number];
+    if (!port || !msg || typeof msg !== "object") return id;
+    cause ??= wired.causeOf(msg);
     // Python derives ids that a redelivery reproduces
     if (watching.isDurable && causeNumber()) msg._msgid ||= cause.msg._msgid;
     msg._msgid ||= id ?? util.generateId();
     if (port.level !== STEPS) port.note(msg);
-    else if (!firstRunning(seat.node, number))
-      cross(seat.node, border.tell, ['send', port.id, number, causeNumber()], msg);
+    else if (!firstRunning(wired.node, number))
+      cross(
+        wired.node,
+        border.tell,
+        ["send", port.id, number, causeNumber()],
+        msg,
+      );
     return id ?? msg._msgid;
   }
 
   /** One message on one wire that no hook sees needs none of Node-RED's routing. */
-  function sendDirectly(node, seat, msg) {
-    const port = seat.ports[0];
-    if (!node._wire || !msg?._msgid || !port || port.level === STEPS) return false;
-    let { receiver } = seat;
+  function sendDirectly(node, wired, msg) {
+    const port = wired.ports[0];
+    if (!node._wire || !msg?._msgid || !port || port.level === STEPS)
+      return false;
+    let { receiver } = wired;
     if (!receiver || receiver.isRemote || receiver.id !== node._wire)
-      receiver = seat.receiver = seats.get(node._wire);
+      receiver = wired.receiver = wiredNodes.get(node._wire);
     if (!receiver || receiver.isRemote) return false;
-    const hop = seat.causeOf(msg);
+    const hop = wired.causeOf(msg);
     port.note(msg);
     nextTurn(run, new Hop(receiver, msg, hop?.delivery));
-    if (hop) seat.sent(hop);
+    if (hop) wired.sent(hop);
     return true;
   }
 
-  function send(node, seat, result) {
+  function send(node, wired, result) {
     const isPlain = !hooked.size && !deferred && prototype.send === ownSend;
-    if (isPlain && sendDirectly(node, seat, result)) return;
-    if (deferred && !watching.isStepping && defer(node, seat, result)) return;
+    if (isPlain && sendDirectly(node, wired, result)) return;
+    if (deferred && !watching.isStepping && defer(node, wired, result)) return;
     const outer = cause;
     cause = undefined;
     try {
-      if (!Array.isArray(result)) leaves(seat, 0, result);
+      if (!Array.isArray(result)) leaves(wired, 0, result);
       else
         for (let number = 0, id; number < result.length; number++)
-          if (!Array.isArray(result[number])) id = leaves(seat, number, result[number], id);
-          else for (const msg of result[number]) id = leaves(seat, number, msg, id);
+          if (!Array.isArray(result[number]))
+            id = leaves(wired, number, result[number], id);
+          else
+            for (const msg of result[number])
+              id = leaves(wired, number, msg, id);
       if (node._wireCount) prototype.send.call(node, result);
-      if (cause) seat.sent(cause);
+      if (cause) wired.sent(cause);
     } finally {
       cause = outer;
     }
   }
 
   /** Node-RED would drop what is sent to a node that it is about to start. */
-  function defer(node, seat, result) {
-    const isReady = id => node._flow.getNode(id);
-    if (!deferred.senders.has(node) && node.wires.flat().every(isReady)) return false;
-    const hop = new Hop(seat, {}, seat.causeOf(result)?.delivery);
+  function defer(node, wired, result) {
+    const isReady = (id) => node._flow.getNode(id);
+    if (!deferred.senders.has(node) && node.wires.flat().every(isReady))
+      return false;
+    const hop = new Hop(wired, {}, wired.causeOf(result)?.delivery);
     deferred.senders.add(node);
     deferred.sends.push(() => {
-      blame.within(hop, () => send(node, seat, result));
+      blame.within(hop, () => send(node, wired, result));
       hop.end();
     });
     return true;
@@ -308,49 +343,51 @@ function interceptNodes({ prototype }, { log, util }) {
   Object.assign(prototype, {
     updateWires(wires) {
       updateWires.call(this, wires);
-      const mark = this._flow?.TYPE === 'flow' && this._flow.flow.nodes?.[this.id]?._vgd;
-      if (mark && !this[SEAT]) seat(this, mark);
-      if (mark) this.send = result => send(this, this[SEAT], result);
+      const mark =
+        this._flow?.TYPE === "flow" && this._flow.flow.nodes?.[this.id]?._vgd;
+      if (mark && !this[WIRED]) register(this, mark);
+      if (mark) this.send = (result) => send(this, this[WIRED], result);
     },
     receive(msg) {
-      const seat = this[SEAT];
-      if (!seat) return ownReceive.call(this, msg);
+      const wired = this[WIRED];
+      if (!wired) return ownReceive.call(this, msg);
       (msg ||= {})._msgid ||= util.generateId();
-      if (seat.isRemote || (watching.isStepping && this.type === 'link in'))
-        return cross(this, border.tell, ['give', this.id], msg);
+      if (wired.isRemote || (watching.isStepping && this.type === "link in"))
+        return cross(this, border.tell, ["give", this.id], msg);
       const owner = blame.owner();
-      seat.given.note(msg);
-      run(new Hop(seat, msg, owner.msg && owner.delivery));
+      wired.given.note(msg);
+      run(new Hop(wired, msg, owner.msg && owner.delivery));
     },
     _complete(msg, error) {
-      const seat = this[SEAT];
-      if (!seat || error || hooked.size) _complete.call(this, msg, error);
-      if (!seat || error) return;
-      seat.callsDone = true;
-      if (seat.isHeard) cross(this, border.tell, ['done', this.id], msg);
-      seat.release(msg);
+      const wired = this[WIRED];
+      if (!wired || error || hooked.size) _complete.call(this, msg, error);
+      if (!wired || error) return;
+      wired.callsDone = true;
+      if (wired.isHeard) cross(this, border.tell, ["done", this.id], msg);
+      wired.release(msg);
     },
     close(removed) {
-      const seat = this[SEAT];
-      if (!seat) return close.call(this, removed);
-      seat.isRemote = true; // what is on its way goes to the node's successor
-      seats.delete(this.id);
+      const wired = this[WIRED];
+      if (!wired) return close.call(this, removed);
+      wired.isRemote = true; // what is on its way goes to the node's successor
+      wiredNodes.delete(this.id);
       // else the process ends, and the next one gets them again
-      if (deferred) seat.close(watching.isDurable);
+      if (deferred) wired.close(watching.isDurable);
       return close.call(this, removed);
-    }
+    },
   });
   if (!log.metric()) prototype.metric = () => false; // it would build a record for every message
 }
 
 /** Register a node with the run, unless it is already registered. */
-function seat(node, mark) {
-  if (!node[SEAT]) Object.defineProperty(node, SEAT, { value: new Seat(node, mark) });
-  seats.set(node.id, node[SEAT]);
-  return node[SEAT];
+function register(node, mark) {
+  if (!node[WIRED])
+    Object.defineProperty(node, WIRED, { value: new WiredNode(node, mark) });
+  wiredNodes.set(node.id, node[WIRED]);
+  return node[WIRED];
 }
 
-const release = (node, msg) => node[SEAT]?.release(msg);
+const release = (node, msg) => node[WIRED]?.release(msg);
 
 async function whileDeploying(work) {
   const { sends } = (deferred = { senders: new Set(), sends: [] });
@@ -361,32 +398,47 @@ async function whileDeploying(work) {
 
 /** Report whether no node is processing a message or waiting for a timer. */
 function tellIdle() {
-  const isDue = each => each.isCore && !each.isRemote && core.isDue(each.node);
+  const isDue = (each) =>
+    each.isCore && !each.isRemote && core.isDue(each.node);
   report();
-  border.tell('idle', !(openCount() || inHooks || deferred || [...seats.values()].some(isDue)));
+  border.tell(
+    "idle",
+    !(
+      openCount() ||
+      inHooks ||
+      deferred ||
+      [...wiredNodes.values()].some(isDue)
+    ),
+  );
 }
 
 module.exports = {
   deliver,
   install(fromRuntime) {
-    const tools = fromRuntime('@node-red/util');
+    const tools = fromRuntime("@node-red/util");
     codec.PythonObject.prototype.toJSON = function () {
-      return JSON.parse(border.ask('json', this));
+      return JSON.parse(border.ask("json", this));
     };
-    codec.adopt = require('./python-http');
+    codec.adopt = require("./python-http");
     interceptHooks(tools.hooks);
-    interceptNodes(fromRuntime('@node-red/runtime/lib/nodes/Node'), tools);
+    interceptNodes(fromRuntime("@node-red/runtime/lib/nodes/Node"), tools);
   },
   outgoing,
   release,
-  seat,
+  register,
   status,
   report,
   watch(ports, heard, isStepping, isDurable, isStatusHeard, isShown) {
     border.setHurry(isShown);
-    watching = { ports, heard: new Set(heard), isStepping, isDurable, isStatusHeard };
-    for (const each of seats.values()) each.watch();
+    watching = {
+      ports,
+      heard: new Set(heard),
+      isStepping,
+      isDurable,
+      isStatusHeard,
+    };
+    for (const each of wiredNodes.values()) each.watch();
   },
   tellIdle,
-  whileDeploying
+  whileDeploying,
 };

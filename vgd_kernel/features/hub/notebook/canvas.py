@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.canvas_backend import CanvasBackend
 
 
-def attach(desk: CanvasBackend) -> None:
+def attach(backend: CanvasBackend) -> None:
     """Add the question ``hosting.spaces``."""
 
     def spaces() -> dict[str, Any]:
@@ -22,7 +22,7 @@ def attach(desk: CanvasBackend) -> None:
         refused = {"deployments:change", "jobs:change"} - set(client.me()["permissions"])
         allowed = (each for each in client.spaces() if "deployments:change" in each["permissions"])
         groups = [each["name"] for each in allowed if each["name"].startswith("@")]
-        space = desk.hosting.space if desk.hosting else ""
+        space = backend.hosting.space if backend.hosting else ""
         return {"space": space, "groups": groups, "refused": sorted(refused)}
 
-    desk.questions.add({"hosting.spaces": lambda: asyncio.to_thread(spaces)})
+    backend.questions.add({"hosting.spaces": lambda: asyncio.to_thread(spaces)})

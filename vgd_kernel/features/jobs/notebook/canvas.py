@@ -12,21 +12,21 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.canvas_backend import CanvasBackend
 
 
-def attach(desk: CanvasBackend) -> None:
+def attach(backend: CanvasBackend) -> None:
     """Register the requests ``hosting.file`` and ``hosting.schedule``."""
 
     def file() -> str:
         """Save the flow as a job can run it; return its path as the server names it."""
-        file = desk.flow.save_for_jobs().resolve()
+        file = backend.flow.save_for_jobs().resolve()
         client = known_server()
         return str(file) if client is None else path_on_server(file, client.url)
 
     def schedule(cron: str = "", timezone: str = "", every_s: float = 0) -> dict[str, Any]:
         """Run the flow by a cron expression or at an interval; return the job."""
-        connect(tell=lambda text: desk.notify("info", text))
-        return desk.flow.schedule(every_s or cron, timezone=timezone).status()
+        connect(tell=lambda text: backend.notify("info", text))
+        return backend.flow.schedule(every_s or cron, timezone=timezone).status()
 
-    desk.questions.add(
+    backend.questions.add(
         {
             "hosting.file": lambda: asyncio.to_thread(file),
             "hosting.schedule": lambda **fields: asyncio.to_thread(schedule, **fields),
