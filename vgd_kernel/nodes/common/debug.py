@@ -155,12 +155,12 @@ class Debug(Node):
 
     def start(self, ctx: Context) -> Receive | None:
         path = self._shown_path()
-        wrong = f"Invalid JSONata expression: {self.complete if self.defers_done else ''}"
+        error_text = f"Invalid JSONata expression: {self.complete if self.defers_done else ''}"
         try:
             value_of = shown_value(self, path, ctx)
-            show_status = status_writer(self, ctx, value_of, wrong)
+            show_status = status_writer(self, ctx, value_of, error_text)
         except ExpressionError:
-            ctx.error(wrong)
+            ctx.error(error_text)
             return None
         whole, node_id, show_debug = self.whole, ctx.id, ctx.debug
         panel = self.tosidebar in (True, 1)  # Node-RED does not accept "true" here
@@ -189,7 +189,7 @@ class Debug(Node):
             try:
                 value = msg if whole else value_of(msg)
             except ExpressionError:
-                ctx.error(wrong)
+                ctx.error(error_text)
                 return
             if log:
                 ctx.log(log_text(value))
@@ -245,7 +245,7 @@ def _lenient(evaluate: Callable[[Message], Any]) -> Callable[[Message], Any]:
 
 
 def status_writer(
-    config: Debug, ctx: Context, value_of: Callable[[Message], Any], wrong: str
+    config: Debug, ctx: Context, value_of: Callable[[Message], Any], error_text: str
 ) -> Show | None:
     """Return a function that shows a message as the node's status, or None if that is off.
 
@@ -253,7 +253,7 @@ def status_writer(
         config: The debug node.
         ctx: Its context.
         value_of: Returns the value that the node shows in the panel.
-        wrong: The error message for a failed expression.
+        error_text: The error message for a failed expression.
 
     Raises:
         ExpressionError: The status expression does not parse.
@@ -279,7 +279,7 @@ def status_writer(
         try:
             value = value_of(msg)
         except ExpressionError:
-            ctx.error(wrong)
+            ctx.error(error_text)
             return
         status = _status_of(msg, value, auto=auto)
         if status != last:

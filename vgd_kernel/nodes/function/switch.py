@@ -421,12 +421,12 @@ def _operand(value: Any, kind: str, ctx: Context) -> Evaluate:
         return lambda msg: previous_value(ctx)
     if kind in ("json", "null"):
         return lambda msg: kind
-    found = compile_input(UNDEFINED if value is None else value, kind, ctx)
+    evaluate = compile_input(UNDEFINED if value is None else value, kind, ctx)
     if kind == "jsonata":
 
         def expression(msg: Message) -> Any:
             try:
-                return found(msg)
+                return evaluate(msg)
             except ExpressionError as error:
                 raise ExpressionError(f"Invalid JSONata expression: {error}") from None
 
@@ -434,7 +434,7 @@ def _operand(value: Any, kind: str, ctx: Context) -> Evaluate:
 
     def look(msg: Message) -> Any:
         try:
-            return found(msg)
+            return evaluate(msg)
         except ExpressionError:
             return UNDEFINED
 

@@ -333,10 +333,12 @@ def flat_part(use: MessageUse, msg: Message) -> bytes | None:
     return None if b"null" in text or _MARK_BYTES in text else text
 
 
-def merged(whole: Message, changed: dict[str, Any], gone: Sequence[str] | Literal[0]) -> Message:
+def merged(
+    original: Message, changed: dict[str, Any], deleted: Sequence[str] | Literal[0]
+) -> Message:
     """Apply the engine's changes to a partially sent message, and return the message."""
     if type(changed.get("req")) is _RequestPart:
-        request = whole["req"]
+        request = original["req"]
         for key, value in changed.pop("req").items():
             current = request.get(key)
             if isinstance(current, dict) and isinstance(value, dict):
@@ -345,10 +347,10 @@ def merged(whole: Message, changed: dict[str, Any], gone: Sequence[str] | Litera
                 changed |= {name: current for name, held in changed.items() if held is value}
             else:
                 request[key] = value
-    whole.update(changed)
-    for key in gone or ():
-        whole.pop(key, None)
-    return whole
+    original.update(changed)
+    for key in deleted or ():
+        original.pop(key, None)
+    return original
 
 
 def _all_plain(fields: dict[str, Any]) -> bool:

@@ -51,7 +51,7 @@ class _PrivateBridge(Bridge):
 class _PrivateSidecar(SharedSidecar):
     """The process of one node, which has nothing in common with the run's isolate."""
 
-    border_type = _PrivateBridge
+    bridge_type = _PrivateBridge
 
 
 class ConfinedFunction(SidecarFunction):

@@ -12,7 +12,7 @@ from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.services import JavaScript
 from vgd_kernel.nodes.function._javascript.bridge import Bridge
-from vgd_kernel.nodes.network import _http_functions
+from vgd_kernel.nodes.network._http_functions import accepted, call
 
 Answers = Mapping[str, Callable[..., Any]]
 """Handlers by request kind."""
@@ -33,7 +33,7 @@ _CODECS = {
     "windows-874": "cp874", "x-mac-cyrillic": "mac-cyrillic",
 } | {f"windows-{number}": f"cp{number}" for number in range(1250, 1259)}  # fmt: skip
 _CODECS |= {f"iso-8859-{n}": f"iso8859-{n}" for n in (*range(2, 9), 10, *range(13, 17))}
-"""Python's codecs by the names of the standard."""
+"""Python's codecs by Encoding Standard name."""
 
 _LABELS = {
     "ascii": "windows-1252", "big5hkscs": "big5", "euc_jp": "euc-jp", "euc_kr": "euc-kr",
@@ -98,28 +98,28 @@ def decoded(name: str, data: bytes, fatal: bool, final: bool) -> tuple[str | Non
 
 
 _ANSWERS: Answers = {
-    "accepts": _http_functions.accepted,
+    "accepts": accepted,
     "decode": decoded,
     "encoding": encoding_named,
     "jsonata": _syntax,
-    "response": _http_functions.call,
+    "response": call,
 }
 
 
-def host_handler(border: Bridge, more: Answers) -> Callable[[bytes], bytes]:
+def host_handler(bridge: Bridge, more: Answers) -> Callable[[bytes], bytes]:
     """Return a handler that maps a JSON [kind, arguments] to a JSON value or error."""
     answers = {**_ANSWERS, **more}
 
     def answer(question: bytes) -> bytes:
-        border.replicas.is_asking = True
+        bridge.replicas.is_asking = True
         try:
-            kind, arguments = border.unpack(question)
+            kind, arguments = bridge.unpack(question)
             value = answers[kind](*arguments)
-            return b'{"value":null}' if value is None else border.pack({"value": value})
+            return b'{"value":null}' if value is None else bridge.pack({"value": value})
         except Exception as error:  # noqa: BLE001 - the error is passed to the user's code
-            return border.pack({"error": str(error) or type(error).__name__})
+            return bridge.pack({"error": str(error) or type(error).__name__})
         finally:
-            border.replicas.is_asking = False
+            bridge.replicas.is_asking = False
 
     return answer
 

@@ -55,13 +55,13 @@ def number(value: Any) -> int | float:
     raise UncertainError
 
 
-def result(found: int | float) -> int | float:
+def result(value: int | float) -> int | float:
     """Return a computed number, or raise if it may be inexact."""
-    if found.__class__ is float:
-        found = whole(found)
-    if found.__class__ is int and not -_SAFE < found < _SAFE:
+    if value.__class__ is float:
+        value = whole(value)
+    if value.__class__ is int and not -_SAFE < value < _SAFE:
         raise UncertainError
-    return found
+    return value
 
 
 def text(value: Any) -> str:
@@ -268,7 +268,7 @@ OPERATORS = {
     )
 } | {"ABSENT": ABSENT, "UNCERTAIN": UNCERTAIN, "UNDEFINED": UNDEFINED}  # fmt: skip
 OPERATORS |= {"pop": list.pop, "true": truthy}
-"""What translated bodies call, by name."""
+"""Functions that translated code calls, by name."""
 
 
 # Built-in functions and methods. Each returns the same as V8, or raises one of `UNCERTAIN`.
@@ -302,9 +302,9 @@ def _now() -> int:
 
 
 def _round(value: Any) -> int | float:
-    found = number(value)
-    below = math.floor(found)
-    return result(below + (found - below >= 0.5))
+    parsed = number(value)
+    below = math.floor(parsed)
+    return result(below + (parsed - below >= 0.5))
 
 
 def _extreme(find: Callable[[list[Any]], Any]) -> Callable[..., Any]:
@@ -324,10 +324,10 @@ def _parse_float(value: Any) -> int | float:
 
 
 def _parse_int(value: Any, base: Any = 10) -> int | float:
-    found = _parse_float(value)
-    if base != 10 or (found.__class__ is float and abs(found) < 1e-6):  # that one is "1e-7"
+    parsed = _parse_float(value)
+    if base != 10 or (parsed.__class__ is float and abs(parsed) < 1e-6):  # that one is "1e-7"
         raise UncertainError
-    return result(math.trunc(found))
+    return result(math.trunc(parsed))
 
 
 def _is_array(value: Any) -> bool:
@@ -397,4 +397,4 @@ METHODS = {
 
 CALLED = {callee.name(name): callee.call for name, callee in (FUNCTIONS | METHODS).items()}
 CALLED["clock"] = _clock
-"""What translated bodies call, by name."""
+"""Functions that translated code calls, by name."""

@@ -61,7 +61,7 @@ class SharedSidecar:
         watcher: The function that keeps the run busy until the process is idle.
     """
 
-    border_type = Bridge
+    bridge_type = Bridge
     engine: Sidecar
 
     def __init__(self, isolate_bridge: Bridge) -> None:
@@ -73,7 +73,7 @@ class SharedSidecar:
         self._new_bridge()
 
     def _new_bridge(self) -> None:
-        self.bridge = self.isolate_bridge.companion = self.border_type()
+        self.bridge = self.isolate_bridge.companion = self.bridge_type()
         self.bridge.isolate = self.isolate_bridge
 
     def on_effects(self, text: bytes) -> None:
