@@ -3,7 +3,7 @@
 import copy
 
 from vgd_kernel.model.net.mqtt import MqttMessage
-from vgd_kernel.nodes.network._mqtt_ids import PACKET_IDS, DeliveryIds
+from vgd_kernel.nodes.network._mqtt_broker import PACKET_IDS, DeliveryIds
 
 
 def message(position, *, again=False):

@@ -16,7 +16,7 @@ import pytest
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.telemetry.events import LogRecord
-from vgd_kernel.nodes.storage.watch import LOOK_EVERY_S, Watch, changes, look
+from vgd_kernel.nodes.storage.watch import POLL_S, Watch, changes, look
 from vgd_kernel.testing import VirtualClock
 
 
@@ -73,7 +73,7 @@ class Play:
         """Let time pass until a change is told."""
         async with asyncio.timeout(60):
             while self.sent.empty():
-                await self.clock.advance(LOOK_EVERY_S)
+                await self.clock.advance(POLL_S)
                 await asyncio.to_thread(lambda: None)
         return self.sent.get_nowait()
 

@@ -152,8 +152,8 @@ class Trigger(Node):
         first = _value(self.op1, self.op1type, "1", ctx)
         second = _value(self.op2, self.op2type, "0", ctx)
         topic_of = compile_input(self.topic, "msg", ctx)
-        found = parse_float(self.duration)
-        duration = _DEFAULT_MS if math.isnan(found) else found
+        parsed = parse_float(self.duration)
+        duration = _DEFAULT_MS if math.isnan(parsed) else parsed
         apart = self.bytopic != "all"
 
         def topic(msg: dict[str, Any]) -> str:
@@ -252,25 +252,25 @@ class Topics:
         self._ctx = ctx
         self._running: dict[str, _Running] = {}
         self._second = ctx.outputs[1] if len(ctx.outputs) > 1 else ctx.send
-        kept = ctx.keep(self._held)
+        saved = ctx.keep(self._held)
         now = ctx.time()  # read once, or a pause in this loop lets later topics overtake
-        for piece in kept:
-            topic = piece.pop("topic")
-            running = self._running[topic] = _Running(timer=None, **{"value": UNDEFINED, **piece})
+        for record in saved:
+            topic = record.pop("topic")
+            running = self._running[topic] = _Running(timer=None, **{"value": UNDEFINED, **record})
             wait_s = running.due - now
             if running.ends == "repeat" and wait_s < 0:
                 wait_s %= running.every_s
             self._arm(topic, running, wait_s)
-        if kept:
+        if saved:
             self._show()
 
     def _held(self) -> Iterator[dict[str, Any]]:
         for topic, running in self._running.items():
-            piece = {
+            record = {
                 "topic": topic, "latest": running.latest, "ends": running.ends, "msg": running.msg,
                 "due": running.due, "every_s": running.every_s,
             }  # fmt: skip
-            yield piece if running.value is UNDEFINED else {**piece, "value": running.value}
+            yield record if running.value is UNDEFINED else {**record, "value": running.value}
 
     def _arm(self, topic: str, running: _Running, wait_s: float) -> None:
         ctx, wait_s = self._ctx, max(0.0, wait_s)

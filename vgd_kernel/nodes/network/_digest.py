@@ -33,7 +33,7 @@ def challenges_of(header: str) -> list[dict[str, str]]:
     >>> challenges_of('Basic realm="a", Digest realm="b, c", nonce=1')
     [{'realm': 'b, c', 'nonce': '1'}]
     """
-    found: list[dict[str, str]] = []
+    challenges: list[dict[str, str]] = []
     current: dict[str, str] = {}
     for part in _PART.finditer(header):
         name, quoted, bare = part[1].lower(), part[2], part[3]
@@ -42,20 +42,20 @@ def challenges_of(header: str) -> list[dict[str, str]]:
         elif quoted is None:
             current = {}
             if name == "digest":
-                found.append(current)
-    return found
+                challenges.append(current)
+    return challenges
 
 
 def _strongest(header: str) -> tuple[dict[str, str], str]:
     """Return the challenge with the strongest supported hash, and that hash's name."""
     order = list(_HASHES)
     offered = [
-        (given, given.get("algorithm", "md5").lower().removesuffix("-sess"))
-        for given in challenges_of(header)
+        (params, params.get("algorithm", "md5").lower().removesuffix("-sess"))
+        for params in challenges_of(header)
     ]
     known = [item for item in offered if item[1] in order]
     if offered and not known:
-        names = ", ".join(given["algorithm"] for given, _ in offered)
+        names = ", ".join(params["algorithm"] for params, _ in offered)
         raise FlowError(
             f"The server's digest challenge requires {names}; expected one of "
             f"{', '.join(name.upper() for name in order)}."
@@ -87,9 +87,9 @@ def digest_header(
     Raises:
         FlowError: The challenge is incomplete, or none of its hashes is supported.
     """
-    given, kind = _strongest(challenge)
+    params, kind = _strongest(challenge)
     for name in ("nonce", "realm"):
-        if name not in given:
+        if name not in params:
             raise FlowError(
                 f"The server's digest challenge has no {name}. Use a different authentication type."
             )
@@ -98,24 +98,24 @@ def digest_header(
         data = data.encode() if isinstance(data, str) else data
         return hashlib.new(_HASHES[kind], data).hexdigest()
 
-    algorithm = given.get("algorithm", "")
+    algorithm = params.get("algorithm", "")
     is_session = algorithm.lower().endswith("-sess")
-    offered = [word.strip().lower() for word in given.get("qop", "").split(",")]
+    offered = [word.strip().lower() for word in params.get("qop", "").split(",")]
     quality = next((word for word in ("auth", "auth-int") if word in offered), "")
     own = nonce or secrets.token_hex(16)
-    first = digest(f"{user}:{given['realm']}:{password}")
+    first = digest(f"{user}:{params['realm']}:{password}")
     if is_session:
-        first = digest(f"{first}:{given['nonce']}:{own}")
+        first = digest(f"{first}:{params['nonce']}:{own}")
     signed = f":{digest(body)}" if quality == "auth-int" else ""
     second = digest(f"{method}:{path}{signed}")
-    middle = f"{given['nonce']}:00000001:{own}:{quality}" if quality else given["nonce"]
-    is_hidden = given.get("userhash", "").lower() == "true"
+    middle = f"{params['nonce']}:00000001:{own}:{quality}" if quality else params["nonce"]
+    is_hidden = params.get("userhash", "").lower() == "true"
     fields = {
-        "username": digest(f"{user}:{given['realm']}") if is_hidden else user,
-        "realm": given["realm"], "nonce": given["nonce"], "uri": path,
+        "username": digest(f"{user}:{params['realm']}") if is_hidden else user,
+        "realm": params["realm"], "nonce": params["nonce"], "uri": path,
         "qop": quality, "response": digest(f"{first}:{middle}:{second}"),
         "nc": "00000001" if quality else "", "cnonce": own if quality or is_session else "",
-        "algorithm": algorithm, "opaque": given.get("opaque", ""),
+        "algorithm": algorithm, "opaque": params.get("opaque", ""),
         "userhash": "true" if is_hidden else "",
     }  # fmt: skip
     return "Digest " + ", ".join(

@@ -57,13 +57,13 @@ def without_user(url: str) -> str:
     return scheme + mark + host.rpartition("@")[2] + slash + path
 
 
-def with_user(url: str, asked: str) -> str:
+def with_user(url: str, original: str) -> str:
     """Return a URL with the user and password of another one.
 
     >>> with_user("http://host/", "http://u:p@host")
     'http://u:p@host/'
     """
-    user, mark, _ = urlsplit(asked).netloc.rpartition("@")
+    user, mark, _ = urlsplit(original).netloc.rpartition("@")
     return url.replace("://", f"://{user}{mark}", 1)
 
 
@@ -148,8 +148,8 @@ def _multipart(fields: Mapping[str, Any], boundary: str) -> bytes:
         if value is None or value is UNDEFINED:
             continue
         if isinstance(value, dict) and "value" in value:
-            found = value.get("options")
-            options = found if isinstance(found, dict) else {}
+            raw_options = value.get("options")
+            options = raw_options if isinstance(raw_options, dict) else {}
             value = value["value"]
         elif not isinstance(value, (str, bytes, bytearray)):
             value = to_json_text(value)
@@ -170,7 +170,7 @@ def _quoted(text: str) -> str:
 
 def take_cookies(headers: dict[str, Any], msg: Message) -> dict[str, str]:
     """Remove the Cookie header, and return its cookies merged with ``msg.cookies``."""
-    found: dict[str, str] = {}
+    cookies: dict[str, str] = {}
     for name in [key for key in headers if key.lower() == "cookie"]:
         line = headers.pop(name)
         if not isinstance(line, str):
@@ -178,29 +178,29 @@ def take_cookies(headers: dict[str, Any], msg: Message) -> dict[str, str]:
         for pair in line.split(";"):
             key, equal, value = pair.partition("=")
             if equal:
-                found[key.strip()] = value.strip()
-    given = msg.get("cookies")
-    if isinstance(given, (str, list)):
-        given = {str(index): item for index, item in enumerate(given)}
-    for key, value in given.items() if isinstance(given, dict) else ():
+                cookies[key.strip()] = value.strip()
+    extra = msg.get("cookies")
+    if isinstance(extra, (str, list)):
+        extra = {str(index): item for index, item in enumerate(extra)}
+    for key, value in extra.items() if isinstance(extra, dict) else ():
         options = value if isinstance(value, dict) else {"value": value}
         if options.get("value") is not None:
             text = to_text(options["value"])
-            found[key] = text if options.get("encode") is False else _component(text)
-    return found
+            cookies[key] = text if options.get("encode") is False else _component(text)
+    return cookies
 
 
 def response_cookies(lines: Any) -> dict[str, dict[str, str]]:
     """Return the cookies of ``set-cookie`` lines, by name, with their attributes."""
-    found = {}
+    cookies = {}
     for line in lines if isinstance(lines, list) else ():
         parts = [part.strip().partition("=") for part in to_text(line).split(";")]
         name, equal, value = parts[0]
         if equal and name:
             content = value.strip('"')
             attributes = {key: text for key, mark, text in parts[1:] if mark}
-            found[name] = {**attributes, "value": decode_component(content) or content}
-    return found
+            cookies[name] = {**attributes, "value": decode_component(content) or content}
+    return cookies
 
 
 # Proxy selection. The environment variables are curl's: ``http_proxy``, ``https_proxy``,
@@ -211,8 +211,8 @@ def proxy_of(url: str, ctx: Context) -> str:
     """Return the URL of the proxy that the environment names for a URL, empty for none."""
 
     def variable(name: str) -> str:
-        found = ctx.env(name) or ctx.env(name.upper())
-        return to_text(found) if found else ""
+        value = ctx.env(name) or ctx.env(name.upper())
+        return to_text(value) if value else ""
 
     scheme = url.partition("://")[0].lower()
     if is_direct(url, re.split(r"[,\s]", variable("no_proxy"))):
@@ -235,9 +235,9 @@ def is_direct(url: str, hosts: Iterable[str]) -> bool:
         return True
     for text in hosts:
         item = text.strip().lower()
-        found = _WITH_PORT.match(item)
-        name = found[1] if found else item
-        if not name or (found and int(found[2]) not in (0, port)):
+        with_port = _WITH_PORT.match(item)
+        name = with_port[1] if with_port else item
+        if not name or (with_port and int(with_port[2]) not in (0, port)):
             continue
         if name[0] in ".*":
             if host.endswith(name.removeprefix("*")):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import re
 import ssl
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, MutableMapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
@@ -31,8 +31,6 @@ from vgd_kernel.model.runtime.buffering import derived_id
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.model.telemetry.events import StatusFill, StatusShape
-from vgd_kernel.nodes.network._mqtt_ids import KEY as IDS_KEY
-from vgd_kernel.nodes.network._mqtt_ids import DeliveryIds
 from vgd_kernel.nodes.network._mqtt_values import (
     properties_of,
     put_number,
@@ -54,7 +52,7 @@ BIRTH_S = 0.001
 CLOSE_MESSAGE_LIMIT_S = 1.0
 """Timeout for the acknowledgment of the close message, so that stopping cannot hang."""
 
-MOST_IDENTIFIER = 268_435_455
+MAX_IDENTIFIER = 268_435_455
 """The highest subscription identifier of MQTT 5 (3.8.2.1.2)."""
 
 _TOPICS_KEY = f"{DURABLE_PREFIX}mqtt-topics"
@@ -84,7 +82,7 @@ _IPV6 = re.compile(r"[0-9a-fA-F:.]*:[0-9a-fA-F:.]*(%\w+)?\Z")
 
 
 @dataclass(frozen=True, slots=True)
-class _Wanted:
+class _Subscriber:
     subscription: MqttSubscription
     take: Take
     matches: Callable[[str], bool]
@@ -101,17 +99,17 @@ class Broker:
         self.version: int = version_of(values)
         """Protocol level."""
         self._users: dict[str, Context] = {}
-        self._wanted: dict[tuple[str, str], _Wanted] = {}
+        self._subscribers: dict[tuple[str, str], _Subscriber] = {}
         self._identifiers: dict[str, int] = {}
         self._identified = False
         self._client: MqttClient | None = None
         self._on_connect: list[Callable[[], None]] = []
         self._full: set[str] = set()
         self._pressed: dict[str, Callable[[], None]] = {}
-        self._asked: dict[str, int] = {}
-        self._first_look: Timer | None = None
+        self._requested_qos: dict[str, int] = {}
+        self._status_timer: Timer | None = None
         self._sources: dict[str, tuple[Context, str]] = {}
-        self._answers: dict[str, str] = {}  # by topic: why the broker refused it, empty if not
+        self._refusals: dict[str, str] = {}  # by topic: why the broker refused it, empty if not
         self._failure = ""
         deliveries = platform(ctx).deliveries
         self._deliveries = deliveries if deliveries and deliveries.is_available else None
@@ -148,7 +146,7 @@ class Broker:
         ctx.on_close(lambda: self._leave(ctx))
         if len(self._users) == 1 and self._values.get("autoConnect") not in (False, "false"):
             self.connect()
-            self._first_look = self._ctx.after(0.001, self._look)
+            self._status_timer = self._ctx.after(0.001, self._refresh_status)
 
     def add_source(self, ctx: Context, topic: str) -> None:
         """Report for a registered node whether messages can reach it; the topic may be empty."""
@@ -161,9 +159,9 @@ class Broker:
                 ctx.report_fault(self._failure)
             elif not self.is_connected and self._client is not None:
                 ctx.report_starting(f"connecting to {self._name()}")
-            elif self._answers.get(topic):
-                ctx.report_fault(self._answers[topic])
-            elif self.is_connected and topic in self._asked and topic not in self._answers:
+            elif self._refusals.get(topic):
+                ctx.report_fault(self._refusals[topic])
+            elif self.is_connected and topic in self._requested_qos and topic not in self._refusals:
                 ctx.report_starting(f"subscribing to {topic}")
             else:  # subscribed, or it is up to the flow when to connect
                 ctx.report_ready()
@@ -188,20 +186,20 @@ class Broker:
 
     def _leave(self, ctx: Context) -> None:
         self._sources.pop(ctx.id, None)
-        topics = [topic for topic, node in self._wanted if node == ctx.id]
+        topics = [topic for topic, node in self._subscribers if node == ctx.id]
         if topics and self._deliveries is not None and not self._deliveries.is_removed(ctx.id):
             # The subscriptions stay, and messages wait for the node's successor.
             self.hold(_RESTARTING, room=False)
             self._deliveries.after_restart(self._end_restart)
             for topic in topics:
-                del self._wanted[topic, ctx.id]
-                self._asked.pop(topic, None)
+                del self._subscribers[topic, ctx.id]
+                self._requested_qos.pop(topic, None)
         self.hold(ctx.id, room=True)
         if ctx.id in self._pressed:
             self._pressed.pop(ctx.id)()
         ctx.status(*_DISCONNECTED)
         if self._values.get("autoUnsubscribe") is not False:
-            for topic, node in list(self._wanted):
+            for topic, node in list(self._subscribers):
                 if node == ctx.id:
                     self.unsubscribe(topic, node)
 
@@ -212,7 +210,7 @@ class Broker:
     def _unsubscribe_unused(self) -> None:
         """End the subscriptions of earlier revisions that no node has any more."""
         for topic in tuple(self._topics):
-            if not any(known == topic for known, _ in self._wanted):
+            if not any(known == topic for known, _ in self._subscribers):
                 self.unsubscribe(topic, "")
 
     def _note_topic(self, topic: str, *, is_subscribed: bool) -> None:
@@ -221,11 +219,11 @@ class Broker:
             if self.is_durable:
                 self._ctx.state[_TOPICS_KEY] = list(self._topics)
 
-    def _look(self) -> None:
+    def _refresh_status(self) -> None:
         """Refresh the status once all nodes have started, before the connection state changes."""
-        if self._first_look is not None:
-            self._first_look.cancel()
-            self._first_look = None
+        if self._status_timer is not None:
+            self._status_timer.cancel()
+            self._status_timer = None
             self._show()
 
     def _show(self, status: _Shown | None = None) -> None:
@@ -239,11 +237,11 @@ class Broker:
     # connection
 
     def connect(
-        self, given: Mapping[str, Any] | None = None, done: Callable[[], None] | None = None
+        self, overrides: Mapping[str, Any] | None = None, done: Callable[[], None] | None = None
     ) -> None:
         """Start connecting, with optional overrides. ``done`` is called once connected."""
-        if given:
-            override(self._values, given)
+        if overrides:
+            override(self._values, overrides)
             self.version = version_of(self._values)
         if not self.can_connect:
             return
@@ -271,9 +269,11 @@ class Broker:
             client.read_answers()
         message = message_of(self._values, "close")
         if self.is_connected and message is not None:
-            said: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-            client.publish(message, lambda _: None if said.done() else said.set_result(None))
-            await asyncio.wait((said,), timeout=CLOSE_MESSAGE_LIMIT_S)
+            published: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+            client.publish(
+                message, lambda _: None if published.done() else published.set_result(None)
+            )
+            await asyncio.wait((published,), timeout=CLOSE_MESSAGE_LIMIT_S)
         self.is_connected = False
         await client.close()
         if self._client is client:
@@ -291,21 +291,21 @@ class Broker:
 
     def _announce(self) -> None:
         """Send all subscriptions and the birth message."""
-        for wanted in self._wanted.values():
-            self._send_subscription(wanted.subscription)
+        for subscriber in self._subscribers.values():
+            self._send_subscription(subscriber.subscription)
         birth = message_of(self._values, "birth")
         if birth is not None:
-            self._ctx.after(BIRTH_S, self._say, birth)
+            self._ctx.after(BIRTH_S, self._publish_birth, birth)
 
-    def _say(self, message: MqttMessage) -> None:
+    def _publish_birth(self, message: MqttMessage) -> None:
         if self.is_connected:
             self.publish(message, lambda error: None)
 
     def connected(self, properties: Mapping[str, Any]) -> None:
-        self._look()
+        self._refresh_status()
         self.is_connected = True
-        self._asked.clear()
-        self._answers.clear()
+        self._requested_qos.clear()
+        self._refusals.clear()
         self._failure = ""
         self.properties = properties
         self._identified = self.version == 5 and properties.get(
@@ -346,38 +346,42 @@ class Broker:
         topic = subscription.topic
         number = self._identifiers.setdefault(topic, len(self._identifiers) + 1)
         if self.is_durable:  # queued messages carry the identifiers of an earlier revision
-            number = int(derived_id(topic), 16) % MOST_IDENTIFIER + 1
+            number = int(derived_id(topic), 16) % MAX_IDENTIFIER + 1
         subscription = replace(subscription, identifier=number)
         key = (subscription.topic, node)
         if self._deliveries is not None and subscription.qos:
             self._deliveries.enable()
         self._note_topic(subscription.topic, is_subscribed=True)
-        self._wanted[key] = _Wanted(subscription, take, matcher(subscription.topic), refused)
+        self._subscribers[key] = _Subscriber(
+            subscription, take, matcher(subscription.topic), refused
+        )
         self._send_subscription(subscription)
 
     def _send_subscription(self, subscription: MqttSubscription) -> None:
-        known = self._asked.get(subscription.topic, -1)
+        known = self._requested_qos.get(subscription.topic, -1)
         if self._client is not None and self.is_connected and known < subscription.qos:
-            self._asked[subscription.topic] = subscription.qos  # as MQTT.js: the highest counts
+            self._requested_qos[subscription.topic] = (
+                subscription.qos
+            )  # as MQTT.js: the highest counts
             plain = subscription if self._identified else replace(subscription, identifier=0)
             self._client.subscribe(plain, partial(self._subscribed, subscription.topic))
 
     def _subscribed(self, topic: str, error: BaseException | None) -> None:
         """Record the broker's response, and notify the topic's nodes of a refusal."""
-        self._answers[topic] = "" if error is None else str(error)
+        self._refusals[topic] = "" if error is None else str(error)
         self._report()
         if error is not None:
-            for (other, _), wanted in tuple(self._wanted.items()):
+            for (other, _), subscriber in tuple(self._subscribers.items()):
                 if other == topic:
-                    wanted.refused(error)
+                    subscriber.refused(error)
 
     def unsubscribe(self, topic: str, node: str) -> None:
         """Remove a node's subscription, and unsubscribe if it was the topic's last one."""
-        self._wanted.pop((topic, node), None)
-        others = any(known == topic for known, _ in self._wanted)
-        self._asked.pop(topic, None)
+        self._subscribers.pop((topic, node), None)
+        others = any(known == topic for known, _ in self._subscribers)
+        self._requested_qos.pop(topic, None)
         if not others:
-            self._answers.pop(topic, None)
+            self._refusals.pop(topic, None)
         if not others and self._client is not None and self.is_connected:
             self._client.unsubscribe(topic)
             self._note_topic(topic, is_subscribed=False)
@@ -391,16 +395,18 @@ class Broker:
                 return
         numbers = message.properties.get("subscriptionIdentifier") if self._identified else None
         if numbers and self.is_durable:
-            known = {wanted.subscription.identifier for wanted in self._wanted.values()}
+            known = {
+                subscriber.subscription.identifier for subscriber in self._subscribers.values()
+            }
             if known.isdisjoint(numbers if isinstance(numbers, list) else (numbers,)):
                 numbers = None  # it was queued for a topic filter of an earlier revision
-        for wanted in tuple(self._wanted.values()):
+        for subscriber in tuple(self._subscribers.values()):
             if numbers:
-                number = wanted.subscription.identifier
+                number = subscriber.subscription.identifier
                 if number != numbers and not (isinstance(numbers, list) and number in numbers):
                     continue
-            if wanted.matches(message.topic):
-                wanted.take(message)
+            if subscriber.matches(message.topic):
+                subscriber.take(message)
 
     def publish(self, message: MqttMessage, done: Done) -> None:
         """Send a message; without a connection at all it is dropped, as in Node-RED."""
@@ -411,20 +417,20 @@ class Broker:
 # Connection options, from the node's settings and ``msg.broker``.
 
 
-def override(values: dict[str, Any], given: Mapping[str, Any]) -> None:
+def override(values: dict[str, Any], overrides: Mapping[str, Any]) -> None:
     """Apply the overrides in ``msg.broker`` to a broker's settings."""
     for name in _OVERRIDES:
-        if name in given:
-            values[name] = given[name]
+        if name in overrides:
+            values[name] = overrides[name]
     for name, short in (
         ("userProperties", "userProps"),
         ("sessionExpiryInterval", "sessionExpiry"),
     ):
-        if name in given or short in given:
-            values[short] = given.get(short, given.get(name))
+        if name in overrides or short in overrides:
+            values[short] = overrides.get(short, overrides.get(name))
     for name in ("birth", "close", "will"):
-        if name in given:
-            message = given[name] if isinstance(given[name], Mapping) else {}
+        if name in overrides:
+            message = overrides[name] if isinstance(overrides[name], Mapping) else {}
             for part in ("topic", "payload", "qos", "retain"):
                 values[name + part.capitalize()] = message.get(part)
             values[name + "Msg"] = message.get("properties") or {}
@@ -435,10 +441,10 @@ def message_of(values: Mapping[str, Any], name: str) -> MqttMessage | None:
     topic = values.get(f"{name}Topic")
     if not topic:
         return None
-    given = values.get(f"{name}Msg")
+    properties = values.get(f"{name}Msg")
     named = {
         _SHORT_NAMES.get(str(key), str(key)): value
-        for key, value in (given.items() if isinstance(given, Mapping) else ())
+        for key, value in (properties.items() if isinstance(properties, Mapping) else ())
     }
     qos = to_number(values.get(f"{name}Qos") or 0)
     return MqttMessage(
@@ -564,24 +570,64 @@ def act(ctx: Context, broker: Broker, msg: Message, allowed: Sequence[str]) -> b
 
 
 def _connect(ctx: Context, broker: Broker, msg: Message) -> None:
-    given = msg.get("broker") if isinstance(msg.get("broker"), Mapping) else None
+    overrides = msg.get("broker") if isinstance(msg.get("broker"), Mapping) else None
     if broker.can_connect:
-        broker.connect(given, lambda: ctx.done(msg))
-    elif given is None:
+        broker.connect(overrides, lambda: ctx.done(msg))
+    elif overrides is None:
         ctx.done(msg)
-    elif given.get("force"):
-        ctx.spawn(_reconnect(ctx, broker, msg, given))
+    elif overrides.get("force"):
+        ctx.spawn(_reconnect(ctx, broker, msg, overrides))
     else:
         ctx.error("Error: Disconnect from broker before connecting", msg)
 
 
 async def _reconnect(
-    ctx: Context, broker: Broker, msg: Message, given: Mapping[str, object]
+    ctx: Context, broker: Broker, msg: Message, overrides: Mapping[str, object]
 ) -> None:
     await broker.disconnect()
-    broker.connect(given, lambda: ctx.done(msg))
+    broker.connect(overrides, lambda: ctx.done(msg))
 
 
 async def _disconnect(ctx: Context, broker: Broker, msg: Message) -> None:
     await broker.disconnect()
     ctx.done(msg)
+
+
+# Message ids that stay the same when a broker redelivers a message of a persistent session.
+#
+# MQTT has no message id, only a 16-bit packet id, which a redelivery keeps (3.1.1, 4.4). The id is
+# a digest of the session, the packet id, the number of times that packet ids have wrapped around,
+# the topic and the payload.
+
+IDS_KEY = f"{DURABLE_PREFIX}mqtt-session"
+
+PACKET_IDS = 65_535
+
+SAVE_EVERY = 4096
+"""The position is stored this often; it must be known to within half of `PACKET_IDS`."""
+
+
+class DeliveryIds:
+    """Numbers the messages of one session; its position is in the broker node's state."""
+
+    def __init__(self, state: MutableMapping[str, Any]) -> None:
+        self._state = state
+        self._last: int = state[IDS_KEY]["position"] if IDS_KEY in state else 0
+
+    def connect(self, new_id: Callable[[], str], *, is_resumed: bool) -> bool:
+        """Record a connection. Return whether it starts a new session."""
+        if is_resumed and IDS_KEY in self._state:
+            return False
+        self._state[IDS_KEY], self._last = {"name": new_id(), "position": 0}, 0
+        return True
+
+    def of(self, message: MqttMessage) -> str:
+        """Return the id of a message with QoS 1 or 2."""
+        ahead = (message.number - self._last - 1) % PACKET_IDS + 1
+        if message.again and ahead > PACKET_IDS // 2:
+            ahead -= PACKET_IDS
+        position, session = self._last + ahead, self._state[IDS_KEY]
+        self._last = max(self._last, position)
+        if self._last - session["position"] >= SAVE_EVERY:
+            session["position"] = self._last
+        return derived_id(session["name"], position, message.topic, message.payload)

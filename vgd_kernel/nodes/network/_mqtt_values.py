@@ -72,34 +72,38 @@ def user_properties(values: Any) -> dict[str, str]:
 
 
 def put_number(
-    found: MutableMapping[str, Any], name: str, value: Any, low: float = 0, high: float = 2**32 - 1
+    properties: MutableMapping[str, Any],
+    name: str,
+    value: Any,
+    low: float = 0,
+    high: float = 2**32 - 1,
 ) -> None:
     """Store the value as an integer if it is a number within the limits."""
     number = parse_float(value) if value not in (None, UNDEFINED) else float("nan")
     if low <= number <= high:
-        found[name] = int(number)
+        properties[name] = int(number)
 
 
 def properties_of(values: Mapping[str, Any]) -> dict[str, Any]:
     """Return the MQTT 5 properties that a message, a will or a birth message names."""
-    found: dict[str, Any] = {}
+    result: dict[str, Any] = {}
     for name in ("responseTopic", "contentType"):
         if isinstance(values.get(name), str) and values[name]:
-            found[name] = values[name]
+            result[name] = values[name]
     data = values.get("correlationData")
     if data:
-        found["correlationData"] = buffer_from(data)
-    put_number(found, "messageExpiryInterval", values.get("messageExpiryInterval"))
-    put_number(found, "willDelayInterval", values.get("willDelayInterval"))
+        result["correlationData"] = buffer_from(data)
+    put_number(result, "messageExpiryInterval", values.get("messageExpiryInterval"))
+    put_number(result, "willDelayInterval", values.get("willDelayInterval"))
     pairs = user_properties(values.get("userProperties"))
     if (trace := TraceContext.carried(values)) is not None:
         pairs = {**(pairs or {}), **trace.headers()}
     if pairs:
-        found["userProperties"] = pairs
+        result["userProperties"] = pairs
     indicator = values.get("payloadFormatIndicator")
     if isinstance(indicator, bool) or indicator in ("true", "false"):
-        found["payloadFormatIndicator"] = indicator in (True, "true")
-    return found
+        result["payloadFormatIndicator"] = indicator in (True, "true")
+    return result
 
 
 _JSON_START = re.compile(r'[ \t\r\n]*(?:[{\["0-9-]|true|false|null)')
@@ -141,15 +145,15 @@ def read_payload(message: MqttMessage, kind: str, *, version: int) -> Any:
         text = data.decode("utf-8", "replace")
         value = _json(text) if known == "json" else text
         return value if kind == "auto-detect" else text
-    found = _text(data, is_text=is_text)
-    if found is None:
+    decoded = _text(data, is_text=is_text)
+    if decoded is None:
         return data
-    if kind == "auto-detect" and _JSON_START.match(found):
+    if kind == "auto-detect" and _JSON_START.match(decoded):
         try:
-            return parse_json(found)
+            return parse_json(decoded)
         except ExpressionError:
-            return found
-    return found
+            return decoded
+    return decoded
 
 
 def _text(data: bytes, *, is_text: bool) -> str | None:

@@ -11,6 +11,7 @@ from weakref import WeakKeyDictionary
 from vgd_kernel.model import Context
 from vgd_kernel.model.context import ContextStore
 from vgd_kernel.model.net.http import NetworkTimes
+from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.nodes.network._listening import keep_binding
 from vgd_kernel.nodes.network._tls import Tls
 from vgd_kernel.system.sockets import keep_alive
@@ -64,7 +65,7 @@ class Connection(asyncio.Protocol):
         self._opened, self._data, self._ended, self._lost = opened, data, ended, closed
         self._timeout_s = timeout_s
         self._timed_out = timed_out
-        self._silence: asyncio.TimerHandle | None = None
+        self._idle_timer: asyncio.TimerHandle | None = None
         self._transport: asyncio.Transport | None = None
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -75,11 +76,11 @@ class Connection(asyncio.Protocol):
         plain = transport.get_extra_info("socket")
         if plain is not None:
             keep_alive(plain, KEEP_ALIVE_S)
-        self._listen_for_silence()
+        self._reset_idle_timer()
         self._opened(self)
 
     def data_received(self, data: bytes) -> None:
-        self._listen_for_silence()
+        self._reset_idle_timer()
         self._data(self, data)
 
     def eof_received(self) -> None:
@@ -87,21 +88,21 @@ class Connection(asyncio.Protocol):
 
     def connection_lost(self, error: Exception | None) -> None:
         self._transport = None
-        if self._silence is not None:
-            self._silence.cancel()
+        if self._idle_timer is not None:
+            self._idle_timer.cancel()
         if not self.closed.done():
             self.closed.set_result(None)
         self._lost(self, error)
 
-    def _listen_for_silence(self) -> None:
+    def _reset_idle_timer(self) -> None:
         if self._timeout_s is None:
             return
-        if self._silence is not None:
-            self._silence.cancel()
+        if self._idle_timer is not None:
+            self._idle_timer.cancel()
         loop = asyncio.get_running_loop()
-        self._silence = loop.call_later(self._timeout_s, self._fall_silent)
+        self._idle_timer = loop.call_later(self._timeout_s, self._on_idle)
 
-    def _fall_silent(self) -> None:
+    def _on_idle(self) -> None:
         if self._timed_out is not None:
             self._timed_out(self)
         self.finish()
@@ -109,7 +110,7 @@ class Connection(asyncio.Protocol):
     def write(self, data: bytes) -> None:
         """Send data. This does nothing if the connection is closed."""
         if self._transport is not None:
-            self._listen_for_silence()
+            self._reset_idle_timer()
             self._transport.write(data)
 
     def read(self, *, on: bool) -> None:
@@ -134,14 +135,14 @@ class Connection(asyncio.Protocol):
             self._transport.abort()
 
 
-async def open_connection(made: Connection, host: str, port: int, tls: Tls | None) -> None:
+async def open_connection(connection: Connection, host: str, port: int, tls: Tls | None) -> None:
     """Connect to a host.
 
     Raises:
         OSError: The connection or the TLS handshake failed.
     """
     await asyncio.get_running_loop().create_connection(
-        lambda: made,
+        lambda: connection,
         host,
         port,
         ssl=tls.context if tls is not None else None,
@@ -243,3 +244,114 @@ def bound_everywhere(port: int) -> socket.socket:
         backlog=BACKLOG,
         dualstack_ipv6=dual,
     )
+
+
+class TcpClient:
+    """A node's TCP client, which reconnects whenever its connection closes.
+
+    Attributes:
+        connection: The open connection, if any.
+        quick: Reconnect without the usual delay, because the connection closed cleanly.
+    """
+
+    def __init__(
+        self,
+        ctx: Context,
+        host: str,
+        port: int,
+        tls: Tls | None,
+        *,
+        data: Callable[[Connection, bytes], None],
+        ended: Callable[[Connection], None],
+        opened: Callable[[Connection], None] | None = None,
+        pooled: bool = False,
+        is_source: bool = False,
+    ) -> None:
+        """Start connecting. tcp out nodes can reply on ``pooled`` connections by session ID.
+
+        A source reports a fault while it cannot connect, but not when the peer closes.
+        """
+        guard_of(ctx.service).check_host(host, port)
+        self._ctx, self._is_source = ctx, is_source
+        if is_source:
+            ctx.report_starting(f"connecting to {host}:{port}")
+        self._host, self._port, self._tls = host, port, tls
+        self._data, self._ended, self._opened_to = data, ended, opened
+        self._pool = pool_of(ctx) if pooled else None
+        self._reconnect_s = ctx.service(NetworkTimes).socket_reconnect_s
+        self.connection: Connection | None = None
+        self.quick = False
+        ctx.on_room(self._room_changed)
+        self._report_connecting()
+        ctx.spawn(self._run(), source=True)
+
+    def _report_connecting(self) -> None:
+        self._ctx.log(f"connecting to {self._host}:{self._port}")
+        self._ctx.status("grey", "dot", "common.status.connecting")
+
+    async def _run(self) -> None:
+        ctx = self._ctx
+        while True:
+            connection = self._connection()
+            try:
+                await open_connection(connection, self._host, self._port, self._tls)
+                await connection.closed
+            except OSError as error:
+                ctx.log(f"error: {error.strerror or error}")
+                if self._is_source:
+                    cause = error.strerror or error
+                    ctx.report_fault(f"cannot connect to {self._host}:{self._port}: {cause}")
+                self._show_lost(connection)
+            finally:
+                self.connection = None
+                connection.abort()
+            quick, self.quick = self.quick, False
+            if not quick:
+                ctx.log(f"connection lost to {self._host}:{self._port}")
+            await asyncio.sleep(QUICK_S if quick else self._reconnect_s)
+            self._report_connecting()
+
+    def _connection(self) -> Connection:
+        return Connection(
+            self._ctx.new_id(),
+            opened=self._opened,
+            data=self._data,
+            ended=self._ended,
+            closed=self._closed,
+        )
+
+    def _room_changed(self, room: bool) -> None:
+        if self.connection is not None:
+            self.connection.read(on=room)
+
+    def _opened(self, connection: Connection) -> None:
+        self.connection = connection
+        if self._is_source:
+            self._ctx.report_ready()
+        if not self._ctx.has_room:
+            connection.read(on=False)
+        if self._pool is not None:
+            self._pool[connection.id] = connection
+        if self._opened_to is not None:
+            self._opened_to(connection)
+        self._ctx.log(f"connected to {self._host}:{self._port}")
+        self._ctx.status(
+            "green", "dot", "common.status.connected", details=self._session(connection)
+        )
+
+    def _closed(self, connection: Connection, error: Exception | None) -> None:
+        if self._pool is not None:
+            self._pool.pop(connection.id, None)
+        self.connection = None
+        if error is not None:
+            self._ctx.log(f"error: {error}")
+        self._show_lost(connection)
+
+    def _show_lost(self, connection: Connection) -> None:
+        details = self._session(connection)
+        self._ctx.status("red", "ring", "common.status.disconnected", details=details)
+
+    def _session(self, connection: Connection) -> dict[str, dict[str, str]]:
+        if self._pool is None:
+            return {}
+        return {"_session": {"type": "tcp", "id": connection.id}}

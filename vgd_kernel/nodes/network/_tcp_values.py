@@ -59,9 +59,9 @@ def buffer_from(value: Any) -> bytes:
     """
     if isinstance(value, (bytes, bytearray)):
         return bytes(value)
-    found = _items(value) if isinstance(value, Mapping) else value
-    if isinstance(found, (str, list)):
-        return to_buffer(found)
+    items = _items(value) if isinstance(value, Mapping) else value
+    if isinstance(items, (str, list)):
+        return to_buffer(items)
     kind = type_name(value)
     seen = f"type {kind} ({to_text(value)})"
     if kind in ("object", "undefined"):

@@ -103,7 +103,7 @@ def from_pkcs12(data: bytes, passphrase: str, *, verify: bool, protocol: str) ->
             "passphrase in the TLS configuration."
         ) from None
     pem = serialization.Encoding.PEM
-    chain = [found.public_bytes(pem) for found in (certificate, *others) if found is not None]
+    chain = [cert.public_bytes(pem) for cert in (certificate, *others) if cert is not None]
     plain = b""
     if key is not None:
         plain = key.private_bytes(

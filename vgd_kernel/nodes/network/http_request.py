@@ -65,7 +65,7 @@ _OVERRIDE = (
 
 _AFTER_HOST = re.compile("[/?#]")
 
-LONGEST_MS = 2**31 - 1
+MAX_TIMEOUT_MS = 2**31 - 1
 """The maximum timeout in Node.js."""
 
 
@@ -241,7 +241,7 @@ class Requester:
             self._ctx.status("red", "ring", "refused by the sandbox")
             self._ctx.error(error, msg)
         else:
-            self._answered(answer, call.url, msg)
+            self._send_response(answer, call.url, msg)
         self._open -= 1
 
     def _call(self, msg: Message) -> HttpCall | None:
@@ -300,8 +300,8 @@ class Requester:
     def _headers(self, msg: Message) -> dict[str, Any]:
         headers: dict[str, Any] = {}
         drop_unchanged(msg)
-        given = msg.get("headers")
-        for name, value in given.items() if isinstance(given, dict) else ():
+        msg_headers = msg.get("headers")
+        for name, value in msg_headers.items() if isinstance(msg_headers, dict) else ():
             update(headers, name, value)
         for header in self._config.headers:
             name, value = header.read(self._ctx, msg)
@@ -336,27 +336,27 @@ class Requester:
         )
 
     def _timeout(self, msg: Message) -> float:
-        given = msg.get("requestTimeout", UNDEFINED)
-        if given is UNDEFINED:
+        value = msg.get("requestTimeout", UNDEFINED)
+        if value is UNDEFINED:
             return self._timeout_s
-        number = to_number(given)
+        number = to_number(value)
         if number != number:  # NaN
             self._ctx.log("Timeout value is not a valid number, ignoring", level="warn", msg=msg)
         elif number < 1:
             self._ctx.log("Timeout value is negative, ignoring", level="warn", msg=msg)
         else:
-            return min(number, LONGEST_MS) / 1000
+            return min(number, MAX_TIMEOUT_MS) / 1000
         return self._timeout_s
 
     def _unchecked(self, msg: Message) -> ssl.SSLContext | None:
         """Return a context without certificate verification, if the message asks for one."""
-        given = msg.get("rejectUnauthorized", True)
-        if isinstance(given, str) and given.lower() in ("true", "false"):
-            given = given.lower() == "true"
-        if not isinstance(given, bool):
+        value = msg.get("rejectUnauthorized", True)
+        if isinstance(value, str) and value.lower() in ("true", "false"):
+            value = value.lower() == "true"
+        if not isinstance(value, bool):
             text = "msg.rejectUnauthorized should be a boolean"
             self._ctx.log(text, level="warn", msg=msg)
-        if given is not False:
+        if value is not False:
             return None
         context = ssl.create_default_context()
         context.check_hostname = False
@@ -374,12 +374,12 @@ class Requester:
         host = _AFTER_HOST.split(rest, maxsplit=1)[0].rpartition("@")[2]
         with self._circuits.attempt(f"{scheme}://{host}") as attempt:
             try:
-                return await self._ask(call)
+                return await self._request(call)
             except RequestError as error:
                 attempt.is_alive = error.name == "MaxRedirectsError"
                 raise
 
-    async def _ask(self, call: HttpCall) -> HttpAnswer:
+    async def _request(self, call: HttpCall) -> HttpAnswer:
         bare = replace(call, url=without_user(call.url))
         answer = await self._session.request(bare)
         challenge = answer.headers.get("www-authenticate")
@@ -403,7 +403,7 @@ class Requester:
         headers: Mapping[str, str] = {**call.headers, "Authorization": header}
         return await self._session.request(replace(bare, headers=headers))
 
-    def _answered(self, answer: HttpAnswer, url: str, msg: Message) -> None:
+    def _send_response(self, answer: HttpAnswer, url: str, msg: Message) -> None:
         ctx, kind = self._ctx, self._config.ret
         headers = answer.headers
         for step in answer.redirects:

@@ -24,8 +24,8 @@ from vgd_kernel.model.js.values import (
 from vgd_kernel.model.llm.streaming import END, ERROR, TEXT, Piece, piece_of
 from vgd_kernel.model.net.http import HttpResponse, StreamedBody
 from vgd_kernel.model.values.well_formed import to_utf8
+from vgd_kernel.nodes.network._express import ResponseBuilder, set_cookies
 from vgd_kernel.nodes.network._headers import drop_unchanged
-from vgd_kernel.nodes.network._http_answer import Answer, set_cookies
 
 LAST_ANSWER_S = 5.0
 """Time for catch nodes to respond after an error, before a 500. Node-RED never responds."""
@@ -83,28 +83,28 @@ class HttpResponseNode(Node):
         own_status, streams = _status(self.statusCode), EventStreams(ctx)
 
         def answer(msg: Message, response: HttpResponse) -> None:
-            made: Answer = response.draft or Answer(response.request)
+            builder: ResponseBuilder = response.draft or ResponseBuilder(response.request)
             drop_unchanged(msg)
             for name, value in self.headers.items():
-                made.set(name, value)
-            given = msg.get("headers")
-            for name, value in given.items() if isinstance(given, dict) else ():
+                builder.set(name, value)
+            msg_headers = msg.get("headers")
+            for name, value in msg_headers.items() if isinstance(msg_headers, dict) else ():
                 if name not in self.headers:
-                    made.set(name, value)
-            set_cookies(made, msg.get("cookies"))
-            made.status = own_status or _status(msg.get("statusCode", "")) or 200
-            if not 100 <= made.status <= 999:
+                    builder.set(name, value)
+            set_cookies(builder, msg.get("cookies"))
+            builder.status = own_status or _status(msg.get("statusCode", "")) or 200
+            if not 100 <= builder.status <= 999:
                 code = "ERR_HTTP_INVALID_STATUS_CODE"
-                text = f"Invalid status code: {made.status}"
+                text = f"Invalid status code: {builder.status}"
                 raise ThrownError(text, kind=f"RangeError [{code}]", code=code)
             if "piece" in msg and piece_of(msg):
-                streams.begin(msg, response, made.status, made.headers())
+                streams.begin(msg, response, builder.status, builder.headers())
                 return
             payload = msg.get("payload", UNDEFINED)
             if is_number(payload):
                 payload = msg["payload"] = to_text(payload)
-            made.write(payload)
-            response.answer(made.status, made.headers(), made.body)
+            builder.write(payload)
+            response.answer(builder.status, builder.headers(), builder.body)
 
         def receive(msg: Message) -> None:
             response = msg.get("res")

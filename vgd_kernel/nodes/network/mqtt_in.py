@@ -138,10 +138,10 @@ class MqttIn(Node):
         subscriptions = Subscriptions(ctx, broker, self._taker, are_kept=bool(self.inputs))
         if not self.inputs:
             qos = int(number(self.qos, 2))
-            given = {"qos": qos if qos in (0, 1, 2) else 2, "nl": self.nl, "rap": self.rap}
-            wanted = subscription_of(self.topic, {**given, "rh": self.rh})
+            options = {"qos": qos if qos in (0, 1, 2) else 2, "nl": self.nl, "rap": self.rap}
+            subscription = subscription_of(self.topic, {**options, "rh": self.rh})
             take = self._taker(ctx, broker, self.datatype)
-            broker.subscribe(wanted, ctx.id, take, refusal_of(ctx))
+            broker.subscribe(subscription, ctx.id, take, refusal_of(ctx))
         broker.add_source(ctx, "" if self.inputs else self.topic)
 
         def receive(msg: Message) -> None:
@@ -177,14 +177,14 @@ class MqttIn(Node):
         return take
 
 
-def subscription_of(topic: str, given: Mapping[str, Any]) -> MqttSubscription:
+def subscription_of(topic: str, options: Mapping[str, Any]) -> MqttSubscription:
     """Return the subscription that a node or a message describes."""
     return MqttSubscription(
         topic,
-        _number(given.get("qos"), 2),
-        given.get("nl") in (True, "true"),
-        given.get("rap", True) in (True, "true"),
-        _number(given.get("rh"), 0),
+        _number(options.get("qos"), 2),
+        options.get("nl") in (True, "true"),
+        options.get("rap", True) in (True, "true"),
+        _number(options.get("rh"), 0),
     )
 
 
@@ -239,16 +239,16 @@ class Subscriptions:
             self._ctx.send(msg)
             self._ctx.done(msg)
             return
-        wanted = self._wanted(msg)
-        if wanted is None:
+        items = self._requested(msg)
+        if items is None:
             return
         change = self._subscribe if msg["action"] == "subscribe" else self._unsubscribe
-        for item in wanted:
+        for item in items:
             change(item, msg)
         msg["subscriptions"] = list(self._known.values())
         self._ctx.done(msg)
 
-    def _wanted(self, msg: Message) -> list[dict[str, Any]] | None:
+    def _requested(self, msg: Message) -> list[dict[str, Any]] | None:
         """Return the subscriptions in a message, or None after reporting an error."""
         topic = msg.get("topic", UNDEFINED)
         if msg["action"] == "unsubscribe" and topic is True:
@@ -260,32 +260,32 @@ class Subscriptions:
         if not isinstance(topic, (str, list, dict)):
             self._ctx.error("Error: msg.topic is missing or invalid", msg)
             return None
-        wanted = []
+        items = []
         for item in topic if isinstance(topic, list) else [topic]:
-            found = item if isinstance(item, dict) else {"topic": item}
-            name = found.get("topic")
+            entry = item if isinstance(item, dict) else {"topic": item}
+            name = entry.get("topic")
             if not isinstance(name, str) or not name or not can_subscribe(name):
                 self._ctx.error("Error: Invalid topic specified", msg)
                 return None
-            wanted.append(found)
-        return wanted
+            items.append(entry)
+        return items
 
     def _subscribe(self, item: dict[str, Any], msg: Message) -> None:
         self._unsubscribe(item, msg)
-        wanted = subscription_of(item["topic"], item)
-        if parse_float(item.get("qos", wanted.qos)) in (0, 1, 2):
-            item["qos"] = wanted.qos
+        subscription = subscription_of(item["topic"], item)
+        if parse_float(item.get("qos", subscription.qos)) in (0, 1, 2):
+            item["qos"] = subscription.qos
         else:
             del item["qos"]  # as in Node-RED, an invalid QoS is dropped and means 0
-            wanted = replace(wanted, qos=0)
+            subscription = replace(subscription, qos=0)
         if self._broker.version == 5:
-            item["rh"], item["rap"] = wanted.retain_handling, wanted.retain_as_published
+            item["rh"], item["rap"] = subscription.retain_handling, subscription.retain_as_published
             if item.get("nl") in (True, False, "true", "false"):
-                item["nl"] = wanted.no_local
+                item["nl"] = subscription.no_local
             else:
                 item.pop("nl", None)
         take = self._taker(self._ctx, self._broker, str(item.get("datatype") or ""))
-        self._broker.subscribe(wanted, self._ctx.id, take, refusal_of(self._ctx, msg))
+        self._broker.subscribe(subscription, self._ctx.id, take, refusal_of(self._ctx, msg))
         self._known[item["topic"]] = item
 
     def _unsubscribe(self, item: dict[str, Any], msg: Message) -> None:

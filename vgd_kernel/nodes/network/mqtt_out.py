@@ -139,10 +139,10 @@ class MqttOut(Node):
         """Fill in the message and return the MQTT message, or None if the topic is invalid."""
         if self.topic:
             msg["topic"] = self.topic
-        asked = self.qos or msg.get("qos") or 0
-        qos = _QOS.get(asked) if type(asked) in (str, int) else None
+        requested = self.qos or msg.get("qos") or 0
+        qos = _QOS.get(requested) if type(requested) in (str, int) else None
         if qos is None:
-            number = parse_float(asked)
+            number = parse_float(requested)
             qos = int(number) if number in (0, 1, 2) else 0
         msg["qos"] = qos
         retain = self.retain or msg.get("retain", False)
@@ -158,8 +158,8 @@ class MqttOut(Node):
             elif not isinstance(msg.get("userProperties"), dict):
                 msg.pop("userProperties", None)
             properties = properties_of(msg)
-            most = broker.properties.get("topicAliasMaximum", 0)
-            put_number(properties, "topicAlias", msg.get("topicAlias"), 1, most)
+            max_alias = broker.properties.get("topicAliasMaximum", 0)
+            put_number(properties, "topicAlias", msg.get("topicAlias"), 1, max_alias)
             if not msg.get("topic") and properties.get("responseTopic"):
                 msg["topic"] = msg.pop("responseTopic")
         topic = msg.get("topic", UNDEFINED)

@@ -21,8 +21,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.security.guard import Reach, hosts_named
-from vgd_kernel.nodes.network._tcp import Connection, Server, pool_of
-from vgd_kernel.nodes.network._tcp_client import TcpClient
+from vgd_kernel.nodes.network._tcp import Connection, Server, TcpClient, pool_of
 from vgd_kernel.nodes.network._tcp_values import (
     BYTES_LABELS,
     TCP_LABELS,
@@ -109,7 +108,7 @@ class TcpIn(Node):
         else:
             self._connect(ctx)
 
-    def _pieces(self, ctx: Context, connection: Connection) -> Pieces:
+    def _framer(self, ctx: Context, connection: Connection) -> Framer:
         single, of_server = self.datamode == "single", self.server == "server"
 
         def send(payload: Any, rest: bool) -> None:
@@ -121,7 +120,7 @@ class TcpIn(Node):
             msg["_msgid"] = ctx.new_id()
             ctx.send(msg)
 
-        return Pieces(
+        return Framer(
             send,
             kind=self.datatype,
             single=single,
@@ -131,14 +130,14 @@ class TcpIn(Node):
         )
 
     def _connect(self, ctx: Context) -> None:
-        pieces: dict[str, Pieces] = {}
+        framers: dict[str, Framer] = {}
 
         def opened(connection: Connection) -> None:
-            pieces.clear()
-            pieces[connection.id] = self._pieces(ctx, connection)
+            framers.clear()
+            framers[connection.id] = self._framer(ctx, connection)
 
         def ended(connection: Connection) -> None:
-            client.quick = pieces[connection.id].end()
+            client.quick = framers[connection.id].end()
 
         client = TcpClient(
             ctx,
@@ -146,14 +145,14 @@ class TcpIn(Node):
             port_of(self.port),
             client_tls(ctx, self.tls, self.host),
             opened=opened,
-            data=lambda connection, data: pieces[connection.id].feed(data),
+            data=lambda connection, data: framers[connection.id].feed(data),
             ended=ended,
             pooled=True,
             is_source=True,
         )
 
     def _serve(self, ctx: Context) -> None:
-        pool, own = pool_of(ctx), dict[str, Pieces]()
+        pool, own = pool_of(ctx), dict[str, Framer]()
 
         def show(connection: Connection, event: str) -> None:
             session = {"type": "tcp", "id": connection.id}
@@ -163,7 +162,7 @@ class TcpIn(Node):
 
         def opened(connection: Connection) -> None:
             pool[connection.id] = connection
-            own[connection.id] = self._pieces(ctx, connection)
+            own[connection.id] = self._framer(ctx, connection)
             show(connection, "connect")
 
         def closed(connection: Connection, error: Exception | None) -> None:
@@ -186,7 +185,7 @@ class TcpIn(Node):
         ).listen(server_tls(ctx, self.tls))
 
 
-class Pieces:
+class Framer:
     """Splits a connection's byte stream into payloads."""
 
     def __init__(

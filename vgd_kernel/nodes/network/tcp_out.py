@@ -20,8 +20,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.security.guard import Reach, hosts_named
-from vgd_kernel.nodes.network._tcp import Connection, Server, ignore, pool_of
-from vgd_kernel.nodes.network._tcp_client import TcpClient
+from vgd_kernel.nodes.network._tcp import Connection, Server, TcpClient, ignore, pool_of
 from vgd_kernel.nodes.network._tcp_values import (
     TCP_LABELS,
     count_text,
@@ -130,10 +129,10 @@ class TcpOut(Node):
 
         def receive(msg: Message) -> None:
             session = msg.get("_session")
-            found: list[Connection | None] = list(pool.values())
+            connections: list[Connection | None] = list(pool.values())
             if isinstance(session, dict) and session.get("type") == "tcp":
-                found = [pool.get(str(session.get("id")))]
-            for connection in found:
+                connections = [pool.get(str(session.get("id")))]
+            for connection in connections:
                 if connection is not None and msg.get("reset") is True:
                     connection.abort()
                 elif connection is not None:

@@ -114,7 +114,7 @@ class TcpRequest(Node):
         return Reach(hosts=hosts_named(f"//{self.server}:{self.port}"))
 
     def start(self, ctx: Context) -> Receive:
-        choices = Choices(
+        choices = ResponseOptions(
             mode="immed" if self._never() else self.out,
             limit=self._limit(),
             as_text=self.ret == "string",
@@ -156,7 +156,7 @@ class TcpRequest(Node):
 
 
 @dataclass(frozen=True, slots=True)
-class Choices:
+class ResponseOptions:
     """Settings for detecting the end of a response and converting it.
 
     Attributes:
@@ -189,7 +189,7 @@ class _Client:
 class Requests:
     """A tcp request node's connections, by host and port."""
 
-    def __init__(self, ctx: Context, choices: Choices, tls: Tls | None) -> None:
+    def __init__(self, ctx: Context, choices: ResponseOptions, tls: Tls | None) -> None:
         self._ctx = ctx
         self._choices = choices
         self._tls = tls
@@ -197,7 +197,7 @@ class Requests:
         self._last = ""
         times = ctx.service(NetworkTimes)
         self._timeout_s = times.socket_timeout_s
-        self._most_waiting = times.tcp_message_queue_size
+        self._max_waiting = times.tcp_message_queue_size
         ctx.on_close(self._close)
 
     def _close(self) -> None:
@@ -227,7 +227,7 @@ class Requests:
             self._last = name
         client = self._clients.get(name)
         if client is None:
-            client = self._clients[name] = _Client(msg, msg, deque(maxlen=self._most_waiting))
+            client = self._clients[name] = _Client(msg, msg, deque(maxlen=self._max_waiting))
         client.waiting.append(msg)
         client.last = msg
         if client.connection is not None:
@@ -276,7 +276,7 @@ class Requests:
         def timed_out(connection: Connection) -> None:
             self._ctx.status("grey", "dot", "tcpin.errors.connect-timeout")
 
-        made = Connection(
+        new_connection = Connection(
             self._ctx.new_id(),
             opened=opened,
             data=lambda connection, data: self._take(name, client, data),
@@ -286,13 +286,13 @@ class Requests:
             timed_out=timed_out,
         )
         try:
-            await open_connection(made, host, port, self._tls)
-            await made.closed
+            await open_connection(new_connection, host, port, self._tls)
+            await new_connection.closed
         except OSError:
             client.connecting = False
             self._failed(name, client)
         finally:
-            made.abort()
+            new_connection.abort()
 
     def _failed(self, name: str, client: _Client) -> None:
         self._ctx.status("red", "ring", "common.status.error")
@@ -310,7 +310,7 @@ class Requests:
     def _take(self, name: str, client: _Client, data: bytes) -> None:
         choices = self._choices
         if choices.mode == "sit":
-            self._send_piece(client, data)
+            self._send_chunk(client, data)
             return
         if self._clients.get(name) is not client:
             return
@@ -340,7 +340,7 @@ class Requests:
         msg["payload"] = data.decode("utf-8", "replace") if self._choices.as_text else data
         self._ctx.send(msg)
 
-    def _send_piece(self, client: _Client, data: bytes) -> None:
+    def _send_chunk(self, client: _Client, data: bytes) -> None:
         choices = self._choices
         if not choices.as_text or not choices.delimiter:
             self._send_answer(client, data)

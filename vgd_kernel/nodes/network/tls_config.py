@@ -130,11 +130,11 @@ class TlsConfig(NodeWithCredentials):
         return self.servername.strip() or host
 
     def _read(self, ctx: Context) -> Material:
-        given = self._credentials
+        credentials = self._credentials
         verify, protocol = self.verifyservercert, self.alpnprotocol.strip()
-        passphrase = given["passphrase"]
-        if self.certType == "pfx" and (self.p12.strip() or given["p12data"]):
-            data = _file(ctx, self.p12) or _base64(given["p12data"])
+        passphrase = credentials["passphrase"]
+        if self.certType == "pfx" and (self.p12.strip() or credentials["p12data"]):
+            data = _file(ctx, self.p12) or _base64(credentials["p12data"])
             return from_pkcs12(data, passphrase, verify=verify, protocol=protocol)
         if self.certType == "env":
             names = (self.certEnv, self.keyEnv, self.caEnv)
@@ -145,7 +145,7 @@ class TlsConfig(NodeWithCredentials):
             _check_pair(self.cert.strip(), self.key.strip())
             texts = [_file(ctx, path) for path in (self.cert, self.key, self.ca)]
         else:
-            texts = [given[name].encode() for name in ("certdata", "keydata", "cadata")]
+            texts = [credentials[name].encode() for name in ("certdata", "keydata", "cadata")]
             _check_pair(*texts[:2])
         certificate, key, authorities = texts
         return Material(certificate, key, authorities, passphrase, verify, protocol)

@@ -79,7 +79,7 @@ class UdpOut(Node):
 
     def start(self, ctx: Context) -> Receive:
         """Open the socket on the first message, when all udp in nodes have started."""
-        found: list[UdpSocket] = []
+        sockets: list[UdpSocket] = []
 
         def receive(msg: Message) -> None:
             if "payload" not in msg:
@@ -88,22 +88,22 @@ class UdpOut(Node):
             if target is None:
                 ctx.done(msg)
                 return
-            if not found:
-                found.append(self._open(ctx))
+            if not sockets:
+                sockets.append(self._open(ctx))
             data = datagram(msg["payload"], base64=self.base64)
             address, port = target
             if _is_numeric(address):
-                _send(ctx, found[0], msg, data, address, port)
+                _send(ctx, sockets[0], msg, data, address, port)
             else:
-                ctx.spawn(self._resolve_and_send(ctx, found[0], msg, data, address, port))
+                ctx.spawn(self._resolve_and_send(ctx, sockets[0], msg, data, address, port))
 
         return receive
 
     def _target(self, ctx: Context, msg: Message) -> tuple[str, int] | None:
         """Return address and port, None and a warning when there are none."""
         address = self.addr or to_text(msg.get("ip") or "")
-        given = self.port or msg.get("port") or 0
-        port = to_number(given)
+        raw_port = self.port or msg.get("port") or 0
+        port = to_number(raw_port)
         text = ""
         if not address:
             text = "udp: ip address not set"
@@ -144,11 +144,11 @@ class UdpOut(Node):
         family = socket.AF_INET6 if self.ipv == "udp6" else socket.AF_INET
         loop = asyncio.get_running_loop()
         try:
-            found = await loop.getaddrinfo(name, port, family=family, type=socket.SOCK_DGRAM)
+            addresses = await loop.getaddrinfo(name, port, family=family, type=socket.SOCK_DGRAM)
         except OSError as error:
             ctx.error(f"udp : {error}", msg)
             return
-        _send(ctx, opened, msg, data, str(found[0][4][0]), port)
+        _send(ctx, opened, msg, data, str(addresses[0][4][0]), port)
 
 
 def _is_numeric(address: str) -> bool:

@@ -12,7 +12,7 @@ from vgd_kernel.model import UNDEFINED, Context, Message, clone
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.js.values import parse_float, to_number, whole
 
-MARK = "\ufeff"
+BOM = "\ufeff"
 """The byte order mark, which Excel and other programs write at the start of a file."""
 
 _LINE_BREAK = re.compile(r"[\r\n]")
@@ -67,8 +67,8 @@ class RfcReader:
     def begin(self, text: str, skipped: int) -> int:
         start = 0
         for _ in range(self._options.skip - skipped):
-            found = _LINE_BREAK.search(text, start)
-            start = found.end() if found else len(text)
+            match = _LINE_BREAK.search(text, start)
+            start = match.end() if match else len(text)
         return start
 
     def read(self, text: str, *, skipped: int, first: bool) -> Rows | None:
@@ -108,62 +108,62 @@ class CsvInput:
         parts = msg["parts"] if isinstance(msg.get("parts"), Mapping) else None
         index = parts.get("index", 0) if parts else 0
         if not index:
-            text = text.removeprefix(MARK)
+            text = text.removeprefix(BOM)
         count = parts.get("count") if parts else None
         start = self._reader.begin(text, index)
         is_line = parts is not None and len(_LINE_BREAK.findall(text, start)) <= 1
         first = parts is None or index <= self._options.skip or (not self._one and not is_line)
-        found = self._reader.read(text, skipped=index, first=first)
-        if found is None:
+        parsed = self._reader.read(text, skipped=index, first=first)
+        if parsed is None:
             return False
-        if found.damaged:
+        if parsed.damaged:
             warning = "Malformed CSV data - output probably corrupt."
             self._ctx.log(warning, level="warn", msg=msg)
         if self._one:
-            self._send_rows(msg, found)
+            self._send_rows(msg, parsed)
             return True
         if is_line:
-            self.kept += found.kept
+            self.kept += parsed.kept
         if is_line and index + 1 != count:
             if isinstance(self._reader, LegacyReader):
-                msg["payload"] = found.rows
+                msg["payload"] = parsed.rows
             return True
-        msg["payload"] = found.rows
+        msg["payload"] = parsed.rows
         if is_line:
             msg["payload"], self.kept = self.kept, []
             del msg["parts"]
-        msg["columns"] = found.columns
+        msg["columns"] = parsed.columns
         self._ctx.send(msg)
         return True
 
-    def _send_rows(self, msg: Message, found: Rows) -> None:
+    def _send_rows(self, msg: Message, parsed: Rows) -> None:
         parts = msg["parts"] if isinstance(msg.get("parts"), Mapping) else None
         last = (
             parts is not None and "count" in parts and parts.get("index", 0) + 1 >= parts["count"]
         )
         if parts is None:
-            self._ctx.send_all(_numbered(msg, found))
+            self._ctx.send_all(_numbered(msg, parsed))
             return
         head = self._options.skip + self._options.header_in
-        for row in found.rows:
-            out = clone(msg) | {"payload": row, "columns": found.columns}
+        for row in parsed.rows:
+            out = clone(msg) | {"payload": row, "columns": parsed.columns}
             for key in ("index", "count"):
                 out["parts"][key] = to_number(parts.get(key, UNDEFINED)) - head
             if last:
                 out["complete"] = True
             self._ctx.send(out)
-        if last and not found.rows:
+        if last and not parsed.rows:
             self._ctx.emit({"complete": True})
 
 
-def _numbered(msg: Message, found: Rows) -> Iterator[Message]:
+def _numbered(msg: Message, parsed: Rows) -> Iterator[Message]:
     """Yield a message per row, lazily, because a file may have millions."""
     shape = clone({**msg, "payload": None})
-    total = len(found.rows)
-    for number, row in enumerate(found.rows):
+    total = len(parsed.rows)
+    for number, row in enumerate(parsed.rows):
         yield clone(shape) | {
             "payload": row,
-            "columns": found.columns,
+            "columns": parsed.columns,
             "parts": {"id": msg.get("_msgid"), "index": number, "count": total},
         }
 
@@ -216,19 +216,19 @@ class Rows:
 
 def split_names(text: str, separator: str) -> list[str]:
     """Return the column names of a line, without quotes and outer spaces."""
-    found, current = [], ""
+    names, current = [], ""
     left = text.count(_QUOTE)
     position, text = 0, text.strip(JAVASCRIPT_SPACE)
     while position < len(text):
         if left % 2 == 0 and text.startswith(separator, position):
-            found.append(current)
+            names.append(current)
             current = ""
             position += len(separator)
             continue
         left -= text[position] == _QUOTE
         current += text[position]
         position += 1
-    return [name.replace(_QUOTE, "").strip(JAVASCRIPT_SPACE) for name in (*found, current)]
+    return [name.replace(_QUOTE, "").strip(JAVASCRIPT_SPACE) for name in (*names, current)]
 
 
 JAVASCRIPT_SPACE = "\t\n\v\f\r \u00a0\u1680\u2028\u2029\u202f\u205f\u3000\ufeff" + "".join(
@@ -249,14 +249,14 @@ class LegacyNames:
         self._template = template
         self._separator = ","
         self.current: list[str] = []
-        self.made = False
+        self.generated = False
         self.reset()
 
     def take(self, line: str, separator: str) -> None:
         """Use the names in a line. Its separator also applies to the configured names later."""
         self._separator = separator
         self.current = split_names(line, separator)
-        self.made = self.current == [""]
+        self.generated = self.current == [""]
 
     def reset(self) -> None:
         """Go back to the names of the config."""
@@ -264,7 +264,7 @@ class LegacyNames:
 
     def make(self, column: int) -> None:
         """Name a column when no names are known."""
-        if self.made:
+        if self.generated:
             self.current.extend([""] * (column + 1 - len(self.current)))
             self.current[column] = f"col{column + 1}"
 
@@ -284,12 +284,12 @@ class LegacyReader:
     @property
     def names(self) -> list[str | None]:
         """The current column names. A single empty name means that columns are numbered."""
-        return [""] if self._names.made else list(self._names.current)
+        return [""] if self._names.generated else list(self._names.current)
 
     @names.setter
     def names(self, names: list[str | None]) -> None:
         self._names.current = [name or "" for name in names]
-        self._names.made = names == [""]
+        self._names.generated = names == [""]
 
     def begin(self, text: str, skipped: int) -> int:
         """Return 0: the lines to leave out count as well."""

@@ -216,10 +216,10 @@ def _plain_cells(first: Any, row: Any) -> list[tuple[str, str]]:
     """Return (key, text) for the first row's keys whose values in ``row`` are not objects."""
     keys = own_keys(first) if first is not None else []
     has = set(own_keys(row)) if keys else set()
-    found = [(key, read(row, key)) for key in keys if key in has]
+    cells = [(key, read(row, key)) for key in keys if key in has]
     return [
         (key, "" if value is UNDEFINED else to_text(value))
-        for key, value in found
+        for key, value in cells
         if type_name(value) != "object"
     ]
 

@@ -43,12 +43,12 @@ def select(document: str, selector: str) -> list[Any]:
     for pattern, meaning in _NAMED_SETS:
         css = pattern.sub(meaning, css)
     try:
-        found = _found(LexborHTMLParser(document or "<html></html>"), css.strip() or "*")
+        elements = _query(LexborHTMLParser(document or "<html></html>"), css.strip() or "*")
     except SelectolaxError:
         raise ExpressionError(
             f"Invalid CSS selector {selector!r}. Use a selector such as ul > li.item."
         ) from None
-    return _at(found, position[2], position[3]) if position else found
+    return _at(elements, position[2], position[3]) if position else elements
 
 
 def _exact(match: re.Match[str]) -> str:
@@ -58,7 +58,7 @@ def _exact(match: re.Match[str]) -> str:
     return f'[{"class~" if match[1] == "." else "id"}="{match[2]}"]'
 
 
-def _found(tree: Any, css: str) -> list[Any]:
+def _query(tree: Any, css: str) -> list[Any]:
     """Run a selector, temporarily marking the elements that match ``:contains``."""
     texts: list[str] = []
 
@@ -75,25 +75,25 @@ def _found(tree: Any, css: str) -> list[Any]:
     ]
     for element, name in marked:
         element.attrs[name] = ""
-    found: list[Any] = tree.css(css)
+    elements: list[Any] = tree.css(css)
     for element, name in marked:
         del element.attrs[name]
-    return found
+    return elements
 
 
-def _at(found: list[Any], word: str, number: str | None) -> list[Any]:
+def _at(elements: list[Any], word: str, number: str | None) -> list[Any]:
     index = int(number or 0)
     kind = word.partition("(")[0]
     if kind in ("first", "last", "eq"):
         index = -1 if kind == "last" else index
-        return found[index:][:1] if -len(found) <= index < len(found) else []
+        return elements[index:][:1] if -len(elements) <= index < len(elements) else []
     slices = {
         "even": slice(0, None, 2),
         "odd": slice(1, None, 2),
         "lt": slice(0, index),
         "gt": slice(index + 1, None),
     }
-    return found[slices[kind]]
+    return elements[slices[kind]]
 
 
 def attributes(element: Any) -> dict[str, str]:

@@ -200,16 +200,16 @@ def _inner(schema: dict[str, Any]) -> Iterator[Any]:
             yield from value if isinstance(value, list) else [value]
 
 
-def with_outer(errors: Sequence[Any], found: list[list[dict[str, Any]]]) -> list[dict[str, Any]]:
+def with_outer(errors: Sequence[Any], groups: list[list[dict[str, Any]]]) -> list[dict[str, Any]]:
     """Flatten the errors, adding ajv's summary error after each ``if`` or ``propertyNames``."""
-    told: list[dict[str, Any]] = []
+    flattened: list[dict[str, Any]] = []
     outer = [_outer(error) for error in errors]
-    for index, findings in enumerate(found):
-        told += findings
+    for index, findings in enumerate(groups):
+        flattened += findings
         here = outer[index]
         if here is not None and here not in outer[index + 1 :]:
-            told.append(here)
-    return told
+            flattened.append(here)
+    return flattened
 
 
 def _outer(error: Any) -> dict[str, Any] | None:

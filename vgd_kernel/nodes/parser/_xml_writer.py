@@ -61,8 +61,8 @@ class XmlWriter:
         return text + self._rendered(root, 0).removesuffix(self._newline)
 
     def _declaration(self) -> str:
-        found = self._options["xmldec"]
-        declared: Mapping[str, Any] = found if isinstance(found, Mapping) else {}
+        option = self._options["xmldec"]
+        declared: Mapping[str, Any] = option if isinstance(option, Mapping) else {}
         text = f'<?xml version="{to_text(declared.get("version", "1.0"))}"'
         if declared.get("encoding") is not None:
             text += f' encoding="{to_text(declared["encoding"])}"'
@@ -133,9 +133,9 @@ def _items(item: Any) -> list[tuple[str, Any]]:
 
 
 def _checked(text: str) -> str:
-    found = _ILLEGAL.search(text)
-    if found:
-        raise ExpressionError(f"Invalid character in string: {text} at index {found.start()}")
+    match = _ILLEGAL.search(text)
+    if match:
+        raise ExpressionError(f"Invalid character in string: {text} at index {match.start()}")
     return text
 
 

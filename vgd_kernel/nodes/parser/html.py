@@ -111,16 +111,16 @@ class Html(Node):
                 ctx.send(msg)
                 return
             selector = self.tag or to_text(msg.get("select") or "")
-            found = [self._taken(item) for item in _elements(document, selector)]
+            results = [self._taken(item) for item in _elements(document, selector)]
             if self.as_ == "single":
-                put(msg, found)
+                put(msg, results)
                 ctx.send(msg)
                 return
-            for index, item in enumerate(found):
+            for index, item in enumerate(results):
                 if truthy(item):
                     out = clone(msg)
                     put(out, item)
-                    numbers = {"index": index, "count": len(found)}
+                    numbers = {"index": index, "count": len(results)}
                     out["parts"] = {"id": msg.get("_msgid"), **numbers, "type": "string", "ch": ""}
                     ctx.send(out)
 

@@ -183,10 +183,10 @@ class ByCount:
             return
         self._pending.append(msg)
         if len(self._pending) == self._count or (self._honours_parts and _is_last(msg)):
-            group, kept = self._pending, self._overlap
-            self._pending = group[-kept:] if kept else []
-            send_group(ctx, group, copies=kept > 0)
-            for held in group[: max(len(group) - kept, 0)]:
+            group, overlap = self._pending, self._overlap
+            self._pending = group[-overlap:] if overlap else []
+            send_group(ctx, group, copies=overlap > 0)
+            for held in group[: max(len(group) - overlap, 0)]:
                 ctx.done(held)
         elif not self._limits.has_room(len(self._pending)):
             self._pending = refuse_last(ctx, self._pending)
@@ -200,14 +200,14 @@ class ByTime:
         self._ctx = ctx
         self._interval_s = interval_s
         self._allows_empty = allows_empty
-        kept = ctx.keep(Backlog(lambda: self._pending, self._to_piece))
-        self._pending: list[Message] = [piece["msg"] for piece in kept]
+        saved = ctx.keep(Backlog(lambda: self._pending, self._to_record))
+        self._pending: list[Message] = [record["msg"] for record in saved]
         self._limits = limits_of(ctx.service)
         self._interval = Interval(ctx, self._tick)
-        self._restart(kept[0]["due"] - ctx.time() if kept else None)
-        self._interval.set_busy(bool(kept))
+        self._restart(saved[0]["due"] - ctx.time() if saved else None)
+        self._interval.set_busy(bool(saved))
 
-    def _to_piece(self, msg: Message) -> dict[str, Any]:
+    def _to_record(self, msg: Message) -> dict[str, Any]:
         return {"msg": msg, "due": self._interval.due_time}
 
     def _restart(self, first_s: float | None = None) -> None:
@@ -255,10 +255,10 @@ class ByTopic:
         self._topics = topics
         self._pending: dict[str, dict[Any, _Sequence]] = {}
         self._limits = limits_of(ctx.service)
-        for piece in ctx.keep(self._held):
-            sequences = self._pending.setdefault(piece["topic"], {})
-            sequence = sequences.setdefault(piece["id"], _Sequence(piece["count"]))
-            sequence.msgs.append(piece["msg"])
+        for record in ctx.keep(self._held):
+            sequences = self._pending.setdefault(record["topic"], {})
+            sequence = sequences.setdefault(record["id"], _Sequence(record["count"]))
+            sequence.msgs.append(record["msg"])
 
     def _held(self) -> Iterator[dict[str, Any]]:
         for topic, sequences in self._pending.items():
@@ -285,14 +285,18 @@ class ByTopic:
         sequences = self._pending.setdefault(topic, {})
         sequence = sequences.setdefault(to_text(parts["id"]), _Sequence(parts["count"]))
         sequence.msgs.append(msg)
-        if self._limits.kept_messages and not self._limits.has_room(len(kept := self._kept())):
+        if self._limits.kept_messages and not self._limits.has_room(
+            len(buffered := self._buffered())
+        ):
             self._pending = {}
-            refuse_last(ctx, [*(held for held in kept if held is not msg), msg])
+            refuse_last(ctx, [*(held for held in buffered if held is not msg), msg])
             return
         self._concat()
 
-    def _kept(self) -> list[Message]:
-        return [m for found in self._pending.values() for s in found.values() for m in s.msgs]
+    def _buffered(self) -> list[Message]:
+        return [
+            m for sequences in self._pending.values() for s in sequences.values() for m in s.msgs
+        ]
 
     def _concat(self) -> None:
         group: list[Message] = []

@@ -36,7 +36,7 @@ from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.services import limits_of
 from vgd_kernel.model.values import paths
 from vgd_kernel.model.values.typed_inputs import compile_input, parse_json, to_buffer
-from vgd_kernel.nodes.sequence._parts import unescape
+from vgd_kernel.nodes.sequence.split import unescape
 
 _CUSTOM = {"mode": ["custom"]}
 _REDUCE = {"mode": ["reduce"]}
@@ -210,11 +210,11 @@ class Joiner:
         self._groups: dict[Any, Group] = {}
         self._timers: dict[Any, Timer] = {}
         self._due: dict[Any, float] = {}
-        for piece in ctx.keep(self._held):
-            group = self._groups[piece["id"]] = Group.from_piece(piece)
-            group.waiting = piece["waiting"]
-            if "due" in piece:
-                self._arm(piece["id"], piece["due"])
+        for record in ctx.keep(self._held):
+            group = self._groups[record["id"]] = Group.from_record(record)
+            group.waiting = record["waiting"]
+            if "due" in record:
+                self._arm(record["id"], record["due"])
 
     def _held(self) -> Iterator[dict[str, Any]]:
         """Yield the groups to save. Input messages are included only if a complete node listens."""
@@ -222,7 +222,7 @@ class Joiner:
         for id, group in self._groups.items():
             waiting = group.waiting if heard else []
             due = {"due": self._due[id]} if id in self._timers else {}
-            yield {"id": id, "waiting": list(waiting), **due, **group.to_piece()}
+            yield {"id": id, "waiting": list(waiting), **due, **group.to_record()}
 
     def receiver(self) -> Receive:
         """Return the message handler.
@@ -413,11 +413,11 @@ def _key(parts: Mapping[str, Any]) -> str:
 
 def _position(index: Any) -> int | str | None:
     """Return a list index, a string if the index is invalid, or None to append."""
-    found = to_number(index)
-    if math.isnan(found):
+    position = to_number(index)
+    if math.isnan(position):
         return None
-    is_place = not isinstance(index, (bool, type(None))) and found >= 0 and found % 1 == 0
-    return int(found) if is_place else to_text(index)
+    is_place = not isinstance(index, (bool, type(None))) and position >= 0 and position % 1 == 0
+    return int(position) if is_place else to_text(index)
 
 
 @dataclasses.dataclass(slots=True)
@@ -461,15 +461,15 @@ class Group:
         self.target = target
         self.goal = target if is_number(target) and target > 0 else math.inf
 
-    def to_piece(self) -> dict[str, Any]:
+    def to_record(self) -> dict[str, Any]:
         """Return it as plain data, without the messages that wait."""
-        piece = {
+        record = {
             "kind": self.kind, "msg": self.msg, "target": self.target, "path": self.path,
             "chunk": self.chunk, "values": self._defined(), "size": self.size,
             "places": len(self.items),
             "items": [[i, item] for i, item in enumerate(self.items) if item is not UNDEFINED],
         }  # fmt: skip
-        return piece if self.separator is UNDEFINED else piece | {"separator": self.separator}
+        return record if self.separator is UNDEFINED else record | {"separator": self.separator}
 
     def _defined(self) -> dict[str, Any]:
         if UNDEFINED not in self.values.values():
@@ -477,21 +477,21 @@ class Group:
         return {key: value for key, value in self.values.items() if value is not UNDEFINED}
 
     @classmethod
-    def from_piece(cls, piece: Mapping[str, Any]) -> Self:
+    def from_record(cls, record: Mapping[str, Any]) -> Self:
         """Restore a group from the result of `to_record`."""
-        items: list[Any] = [UNDEFINED] * piece["places"]
-        for index, item in piece["items"]:
+        items: list[Any] = [UNDEFINED] * record["places"]
+        for index, item in record["items"]:
             items[index] = item
         return cls(
-            kind=piece["kind"],
-            msg=piece["msg"],
-            target=piece["target"],
-            path=piece["path"],
-            separator=piece.get("separator", UNDEFINED),
-            chunk=piece["chunk"],
+            kind=record["kind"],
+            msg=record["msg"],
+            target=record["target"],
+            path=record["path"],
+            separator=record.get("separator", UNDEFINED),
+            chunk=record["chunk"],
             items=items,
-            values=piece["values"],
-            size=piece["size"],
+            values=record["values"],
+            size=record["size"],
         )
 
     def set(self, key: str, value: Any) -> None:
@@ -554,8 +554,8 @@ class Group:
         """Return the parts, with missing ones as undefined. Chunks are flattened without gaps."""
         if not (isinstance(self.chunk, int) and self.chunk > 1):
             return self.items
-        came = (item for item in self.items if item is not UNDEFINED)
-        return [one for item in came for one in (item if isinstance(item, list) else [item])]
+        present = (item for item in self.items if item is not UNDEFINED)
+        return [one for item in present for one in (item if isinstance(item, list) else [item])]
 
 
 def _bytes(item: Any) -> bytes:
@@ -629,13 +629,13 @@ class Reducer:
         self._right = config.reduceRight
         self._groups: dict[Any, list[Message]] = {}
         self._counts: dict[Any, Any] = {}
-        self._kept = 0
+        self._buffered = 0
         self._limits = limits_of(ctx.service)
-        for piece in ctx.keep(self._held):
-            self._groups.setdefault(piece["id"], []).append(piece["msg"])
-            self._kept += 1
-            if "count" in piece:
-                self._counts[piece["id"]] = piece["count"]
+        for record in ctx.keep(self._held):
+            self._groups.setdefault(record["id"], []).append(record["msg"])
+            self._buffered += 1
+            if "count" in record:
+                self._counts[record["id"]] = record["count"]
 
     def _held(self) -> Iterator[dict[str, Any]]:
         for id, group in self._groups.items():
@@ -654,19 +654,19 @@ class Reducer:
         id = to_text(parts.get("id", UNDEFINED))  # a key of a JavaScript object
         group = self._groups.setdefault(id, [])
         group.append(msg)
-        self._kept += 1
+        self._buffered += 1
         if "count" in parts:
             self._counts.setdefault(id, parts["count"])
         if self._counts.get(id) == len(group):
             del self._groups[id]
-            self._kept -= len(group)
+            self._buffered -= len(group)
             self._send(group, self._counts.pop(id))
-        if not self._limits.has_room(self._kept):
+        if not self._limits.has_room(self._buffered):
             self._drop_all(msg)
 
     def _drop_all(self, last: Message) -> None:
         dropped = [held for group in self._groups.values() for held in group if held is not last]
-        self._groups, self._counts, self._kept = {}, {}, 0
+        self._groups, self._counts, self._buffered = {}, {}, 0
         for held in dropped:
             self._ctx.done(held)
         raise ExpressionError("too many pending messages in join node")

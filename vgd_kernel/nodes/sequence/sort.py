@@ -87,8 +87,8 @@ class Sort(Node):
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
         """Drop empty fields. Older flows without a target type sort sequences."""
-        kept = ("as_num", "msgKey")  # an empty expression is an error
-        entry = {key: value for key, value in raw.items() if value or key in kept}
+        may_be_empty = ("as_num", "msgKey")  # an empty expression is an error
+        entry = {key: value for key, value in raw.items() if value or key in may_be_empty}
         return {"targetType": "seq", **entry}
 
     @checked
@@ -163,10 +163,10 @@ class SequenceSorter:
         self._limits = limits_of(ctx.service)
         self._waiting: dict[Any, list[Message]] = {}
         self._counts: dict[Any, Any] = {}
-        for piece in ctx.keep(self._held):
-            self._waiting.setdefault(piece["id"], []).append(piece["msg"])
-            if "count" in piece:
-                self._counts[piece["id"]] = piece["count"]
+        for record in ctx.keep(self._held):
+            self._waiting.setdefault(record["id"], []).append(record["msg"])
+            if "count" in record:
+                self._counts[record["id"]] = record["count"]
 
     def _held(self) -> Iterator[dict[str, Any]]:
         for id, group in self._waiting.items():
@@ -254,7 +254,7 @@ def named(evaluate: Callable[[Any], Any]) -> Callable[[Any], Any]:
         try:
             return evaluate(item)
         except JsonataError as error:
-            said = error.as_object()
-            raise ExpressionError(f"{INVALID}: {said}") from None
+            details = error.as_object()
+            raise ExpressionError(f"{INVALID}: {details}") from None
 
     return key

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Literal
 
@@ -34,7 +35,6 @@ from vgd_kernel.model.values.typed_inputs import (
     parse_json,
     to_buffer,
 )
-from vgd_kernel.nodes.sequence._parts import unescape
 
 Separator = str | int | list[Any]
 """A string, a fixed length, or a list of bytes."""
@@ -391,3 +391,11 @@ def _copies(
         own = copied["parts"] = parts.copy()
         own["index"] = index
         yield copied
+
+
+_ESCAPES = {"n": "\n", "r": "\r", "t": "\t", "e": "e", "f": "\f", "0": "\0"}
+
+
+def unescape(text: str) -> str:
+    """Return a separator with its escapes (line break, tab, zero, …) as those characters."""
+    return re.sub(r"\\([nrtef0])", lambda match: _ESCAPES[match[1]], text)

@@ -114,8 +114,8 @@ def compile_filename(value: str, type: str, ctx: Context) -> Callable[[Message],
         evaluate = compile_input(value, type, ctx)
 
     def name(msg: Message) -> str:
-        found = evaluate(msg)
-        return "" if found is None or found is UNDEFINED else to_text(found)
+        result = evaluate(msg)
+        return "" if result is None or result is UNDEFINED else to_text(result)
 
     return name
 

@@ -144,29 +144,31 @@ class FileIn(Node):
     def _report(self, ctx: Context, msg: Message, error: _files.FileError) -> None:
         ctx.error(error, msg)
         if self.sendError:
-            told = ErrorValue(error.description, code=error.code)
-            ctx.send({k: v for k, v in clone(msg).items() if k != "payload"} | {"error": told})
+            error_value = ErrorValue(error.description, code=error.code)
+            ctx.send(
+                {k: v for k, v in clone(msg).items() if k != "payload"} | {"error": error_value}
+            )
 
     async def _read(self, ctx: Context, msg: Message, name: str) -> None:
         if self.format in ("lines", "stream"):
-            await self._read_pieces(ctx, msg, name)
+            await self._read_chunks(ctx, msg, name)
             return
         msg["payload"] = data = await asyncio.to_thread(Path(name).read_bytes)
         if self.format == "utf8":
             msg["payload"] = _files.Decoder(self.encoding).decode(data, final=True)
         ctx.send(msg)
 
-    async def _read_pieces(self, ctx: Context, msg: Message, name: str) -> None:
+    async def _read_chunks(self, ctx: Context, msg: Message, name: str) -> None:
         lines, index = self.format == "lines", 0
         parts = {"ch": "\n" if lines else "", "type": "string" if lines else "buffer"}
 
-        def piece(payload: Any, *, last: bool) -> None:
+        def send_chunk(payload: Any, *, last: bool) -> None:
             nonlocal index
             named = {key: msg[key] for key in ("topic", "filename") if key in msg}
-            kept = clone(msg) if self.allProps else named
+            out = clone(msg) if self.allProps else named
             count = {"count": index + 1} if last else {}
-            kept |= {"parts": {"index": index, **count, **parts, "id": msg.get("_msgid")}}
-            ctx.send(kept | {"payload": payload})
+            out |= {"parts": {"index": index, **count, **parts, "id": msg.get("_msgid")}}
+            ctx.send(out | {"payload": payload})
             index += 1
 
         with await asyncio.to_thread(Path(name).open, "rb") as file:
@@ -177,11 +179,11 @@ class FileIn(Node):
                 if lines:
                     *whole, rest = (rest + decoder.decode(data, final=False)).split("\n")
                     for line in whole:
-                        piece(line, last=False)
+                        send_chunk(line, last=False)
                 else:
-                    piece(data, last=size < CHUNK_BYTES)
+                    send_chunk(data, last=size < CHUNK_BYTES)
         if lines:
-            piece(rest + decoder.decode(b"", final=True), last=True)
+            send_chunk(rest + decoder.decode(b"", final=True), last=True)
         elif size == CHUNK_BYTES:
             end = {"index": index, "count": index, **parts, "id": msg.get("_msgid")}
             ctx.send({"parts": end})

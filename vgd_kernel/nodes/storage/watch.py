@@ -18,7 +18,7 @@ from vgd_kernel.model.form import Browse
 from vgd_kernel.model.runtime.folders import Input, folder_of, inputs_named
 from vgd_kernel.model.security.guard import guard_of
 
-LOOK_EVERY_S = 0.2
+POLL_S = 0.2
 """The polling interval. Node-RED also reports changes every 0.2 s."""
 
 Mark = tuple[int, int, int, int]
@@ -76,7 +76,7 @@ class Watch(Node):
         looking = False
         absent: list[str] | None = None
 
-        def compare(before: dict[str, Mark] | None) -> tuple[dict[str, Mark], list[Found]]:
+        def compare(before: dict[str, Mark] | None) -> tuple[dict[str, Mark], list[FileChange]]:
             after = look(list(places.values()), recursive=self.recursive)
             if guard.is_active:  # hidden files, and links that lead elsewhere
                 after = {path: mark for path, mark in after.items() if guard.allows_path(path)}
@@ -93,12 +93,12 @@ class Watch(Node):
                     for path in now_absent if absent is None else ():
                         ctx.error(f"Error: {path} does not exist.", {"payload": ""})
                     absent = [path for path in now_absent if absent is None or path in absent]
-                state, found = await asyncio.to_thread(compare, state)
+                state, events = await asyncio.to_thread(compare, state)
                 if absent:
                     ctx.report_fault(f"{absent[0] or 'the path to watch'} does not exist")
                 else:
                     ctx.report_ready()
-                for change in found:
+                for change in events:
                     await ctx.room()  # polling pauses, so changes are coalesced
                     ctx.send(_message(change, _as_typed(change.path, places), topic, ctx.new_id()))
             finally:
@@ -113,7 +113,7 @@ class Watch(Node):
         ctx.report_starting("scanning files")
         tick()
         if any(paths):
-            ctx.every(LOOK_EVERY_S, tick)
+            ctx.every(POLL_S, tick)
         return None
 
 
@@ -125,7 +125,7 @@ def _as_typed(path: str, places: Mapping[str, str]) -> str:
     return path
 
 
-def _message(change: Found, path: str, topic: str, id: str) -> Message:
+def _message(change: FileChange, path: str, topic: str, id: str) -> Message:
     msg: dict[str, Any] = {
         "_msgid": id,
         "payload": path,
@@ -141,7 +141,7 @@ def _message(change: Found, path: str, topic: str, id: str) -> Message:
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class FileChange:
     """A change to a watched file.
 
     Attributes:
@@ -182,25 +182,25 @@ def _entries(folder: Path, *, recursive: bool) -> Iterator[Path]:
 
 def _note(marks: dict[str, Mark], path: Path) -> None:
     try:
-        found = path.stat()
+        info = path.stat()
     except OSError:
         return  # it is not there
-    is_folder = stat.S_ISDIR(found.st_mode)
-    size, changed = (0, 0) if is_folder else (found.st_size, found.st_mtime_ns)
-    marks[str(path)] = (found.st_ino, size, changed, 0 if is_folder else found.st_ctime_ns)
+    is_folder = stat.S_ISDIR(info.st_mode)
+    size, changed = (0, 0) if is_folder else (info.st_size, info.st_mtime_ns)
+    marks[str(path)] = (info.st_ino, size, changed, 0 if is_folder else info.st_ctime_ns)
 
 
-def changes(before: Mapping[str, Mark], after: Mapping[str, Mark]) -> list[Found]:
+def changes(before: Mapping[str, Mark], after: Mapping[str, Mark]) -> list[FileChange]:
     """Return the differences between two scans. This blocks to stat the changed files."""
     changed = [path for path, mark in after.items() if before.get(path) != mark]
     gone = [path for path in before if path not in after]
-    return [_found(path) for path in (*gone, *changed)]
+    return [_describe_change(path) for path in (*gone, *changed)]
 
 
-def _found(path: str) -> Found:
+def _describe_change(path: str) -> FileChange:
     try:
         state = Path(path).stat()
     except OSError:
-        return Found("remove", path, "none", None)
+        return FileChange("remove", path, "none", None)
     kind = next((name for test, name in _KINDS if test(state.st_mode)), "n/a")
-    return Found("update", path, kind, state.st_size if kind == "file" else None)
+    return FileChange("update", path, kind, state.st_size if kind == "file" else None)

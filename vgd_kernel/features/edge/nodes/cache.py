@@ -30,7 +30,7 @@ from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.guard import Reach
 from vgd_kernel.model.values.typed_inputs import compile_input
 from vgd_kernel.nodes.storage._files import located
-from vgd_kernel.nodes.storage._opened import Opened
+from vgd_kernel.nodes.storage._threaded_file import ThreadedFile
 
 
 class Cache(Node):
@@ -90,7 +90,7 @@ class Cache(Node):
         read_key = compile_input(self.key, self.key_type, ctx)
         place = (platform(ctx).run_name, ctx.id, located(ctx, "append")(self.file))
         size_bytes = int(self.size_mib * 2**20)
-        file = Opened(
+        file = ThreadedFile(
             ctx, partial(files.open_cache, *place, count=self.count, size_bytes=size_bytes)
         )
 

@@ -25,7 +25,7 @@ from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.runtime.receipts import Receipt, Route, route_behind
 from vgd_kernel.model.security.guard import Reach
 from vgd_kernel.nodes.storage._files import located
-from vgd_kernel.nodes.storage._opened import Opened
+from vgd_kernel.nodes.storage._threaded_file import ThreadedFile
 from vgd_kernel.system.retry import backoff_s
 
 MOST_UNWRITTEN = 2000
@@ -161,7 +161,9 @@ class Storing:
         self._files = ctx.service(EdgeFiles)  # type: ignore[type-abstract]  # a protocol
         self._size_bytes, self._drops = size_bytes, drops
         place = located(ctx, "append")(path)
-        self.file = Opened(ctx, partial(self._files.open_queue, self._ctx.run_name, ctx.id, place))
+        self.file = ThreadedFile(
+            ctx, partial(self._files.open_queue, self._ctx.run_name, ctx.id, place)
+        )
         self.changed = asyncio.Event()
         self.resets = self.count = self.dropped = 0
         self._unwritten: list[tuple[Message, float, bytes | None]] = []

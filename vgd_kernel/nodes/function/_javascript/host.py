@@ -12,7 +12,7 @@ from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.services import JavaScript
 from vgd_kernel.nodes.function._javascript.bridge import Bridge
-from vgd_kernel.nodes.network._http_functions import accepted, call
+from vgd_kernel.nodes.network._express import accepted, call
 
 Answers = Mapping[str, Callable[..., Any]]
 """Handlers by request kind."""

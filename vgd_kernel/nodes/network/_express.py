@@ -1,12 +1,18 @@
-"""What function nodes call of ``msg.res``: Express's functions of a response.
+"""Builds HTTP responses as Express does, for the http response node and ``msg.res``.
 
-Source: Express 4, ``lib/response.js``; the packages negotiator, encodeurl and content-disposition.
+Source: Express 4, ``lib/response.js``; the packages cookie, etag, negotiator, encodeurl and
+content-disposition.
 """
 
 from __future__ import annotations
 
+import binascii
+import datetime
+import email.utils
+import hashlib
 import html
 import mimetypes
+import re
 from collections.abc import Callable, Mapping, Sequence
 from http import HTTPStatus
 from pathlib import PurePosixPath
@@ -15,10 +21,181 @@ from urllib.parse import quote
 
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.js.values import is_number, to_json_text, to_text
+from vgd_kernel.model.js.values import is_number, number_text, to_json_text, to_text, truthy
 from vgd_kernel.model.net.http import HttpResponse
 from vgd_kernel.model.values.well_formed import to_utf8
-from vgd_kernel.nodes.network._http_answer import Answer
+
+Headers = list[tuple[str, str]]
+
+_COMPONENT = "!~*'()"
+_WITH_CHARSET = re.compile(r"(text/|application/(json|javascript|xml\Z|.*\+json|.*\+xml))", re.I)
+_CHARSET = re.compile(r"; *charset *= *[^;]*", re.IGNORECASE)
+_CALLBACK = re.compile(r"[^\[\]\w$.]")
+_NO_CACHE = re.compile(r"(?:^|,)\s*?no-cache\s*?(?:,|$)")
+_EPOCH = datetime.datetime.fromtimestamp(0, datetime.UTC)
+
+
+class ResponseBuilder:
+    """Builds the status, headers, cookies and body of an HTTP response."""
+
+    def __init__(self, request: Mapping[str, Any]) -> None:
+        self._request = request
+        self._headers: dict[str, tuple[str, Any]] = {}
+        self.status = 200
+        self.body = b""
+
+    def get(self, name: str) -> Any:
+        return self._headers.get(name.lower(), ("", None))[1]
+
+    def set(self, name: str, value: Any) -> None:
+        """Set a header. A textual content type gets a charset."""
+        values = [to_text(item) for item in value] if isinstance(value, list) else to_text(value)
+        if (
+            name.lower() == "content-type"
+            and isinstance(values, str)
+            and "charset" not in values.lower()
+            and _WITH_CHARSET.match(values)
+        ):
+            values += "; charset=utf-8"
+        self._headers[name.lower()] = (name, values)
+
+    def cookie(self, name: str, value: Any, options: Mapping[str, Any]) -> None:
+        text = "j:" + to_json_text(value) if isinstance(value, (dict, list)) else to_text(value)
+        known = self.get("set-cookie") or []
+        known = known if isinstance(known, list) else [known]
+        self._headers["set-cookie"] = (
+            "Set-Cookie", [*known, f"{name}={quote(text, safe=_COMPONENT)}{_attributes(options)}"]
+        )  # fmt: skip
+
+    def clear_cookie(self, name: str, options: Mapping[str, Any]) -> None:
+        attributes = {
+            key: value for key, value in options.items() if key not in ("maxAge", "value")
+        }
+        self.cookie(name, "", {**attributes, "expires": _EPOCH})
+
+    def write(self, payload: Any) -> None:
+        """Set the body and the content type according to the payload's type."""
+        if isinstance(payload, (bytes, bytearray)):
+            self._send(bytes(payload), "application/octet-stream")
+        elif isinstance(payload, str):
+            self._send(to_utf8(payload), "text/html; charset=utf-8")
+        elif payload is UNDEFINED:
+            self.set("Content-Length", "0")
+        elif is_number(payload):
+            self._send(number_text(payload).encode(), "text/html; charset=utf-8")
+        elif isinstance(payload, bool):
+            raise ThrownError(
+                'The "string" argument must be of type string or an instance of Buffer or '
+                f"ArrayBuffer. Received type boolean ({to_text(payload)})",
+                kind="TypeError [ERR_INVALID_ARG_TYPE]",
+                code="ERR_INVALID_ARG_TYPE",
+            )
+        else:
+            self._jsonp(payload)
+        self._finish()
+
+    def _jsonp(self, payload: Any) -> None:
+        text = to_json_text(payload)
+        callback = self._request.get("query", {}).get("callback")
+        if isinstance(callback, list):
+            callback = callback[0]
+        if not isinstance(callback, str) or not callback:
+            if self.get("content-type") is None:
+                self.set("X-Content-Type-Options", "nosniff")
+            self._send(text.encode(), "application/json; charset=utf-8")
+            return
+        name = _CALLBACK.sub("", callback)
+        text = text.replace("\u2028", "\\u2028").replace("\u2029", "\\u2029")
+        self.set("X-Content-Type-Options", "nosniff")
+        self.set("Content-Type", "text/javascript")
+        self._send(f"/**/ typeof {name} === 'function' && {name}({text});".encode(), "")
+
+    def _send(self, body: bytes, kind: str) -> None:
+        known = self.get("content-type")
+        if known is None:
+            self._headers["content-type"] = ("Content-Type", kind)
+        elif "charset=" in kind:  # strings are always sent as UTF-8
+            bare = _CHARSET.sub("", to_text(known))
+            self._headers["content-type"] = ("Content-Type", f"{bare}; charset=utf-8")
+        self.body = body
+        self._headers["content-length"] = ("Content-Length", str(len(body)))
+        if "etag" not in self._headers:
+            digest = binascii.b2a_base64(hashlib.sha1(body).digest())  # noqa: S324 - a tag
+            self._headers["etag"] = ("ETag", f'W/"{len(body):x}-{digest[:27].decode()}"')
+
+    def _finish(self) -> None:
+        if self._request.get("method") in ("GET", "HEAD") and self._is_fresh():
+            self.status = 304
+        if self.status in (204, 304):
+            for name in ("content-type", "content-length", "transfer-encoding"):
+                self._headers.pop(name, None)
+            self.body = b""
+        elif self.status == 205:
+            self.set("Content-Length", "0")
+            self.body = b""
+
+    def _is_fresh(self) -> bool:
+        """Tell whether the client has this body already (RFC 9110, 13.1.2)."""
+        headers = self._request.get("headers", {})
+        known, tag = headers.get("if-none-match"), self.get("etag")
+        successful = 200 <= self.status < 300 or self.status == 304
+        if not known or tag is None or not successful:
+            return False
+        if _NO_CACHE.search(str(headers.get("cache-control", ""))):
+            return False
+        tags = [item.strip().removeprefix("W/") for item in str(known).split(",")]
+        return known == "*" or str(tag).removeprefix("W/") in tags
+
+    def headers(self) -> Headers:
+        """Return the headers; a list gives several of one name."""
+        return [
+            (name, value)
+            for name, values in self._headers.values()
+            for value in (values if isinstance(values, list) else [values])
+        ]
+
+
+def _attributes(options: Mapping[str, Any]) -> str:
+    given = {"path": "/", **options}
+    parts = []
+    age = given.get("maxAge")
+    if isinstance(age, (int, float)) and is_number(age):
+        parts.append(f"Max-Age={int(age // 1000)}")
+        soon = datetime.datetime.now(datetime.UTC) + datetime.timedelta(milliseconds=age)
+        given["expires"] = soon
+    for key, name in (("domain", "Domain"), ("path", "Path")):
+        if truthy(given.get(key)):
+            parts.append(f"{name}={to_text(given[key])}")
+    expires = given.get("expires")
+    if isinstance(expires, datetime.datetime):
+        stamp = email.utils.format_datetime(expires.astimezone(datetime.UTC), usegmt=True)
+        parts.append(f"Expires={stamp}")
+    for key, name in (
+        ("httpOnly", "HttpOnly"),
+        ("secure", "Secure"),
+        ("partitioned", "Partitioned"),
+    ):
+        if truthy(given.get(key)):
+            parts.append(name)
+    for key, name in (("priority", "Priority"), ("sameSite", "SameSite")):
+        value = given.get(key)
+        if truthy(value):
+            parts.append(f"{name}={'Strict' if value is True else to_text(value).capitalize()}")
+    return "".join(f"; {part}" for part in parts)
+
+
+def set_cookies(answer: ResponseBuilder, cookies: Any) -> None:
+    """Set or clear the cookies that ``msg.cookies`` names."""
+    if not isinstance(cookies, dict):
+        return
+    for name, value in cookies.items():
+        options = value if isinstance(value, dict) else {}
+        content = value.get("value", UNDEFINED) if isinstance(value, dict) else value
+        if content is None:
+            answer.clear_cookie(name, options)
+        else:
+            answer.cookie(name, content, options)
+
 
 _URL = "!#$%&'()*+,-./:;=?@[]_~^|"
 _KINDS = {"bin": "application/octet-stream", "js": "application/javascript", "text": "text/plain"}
@@ -45,34 +222,34 @@ def accepted(header: Any, kinds: Sequence[str]) -> str | None:
     if not header:
         return kinds[0] if kinds else None
     best: tuple[float, int, int] | None = None
-    found = None
+    chosen = None
     for place, kind in enumerate(kinds):
         type, _, subtype = media_type(kind).partition("/")
         fits = [
             (exactness, quality, -order)
-            for order, (wanted, quality) in enumerate(_wanted(str(header)))
-            if (exactness := _exactness(wanted, type, subtype)) >= 0
+            for order, (media_range, quality) in enumerate(_parse_accept(str(header)))
+            if (exactness := _exactness(media_range, type, subtype)) >= 0
         ]
         if not fits or not max(fits)[1]:
             continue
         _, quality, order = max(fits)
         rank = (quality, order, -place)
         if best is None or rank > best:
-            best, found = rank, kind
-    return found
+            best, chosen = rank, kind
+    return chosen
 
 
-def _wanted(header: str) -> list[tuple[str, float]]:
-    found = []
+def _parse_accept(header: str) -> list[tuple[str, float]]:
+    chosen = []
     for item in header.split(","):
         name, *parameters = (part.strip() for part in item.split(";"))
         quality = next((text[2:] for text in parameters if text.startswith("q=")), "1")
-        found.append((name.lower(), float(quality)))
-    return found
+        chosen.append((name.lower(), float(quality)))
+    return chosen
 
 
-def _exactness(wanted: str, type: str, subtype: str) -> int:
-    own_type, _, own_subtype = wanted.partition("/")
+def _exactness(media_range: str, type: str, subtype: str) -> int:
+    own_type, _, own_subtype = media_range.partition("/")
     if own_type not in ("*", type) or own_subtype not in ("*", subtype):
         return -1
     return (own_type != "*") + (own_subtype != "*")
@@ -85,7 +262,7 @@ def phrase(status: Any) -> str:
     return HTTPStatus(status).phrase if status in set(HTTPStatus) else to_text(status)
 
 
-class Draft(Answer):
+class ExpressResponse(ResponseBuilder):
     """Implements the Express methods that function nodes call on ``msg.res``."""
 
     def __init__(self, response: HttpResponse) -> None:
@@ -240,11 +417,11 @@ class Draft(Answer):
 
     def choose(self, kinds: Sequence[str]) -> str | None:
         """Negotiate the content type, set it and return it."""
-        found = accepted(self._request.get("headers", {}).get("accept"), kinds) if kinds else None
+        chosen = accepted(self._request.get("headers", {}).get("accept"), kinds) if kinds else None
         self.vary("Accept")
-        if found is not None:
-            self.kind(found)
-        return found
+        if chosen is not None:
+            self.kind(chosen)
+        return chosen
 
     def redirect(self, *given: Any) -> None:
         status, url = 302, given[0]
@@ -268,14 +445,14 @@ class Draft(Answer):
 
 
 _FUNCTIONS: dict[str, Callable[..., Any]] = {
-    "append": Draft.append, "attachment": Draft.attachment, "clearCookie": Draft.forget_cookie,
-    "cookie": Draft.set_cookie, "end": Draft.end, "format": Draft.choose, "get": Draft.get,
-    "getHeader": Draft.get, "hasHeader": lambda draft, name: draft.get(name) is not None,
-    "json": Draft.json, "jsonp": Draft.jsonp, "links": Draft.links, "location": Draft.location,
-    "redirect": Draft.redirect, "removeHeader": Draft.remove, "send": Draft.send,
-    "sendStatus": Draft.send_status, "set": Draft.set_all, "setHeader": Draft.put,
-    "state": Draft.state, "status": Draft.set_status, "type": Draft.kind, "vary": Draft.vary,
-    "write": Draft.add, "writeHead": Draft.head,
+    "append": ExpressResponse.append, "attachment": ExpressResponse.attachment, "clearCookie": ExpressResponse.forget_cookie,
+    "cookie": ExpressResponse.set_cookie, "end": ExpressResponse.end, "format": ExpressResponse.choose, "get": ExpressResponse.get,
+    "getHeader": ExpressResponse.get, "hasHeader": lambda draft, name: draft.get(name) is not None,
+    "json": ExpressResponse.json, "jsonp": ExpressResponse.jsonp, "links": ExpressResponse.links, "location": ExpressResponse.location,
+    "redirect": ExpressResponse.redirect, "removeHeader": ExpressResponse.remove, "send": ExpressResponse.send,
+    "sendStatus": ExpressResponse.send_status, "set": ExpressResponse.set_all, "setHeader": ExpressResponse.put,
+    "state": ExpressResponse.state, "status": ExpressResponse.set_status, "type": ExpressResponse.kind, "vary": ExpressResponse.vary,
+    "write": ExpressResponse.add, "writeHead": ExpressResponse.head,
 }  # fmt: skip
 
 
@@ -293,7 +470,7 @@ def call(response: Any, name: str, given: Sequence[Any], is_wrapped: bool) -> di
     if is_wrapped and response.warn is not None:
         response.warn(f"Deprecated call to msg.res.{name}")
     if response.draft is None:
-        response.draft = Draft(response)
+        response.draft = ExpressResponse(response)
     try:
         return {"value": response.draft.call(name, given)}
     except ThrownError as error:

@@ -18,7 +18,7 @@ FileT = TypeVar("FileT", bound=_Closable)
 ResultT = TypeVar("ResultT")
 
 
-class Opened(Generic[FileT]):
+class ThreadedFile(Generic[FileT]):
     """Runs operations on one file in order, in a thread. It opens lazily, retrying on failure."""
 
     def __init__(self, ctx: Context, open_file: Callable[[], FileT]) -> None:
