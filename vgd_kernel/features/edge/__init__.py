@@ -1,14 +1,14 @@
 """Data at the edge: queues, caches and tables on the disk of the machine where a flow runs.
 
-All three are SQLite files, so a flow keeps working while its server or receiver is out of reach.
-Workers merge tables with each other over the mesh, column by column; no server takes part.
+All three are local files, so a flow keeps working while its server or receiver is unreachable.
+Workers merge tables with each other over the mesh, column by column, without a server.
 
-- `outbox`: a queue for messages that must wait for their receiver. `cache`: stored answers.
-  `files`: where their files are.
+- `outbox`: a durable queue for messages that must wait for their receiver.
+- `files`: opens the files of outboxes and caches, and implements the cache.
 - `tables`: `tables.table_file` holds a machine's tables, `tables.versions` has the pure rules for
-  merging a row, and `tables.syncing` exchanges changes between workers. `tables.relaying` does
-  that through the server for devices that dial out.
-- `model` and `table_model`: the services that the nodes ask for.
+  merging a row, and `tables.sync` exchanges changes between workers. `tables.relay` does that
+  through the server for devices that dial out.
+- `model` and `table_model`: the service protocols that the nodes use.
 - `nodes`: *outbox*, *cache* and *table*.
 """
 

@@ -1,7 +1,7 @@
-"""A cache in an SQLite file; several nodes and processes may share one.
+"""The cache is an SQLite file that several nodes and processes may share.
 
-Use is ordered by a counter and not by the clock. A value that was set in what is now the future
-counts as expired: its age is unknown.
+Recency is tracked with a counter, not the clock. An entry with a timestamp in the future counts as
+expired, because its age is unknown.
 """
 
 from __future__ import annotations
@@ -36,20 +36,14 @@ _NEXT_USE = "SELECT coalesce(max(used), 0) + 1 FROM entry"
 
 
 class DiskCache:
-    """Implements `vgd_kernel.features.edge.model.Cache`; any thread may call it."""
+    """An LRU cache on disk. Implements `edge.model.Cache`, and is thread-safe."""
 
     def __init__(self, path: Path, *, count: int, size_bytes: int) -> None:
-        """Open the file for so many values and bytes.
-
-        Raises:
-            PlatformError: It cannot be read.
-        """
         self._database = Database(path, _MIGRATIONS)
-        self._database.read("PRAGMA synchronous=NORMAL")  # a power cut costs some misses
+        self._database.read("PRAGMA synchronous=NORMAL")  # a power failure only causes misses
         self._count, self._size_bytes = count, size_bytes
 
     def get(self, key: str, *, since_s: float, now_s: float) -> tuple[float, bytes] | None:
-        """Return when a value was set, and the value; None unless that was between two times."""
         select = "SELECT time_s, data FROM entry WHERE key = ? AND time_s BETWEEN ? AND ?"
         rows = self._database.read(select, (_encoded(key), since_s, now_s))
         if not rows:
@@ -60,7 +54,6 @@ class DiskCache:
         return rows[0][0], rows[0][1]
 
     def set(self, key: str, data: bytes, now_s: float) -> None:
-        """Keep a value, at the cost of the least recently used ones."""
         name = _encoded(key)
         if len(name) + len(data) > self._size_bytes:
             raise MessageError(
@@ -76,7 +69,6 @@ class DiskCache:
                 connection.execute("DELETE FROM entry WHERE used = (SELECT min(used) FROM entry)")
 
     def remove(self, key: str | None) -> None:
-        """Forget the value of a key, or all values."""
         with self._database.transaction() as connection:
             if key is None:
                 connection.execute("DELETE FROM entry")
@@ -84,9 +76,8 @@ class DiskCache:
                 connection.execute("DELETE FROM entry WHERE key = ?", (_encoded(key),))
 
     def close(self) -> None:
-        """Close the file."""
         self._database.close()
 
 
 def _encoded(key: str) -> bytes:
-    return key.encode("utf-8", "surrogatepass")  # JavaScript's texts may hold half characters
+    return key.encode("utf-8", "surrogatepass")  # JavaScript strings may have lone surrogates

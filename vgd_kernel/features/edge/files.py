@@ -1,4 +1,4 @@
-"""The service `EdgeFiles`: where the files of outboxes and caches lie, and what is in them."""
+"""The `EdgeFiles` service: opens outbox and cache files, and serializes their messages."""
 
 from __future__ import annotations
 
@@ -19,21 +19,21 @@ from vgd_kernel.model.message import Message
 from vgd_kernel.services.parcels import PORTABLE, Packer, Unpacker, join
 
 MOST_BYTES = 64 << 20
-"""Largest message that is stored."""
+"""Maximum size of a stored message."""
 
 ONE_REPLICA = ".one-replica"
-"""A file among the outboxes: other replicas have run here, but only one does from now on."""
+"""Marker file in the outbox folder: a deployment was scaled down to a single replica."""
 
 
 class LocalFiles:
-    """Implements `edge.model.EdgeFiles`; messages are stored as wires carry them."""
+    """Implements `edge.model.EdgeFiles`. Messages are stored in the format used on wires."""
 
     def __init__(self, folder: Path) -> None:
-        """Keep files without a path of their own in a folder."""
+        """``folder`` holds the files that have no explicit path."""
         self._folder = folder
 
     def open_queue(self, run: str, node: str, path: str = "") -> Outbox:
-        """Open a queue, with the messages of replicas that will not return."""
+        """Open a queue, and move in the messages of replicas that were removed."""
         queue = Outbox(self._path("outbox", run, node, path))
         try:
             for abandoned in () if path else self._abandoned(run, node):
@@ -59,7 +59,6 @@ class LocalFiles:
     def open_cache(
         self, run: str, node: str, path: str, *, count: int, size_bytes: int
     ) -> DiskCache:
-        """Open a cache."""
         return DiskCache(self._path("cache", run, node, path), count=count, size_bytes=size_bytes)
 
     def _path(self, kind: str, run: str, node: str, path: str) -> Path:
@@ -70,7 +69,6 @@ class LocalFiles:
         return self._folder / kind / f"{readable}-{digest}.sqlite"
 
     def pack(self, msg: Message) -> bytes:
-        """Return a message as bytes."""
         try:
             parcel = Packer(_no_response, MOST_BYTES).pack(msg)
         except MessageError as error:
@@ -83,7 +81,6 @@ class LocalFiles:
         return msgspec.msgpack.encode([join([parcel]), *parcel[1:]])
 
     def unpack(self, data: bytes) -> Message:
-        """Return the message that was packed."""
         body, *apart = msgspec.msgpack.decode(data)
         return Unpacker().unpack(body, apart, _no_response)[0]
 

@@ -1,7 +1,7 @@
-"""Data at the edge: what outboxes and caches keep on the machine where they run.
+"""Protocols for the local storage of the outbox and cache nodes.
 
-Implemented in `vgd_kernel.features.edge`, got by ``ctx.service(EdgeFiles)``. Methods of `Queue`
-and `Cache` block, so nodes call them in a thread.
+Nodes get it from ``ctx.service(EdgeFiles)``. The methods of `Queue` and `Cache` block, so nodes
+call them in a thread.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from vgd_kernel.model.message import Message
 
 @dataclass(frozen=True, slots=True)
 class Stored:
-    """One item of a queue: its number, which only grows, when it was put, and its bytes."""
+    """A queue item: its increasing sequence number, the time it was added, and its data."""
 
     number: int
     time_s: float
@@ -23,10 +23,10 @@ class Stored:
 
 
 class Queue(Protocol):
-    """Items on disk, first in, first out; one process at a time has it.
+    """A FIFO queue on disk, which only one process can have open.
 
     Attributes:
-        damaged: Items that could not be read back, since it was opened.
+        damaged: The number of unreadable items found since it was opened.
     """
 
     damaged: int
@@ -40,33 +40,33 @@ class Queue(Protocol):
         """The size of their data."""
 
     def put(self, items: Sequence[tuple[float, bytes]]) -> None:
-        """Add times and data; they are on the disk when this returns.
+        """Append (time, data) items. They are on disk when this returns.
 
         Raises:
             PlatformError: The disk is full; nothing was added.
         """
 
     def first(self, most: int) -> list[Stored]:
-        """Return the oldest items, which stay; fewer when they are large, but one at least."""
+        """Peek at the oldest items. Fewer are returned if they are large, but at least one."""
 
     def remove(self, numbers: Collection[int]) -> None:
-        """Forget items; numbers that are not there are ignored."""
+        """Remove items. Unknown numbers are ignored."""
 
     def trim(self, size_bytes: int) -> int:
-        """Forget the oldest items until the others fit into a size; return how many."""
+        """Drop the oldest items until the rest fit the size. Return how many were dropped."""
 
     def close(self) -> None:
-        """Let others have it; what waits stays on the disk."""
+        """Release the queue. Pending items stay on disk."""
 
 
 class Cache(Protocol):
-    """Values by key on disk; when it is full, the least recently used go first."""
+    """A key-value cache on disk that evicts the least recently used entries."""
 
     def get(self, key: str, *, since_s: float, now_s: float) -> tuple[float, bytes] | None:
-        """Return when a value was set, and the value; None unless that was between two times."""
+        """Return (time set, value), or None unless it was set between the two times."""
 
     def set(self, key: str, data: bytes, now_s: float) -> None:
-        """Keep a value.
+        """Store a value.
 
         Raises:
             MessageError: It is larger than the whole cache.
@@ -74,14 +74,14 @@ class Cache(Protocol):
         """
 
     def remove(self, key: str | None) -> None:
-        """Forget the value of a key, or all values for None."""
+        """Remove a key, or all keys for None."""
 
     def close(self) -> None:
         """Close the file."""
 
 
 class EdgeFiles(Protocol):
-    """Opens the files of nodes; each is named by its run and its node unless it has a path."""
+    """Opens the files of nodes. Without a path, a file is named after the run and the node."""
 
     def open_queue(self, run: str, node: str, path: str = "") -> Queue:
         """Open a queue, which blocks.
@@ -91,7 +91,7 @@ class EdgeFiles(Protocol):
         """
 
     def open_cache(self, run: str, node: str, path: str, *, count: int, size_bytes: int) -> Cache:
-        """Open a cache for so many values and bytes, which blocks.
+        """Open a cache that is limited to ``count`` entries and ``size_bytes``. This blocks.
 
         Raises:
             PlatformError: It cannot be read.

@@ -1,8 +1,8 @@
-"""The outbox: a queue in a `DurableLog`, for what must wait until its receiver is back.
+"""The outbox's durable queue, stored in a `DurableLog`.
 
 The queue ``NAME`` is the folder ``NAME.log``. Release 0.2.0 used an SQLite file ``NAME``, whose
-items are moved into the log when it is opened. The queue holds no times but those that it is given,
-so a clock that jumps changes neither order nor content.
+items are migrated when the queue is opened. The queue never reads the clock, so a clock jump
+affects neither order nor content.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from vgd_kernel.system.durable_log import HEADER_BYTES, DurableLog, LogInUseErro
 from vgd_kernel.system.sqlite import connect, lock
 
 READ_BYTES = 4 << 20
-"""No further items are read when so much has been."""
+"""Approximate maximum size of one read."""
 
 _TIME = struct.Struct("<d")
 _OVERHEAD_BYTES = HEADER_BYTES + _TIME.size
@@ -33,18 +33,14 @@ logger = logging.getLogger(__name__)
 
 
 class Outbox:
-    """Implements `vgd_kernel.features.edge.model.Queue`; any thread may call it."""
+    """Implements `vgd_kernel.features.edge.model.Queue`, and is thread-safe."""
 
     def __init__(self, path: Path) -> None:
-        """Open the queue, and create it if it is not there.
-
-        Raises:
-            PlatformError: It cannot be read, or somebody else has it open.
-        """
+        """Open or create the queue. Raises PlatformError if it is unreadable or in use."""
         self.damaged = 0
         self._path = path
         self._lock = threading.RLock()
-        self._removed: set[int] = set()  # ahead of their turn
+        self._removed: set[int] = set()  # removed out of order
         with self._using_disk():
             folder = path.with_name(f"{path.name}.log")
             if folder.is_symlink():  # a sandbox has checked the path, not this sibling of it
@@ -77,23 +73,19 @@ class Outbox:
 
     @property
     def count(self) -> int:
-        """The number of items that wait."""
         return self._log.last - self._log.released - len(self._removed)
 
     @property
     def size_bytes(self) -> int:
-        """The size of their data."""
         with self._lock:
             log = self._log
             return max(0, log.size_bytes - _OVERHEAD_BYTES * (log.last - log.released))
 
     def put(self, items: Sequence[tuple[float, bytes]]) -> None:
-        """Add times and data; they are on the disk when this returns."""
         with self._using_disk():
             _append(self._log, items)
 
     def first(self, most: int) -> list[Stored]:
-        """Return the oldest items, which stay."""
         with self._using_disk():
             while self.count:
                 after = self._log.released
@@ -111,7 +103,7 @@ class Outbox:
             return []
 
     def remove(self, numbers: Collection[int]) -> None:
-        """Forget items. One that leaves before an older one comes back after a restart."""
+        """Remove items. One removed before an older item reappears after a restart."""
         with self._using_disk():
             log = self._log
             self._removed.update(it for it in numbers if log.released < it <= log.last)
@@ -124,7 +116,6 @@ class Outbox:
         self._removed = {number for number in self._removed if number > upto}
 
     def trim(self, size_bytes: int) -> int:
-        """Forget the oldest items until the others fit into a size; return how many."""
         with self._using_disk():
             before = self.count
             self._log.trim(size_bytes, overhead_bytes=_OVERHEAD_BYTES)
@@ -132,7 +123,6 @@ class Outbox:
             return before - self.count
 
     def close(self) -> None:
-        """Let others have it."""
         _open.pop(id(self), None)
         with self._lock:
             self._log.close()
@@ -176,7 +166,7 @@ def _migrate(path: Path, log: DurableLog) -> None:
 
 
 def _some(cursor: sqlite3.Cursor) -> list[tuple[int, float, bytes]]:
-    """Return rows of about `READ_BYTES`."""
+    """Fetch rows up to about `READ_BYTES`."""
     rows, size_bytes = [], 0
     with closing(cursor):
         for row in cursor:

@@ -1,4 +1,4 @@
-"""What edge nodes ask their context for: their files and tables."""
+"""Registers the `EdgeFiles` and `EdgeTables` services for a run."""
 
 from __future__ import annotations
 
@@ -28,14 +28,12 @@ def services(settings: Settings) -> dict[type, object]:
 
 
 def _edge_files(settings: Settings) -> EdgeFiles:
-    """Return where outboxes and caches keep their files."""
     from vgd_kernel.features.edge.files import LocalFiles
 
     return LocalFiles(state_folder(settings, Path.cwd()) / "edge")
 
 
 def _edge_tables(settings: Settings) -> EdgeTables:
-    """Return the tables of this machine."""
     from vgd_kernel.features.edge.tables.table_file import TableFile
 
     return TableFile(tables_file(settings))

@@ -1,4 +1,4 @@
-"""Tables of the edge: their schemas, and the service that the table node asks for."""
+"""Schemas of replicated tables, and the `EdgeTables` protocol that the table node uses."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ DEFAULT_TABLE = "readings"
 
 MOST_COLUMNS = 64
 MOST_VALUE_BYTES = 65_536
-"""With `MOST_COLUMNS` a row has at most 4 MB, and fits into one answer between workers."""
+"""With `MAX_COLUMNS`, a row has at most 4 MB and fits in one response between workers."""
 
 MOST_ROWS = 100_000
 """Rows in one message, read or written."""
@@ -28,12 +28,12 @@ _NAME = re.compile(r"(?!vgd_|sqlite_)[^\W\d]\w{0,62}", re.IGNORECASE)
 
 @dataclass(frozen=True, slots=True)
 class Schema:
-    """What a table holds. As in SQL, letter case does not tell names apart.
+    """A table's columns and key. As in SQL, names are case-insensitive.
 
     Attributes:
-        name: Of the table, in small letters.
-        columns: Type of each column, those of the key among them.
-        key: The columns that tell rows apart.
+        name: The table name, in lowercase.
+        columns: The type of each column, including the key columns.
+        key: The columns that identify a row.
     """
 
     name: str
@@ -42,7 +42,7 @@ class Schema:
 
     @classmethod
     def parse(cls, name: str, columns: str, key: str) -> Self:
-        """Read the fields of a form; a key column that is not among the columns is a text.
+        """Parse the node's fields. A key column that is not listed has the type text.
 
         >>> Schema.parse("Stock", "count: integer, note", "part")
         Schema(name='stock', columns={'part': 'text', 'count': 'integer', 'note': 'text'}, key=('part',))
@@ -70,7 +70,7 @@ class Schema:
 
     @property
     def key_text(self) -> str:
-        """The key with its types; tables of one name can be merged when this is the same."""
+        """The key with its types. Tables of the same name merge only if this matches."""
         return ", ".join(f"{column.lower()}: {self.columns[column]}" for column in self.key)
 
 
@@ -97,14 +97,14 @@ def _type_of(column: str, kind: str) -> ColumnType:
 
 
 class EdgeTables(Protocol):
-    """The tables of this machine. Every call blocks, and makes the table or its new columns first.
+    """This machine's tables. Every call blocks, and first creates the table or its new columns.
 
-    Each raises `FlowError` when a value or the schema does not fit the table, and `PlatformError`
-    when the disk refuses; nothing is changed then.
+    Calls raise `FlowError` if a value or the schema does not fit the table, and `PlatformError` on
+    disk errors. Nothing is changed in either case.
     """
 
     def declare(self, schema: Schema) -> None:
-        """Have the table, so that the rows of other workers arrive."""
+        """Create the table, so that it receives the rows of other workers."""
 
     def write(self, schema: Schema, rows: Sequence[Any]) -> list[Record]:
         """Insert rows, or change the columns that they name; return them as they are now."""

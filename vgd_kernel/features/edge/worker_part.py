@@ -1,4 +1,4 @@
-"""A worker's side of `tables.relaying`: it exchanges rows with the server."""
+"""A worker's side of `tables.relay`: it exchanges rows with the server."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from vgd_kernel.features.edge.tables.relaying import serve_relay
 
 
 def attach(endpoint: Any, host: Any, options: Any) -> None:
-    """Add the operation."""
+    """Register the ``tables`` operation."""
 
     async def relay(request: dict[str, Any]) -> dict[str, Any]:
         return await asyncio.to_thread(serve_relay, options.tables, request)

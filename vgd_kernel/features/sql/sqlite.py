@@ -1,4 +1,4 @@
-"""SQLite for the sql node, with sqlite-vec and the functions that ask models."""
+"""The sql node's SQLite driver, with sqlite-vec and the SQL functions that call models."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.system.patches import connect_apsw, locks_are_shared
 
 STEPS_PER_LOOK = 20_000
-"""Steps of SQLite between two looks at the clock, some 0.2 ms: each look needs the GIL."""
+"""SQLite VM steps between timeout checks (about 0.2 ms). Each check needs the GIL."""
 
 _HARMLESS_PRAGMAS = frozenset({
     "data_version", "foreign_key_check", "foreign_key_list", "foreign_keys", "index_info",
@@ -68,14 +68,13 @@ class SqliteDriver:
     def __init__(
         self, database: Database, functions: ModelFunctions, is_late: Callable[[], bool]
     ) -> None:
-        """Take what tells that the time is up."""
+        """``is_late`` returns whether the timeout has expired."""
         self._database, self._functions, self._is_late = database, functions, is_late
         self._refused = self._zone = ""
         self._names: list[str] = []
         self._declared: list[str] = []
 
     def connect(self) -> None:
-        """See `Driver`."""
         database, functions = self._database, self._functions
         flags = apsw.SQLITE_OPEN_READWRITE | apsw.SQLITE_OPEN_CREATE
         if database.file and database.read_only:
@@ -89,10 +88,10 @@ class SqliteDriver:
         connection.load_extension(sqlite_vec.loadable_path())
         connection.enable_load_extension(False)
         connection.config(apsw.SQLITE_DBCONFIG_DEFENSIVE, 1)
-        connection.config(apsw.SQLITE_DBCONFIG_DQS_DML, 0)  # a misspelt "column" is no text
+        connection.config(apsw.SQLITE_DBCONFIG_DQS_DML, 0)  # a misspelled "column" is an error
         connection.pragma("foreign_keys", True)
         if is_new and (database.is_confined or locks_are_shared()):
-            connection.pragma("journal_mode", "wal")  # nodes that read do not hold up a writer
+            connection.pragma("journal_mode", "wal")  # readers do not block a writer
         connection.create_scalar_function("embed", partial(_for_one, functions.embed), 1)
         connection.create_scalar_function("complete", partial(_for_one, functions.complete), 1)
         connection.create_scalar_function("similar", partial(_for_one, functions.similar), 2)
@@ -103,7 +102,6 @@ class SqliteDriver:
             connection.authorizer = self._authorize
 
     def seal(self) -> None:
-        """See `Driver`."""
         self._set_query_only(True)
 
     def _set_query_only(self, is_on: bool) -> None:
@@ -114,19 +112,18 @@ class SqliteDriver:
             self._connection.authorizer = self._authorize
 
     def begin(self, *, only_reads: bool) -> None:
-        """See `Driver`; a writer takes its lock first, so that it waits for others."""
+        """Begin a transaction. A writer takes its lock immediately, so it waits for others."""
         is_reading = only_reads or self._database.read_only
         self._connection.execute("BEGIN" if is_reading else "BEGIN IMMEDIATE")
 
     def execute(self, statement: Statement, values: Sequence[Any], most: int) -> Fetched:
-        """See `Driver`."""
         connection, self._refused = self._connection, ""
         before = connection.total_changes()
         cursor = connection.cursor()
-        cursor.exec_trace = self._note_columns  # without rows they cannot be asked for afterwards
+        cursor.exec_trace = self._note_columns  # unavailable later if there are no rows
         text, values = statement.text, list(map(_bound, values))
         if statement.verb not in ("create", "alter") or _COPIES.match(text):
-            # never in a schema, which other programs read too
+            # schemas are never rewritten, because other programs read them too
             text = self._comparing_times(with_local_times(text) if self._zone else text, values)
         try:
             cursor.execute(unshadowed(connection, text), values)
@@ -156,7 +153,6 @@ class SqliteDriver:
         return result
 
     def execute_many(self, statement: Statement, rows: Sequence[Sequence[Any]]) -> int:
-        """See `Driver`."""
         connection, self._refused, changed = self._connection, "", 0
 
         def counted() -> Iterator[list[Any]]:
@@ -170,12 +166,10 @@ class SqliteDriver:
         return changed
 
     def has_table(self, name: str) -> bool:
-        """See `Driver`."""
         query = "SELECT 1 FROM pragma_table_list WHERE name = ? COLLATE NOCASE"
         return bool(self._connection.execute(query, [name]).fetchall())
 
     def load(self, table: Incoming) -> None:
-        """See `Driver`."""
         columns = {
             name: type + COLLATE * (type in ("DATE", "TIMESTAMP", "TIMESTAMPTZ"))
             for name, type in table.columns.items()
@@ -187,7 +181,6 @@ class SqliteDriver:
 
     @contextlib.contextmanager
     def in_zone(self, zone: str) -> Iterator[None]:
-        """See `Driver`."""
         self._zone = zone
         try:
             yield
@@ -195,12 +188,10 @@ class SqliteDriver:
             self._zone = ""
 
     def unload(self, name: str) -> None:
-        """See `Driver`."""
         with self._unsealed():
             self._connection.execute(f"DROP TABLE IF EXISTS temp.{quoted(name)}")
 
     def write(self, target: str, table: Incoming, create: str) -> None:
-        """See `Driver`."""
         self._refused = ""
         self._connection.execute(f"{create} {target} ({table.definition})")
         query = f"SELECT * FROM {target}"  # noqa: S608 - quoted
@@ -218,7 +209,7 @@ class SqliteDriver:
 
     @contextlib.contextmanager
     def _unsealed(self) -> Iterator[None]:
-        """Let a read-only node change its temporary tables; none of its own SQL runs meanwhile."""
+        """Let a read-only node change its temporary tables. No user SQL runs meanwhile."""
         try:
             if self._database.read_only:
                 self._set_query_only(False)
@@ -228,7 +219,6 @@ class SqliteDriver:
                 self.seal()
 
     def end(self, *, commit: bool) -> None:
-        """See `Driver`."""
         try:
             if commit and self._connection.in_transaction:
                 self._connection.execute("COMMIT")
@@ -237,11 +227,9 @@ class SqliteDriver:
                 self._connection.execute("ROLLBACK", can_cache=False)  # too short to be stopped
 
     def columns(self) -> list[Sequence[str]]:
-        """See `Driver`."""
         return list(self._connection.execute(_COLUMNS))
 
     def explain(self, error: Exception) -> FlowError:
-        """See `Driver`."""
         database = self._database
         if self._refused and database.is_confined:
             return SandboxError(
@@ -268,10 +256,9 @@ class SqliteDriver:
         return SqlError(f"SQLite: {error}")
 
     def interrupt(self) -> None:
-        """See `Driver`; SQLite looks at the clock itself."""
+        """Do nothing: the progress handler checks the timeout."""
 
     def close(self) -> None:
-        """See `Driver`."""
         if hasattr(self, "_connection"):
             self._connection.close(force=True)
 
@@ -303,12 +290,12 @@ class SqliteDriver:
 
 
 def _for_one(function: Callable[..., list[Any]], *values: Any) -> Any:
-    """Call a function of columns for one row."""
+    """Call a vectorized function for a single row."""
     return function(*([value] for value in values))[0]
 
 
 def _bound(value: Any) -> Any:
-    """Return a value as SQLite takes it: floats in a list are a vector, other structures JSON."""
+    """Convert a parameter for SQLite. Float lists become vectors, and other structures JSON."""
     if isinstance(value, _NATIVE):
         return value
     if isinstance(value, (np.ndarray, np.generic)):

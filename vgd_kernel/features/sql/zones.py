@@ -1,4 +1,4 @@
-"""Makes the date functions of SQL use the time zone of the data."""
+"""Time handling in SQL: date functions use the data's time zone, and SQLite compares times."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The cache node: answers of slow nodes, kept on disk."""
+"""The cache node: stores the results of slow nodes on disk."""
 
 from __future__ import annotations
 
@@ -98,7 +98,7 @@ class Cache(Node):
             now_s, asked = ctx.time(), msg.get("cache")
             if isinstance(asked, Mapping) and asked.get("node") == ctx.id:
                 key = str(asked.get("key"))
-                # a cache before this one gets its own question back
+                # restore the pending lookup of an upstream cache
                 msg["cache"] = asked.get("outer") or {"key": key, "hit": False, "age": 0}
                 if not _is_failure(msg.get("statusCode")):
                     data = files.pack({"payload": msg.get("payload")})
@@ -134,5 +134,5 @@ class Cache(Node):
 
 
 def _is_failure(status: Any) -> bool:
-    """Tell whether an *http request* failed; without an answer its status is a text."""
+    """Return whether an *http request* failed. Without a response, its status is a string."""
     return isinstance(status, str) or (isinstance(status, int) and status >= 400)

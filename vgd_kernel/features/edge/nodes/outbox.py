@@ -29,16 +29,16 @@ from vgd_kernel.nodes.storage._threaded_file import ThreadedFile
 from vgd_kernel.system.retry import backoff_s
 
 MOST_UNWRITTEN = 2000
-"""With more messages on their way to the disk, the sources of the flow wait."""
+"""The flow's sources pause when more messages than this are waiting to be written."""
 
 BATCH = 100
 LONGEST_PAUSE_S = 60.0
 LONGEST_WAIT_S = 86_400.0
-"""For a receipt. A node that holds a message for a broker that is away gets it again each time."""
+"""Maximum receipt timeout. Each timeout resends the message to a node that may still hold it."""
 STALLED_S = 5.0
 """When one message takes longer, the time counts as ``stalled_seconds`` in the node's metrics."""
 HOPELESS = frozenset({400, 413, 422})
-"""HTTP statuses that blame the message: another attempt gets the same."""
+"""HTTP statuses that mean the message is invalid, so a retry would fail too."""
 
 
 class Outbox(Node):
@@ -141,22 +141,19 @@ class Outbox(Node):
         return receive
 
 
-# The way into an outbox: what arrives while the disk is busy is written in one commit.
-
-
 class Storing:
-    """Writes the messages of one outbox node.
+    """Writes an outbox's messages. Those that arrive during a write share the next commit.
 
     Attributes:
         file: The queue.
         changed: Set when the queue has changed.
-        resets: How often it was emptied.
-        count: Messages in the queue, as last seen.
-        dropped: Messages that made room for newer ones since the queue was last empty.
+        resets: The number of times it was emptied.
+        count: The last known queue length.
+        dropped: Messages dropped to make room since the queue was last empty.
     """
 
     def __init__(self, ctx: Context, path: str, size_bytes: int, *, drops: bool) -> None:
-        """Take the bounds; ``drops``: the oldest messages make room, else new ones are refused."""
+        """When full, ``drops`` discards the oldest messages instead of rejecting new ones."""
         self._ctx = platform(ctx)
         self._files = ctx.service(EdgeFiles)  # type: ignore[type-abstract]  # a protocol
         self._size_bytes, self._drops = size_bytes, drops
@@ -175,7 +172,7 @@ class Storing:
         ctx.on_close(self._write)
 
     def _stay_busy(self) -> None:
-        """Keep the run from being idle, which a timer does, until `rest`."""
+        """Keep the run busy with a timer until `allow_idle` is called."""
         self.rest()
         self._busy = self._ctx.after(3600, self._stay_busy)
 
@@ -185,7 +182,7 @@ class Storing:
             self._busy.cancel()
 
     def receive(self, msg: Message) -> None:
-        """Take a message; it is done when it is on the disk."""
+        """Queue a message for writing. It is done once it is on disk."""
         data = None
         if not truthy(msg.get("reset")):
             data = self._files.pack({key: value for key, value in msg.items() if key != "res"})
@@ -268,14 +265,9 @@ class Storing:
         self._ctx.count({"dropped": dropped})
 
 
-# The way out of an outbox: send, wait for the receipts, forget or try again.
-#
-# Delivered messages leave the file a batch at a time, so a crash repeats up to `BATCH` of them.
-
-
 @dataclass(slots=True)
 class _Delivery:
-    """A message on its way; ``open`` has, by its ``_msgid``, the ends that are due."""
+    """A message in flight. ``open`` maps its ``_msgid`` to the nodes yet to confirm it."""
 
     item: Stored
     attempts: int = 0
@@ -287,12 +279,14 @@ class _Delivery:
 
 
 class Forwarding:
-    """Sends the messages of one outbox node."""
+    """Sends an outbox's messages, waits for receipts, and retries on failure.
+
+    Delivered messages are removed in batches, so a crash repeats up to `BATCH` of them.
+    """
 
     def __init__(
         self, ctx: Context, storing: Storing, *, at_once: int, attempts: int, timeout_s: float
     ) -> None:
-        """Begin to send; the arguments are the node's fields."""
         self._ctx = platform(ctx)
         self._files = ctx.service(EdgeFiles)  # type: ignore[type-abstract]  # a protocol
         self._storing = storing
@@ -313,7 +307,7 @@ class Forwarding:
             self._ctx.count({"stalled_seconds": 1})
 
     def hear(self, receipt: Receipt) -> None:
-        """Take the word of a node about a message."""
+        """Record a downstream node's success or failure with a message."""
         msgid = str(receipt.msg.get("_msgid"))
         delivery = self._under_way.get(msgid)
         mark = receipt.msg.get("outbox")
@@ -389,7 +383,7 @@ class Forwarding:
             await self._storing.file.do(lambda queue: queue.remove(numbers))
 
     async def _deliver(self, group: list[_Delivery]) -> bool:
-        """Try until all are delivered or given up; tell whether the first attempt did it."""
+        """Retry until all are delivered or abandoned. Return whether one attempt sufficed."""
         failures, timeout_s = 0, self._timeout_s
         self._busy_since_s = self._ctx.now()
         while group and self._storing.resets == self._resets:
@@ -455,7 +449,7 @@ class Forwarding:
         self._ctx.send(msg)
 
     async def _wait(self, delay_s: float, is_over: Callable[[], bool] = lambda: False) -> None:
-        """Wait for a time, a condition or a reset, and keep the status true meanwhile."""
+        """Wait for a timeout, a condition or a reset, and keep the status up to date."""
         changed, is_due = self._storing.changed, asyncio.Event()
 
         def ring() -> None:

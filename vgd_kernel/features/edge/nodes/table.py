@@ -1,4 +1,4 @@
-"""The table node: rows in SQLite that become equal on all workers."""
+"""The table node: an SQLite table that is replicated across workers."""
 
 from __future__ import annotations
 
@@ -100,7 +100,7 @@ class Table(Node):
         return self
 
     def start(self, ctx: Context) -> Receive:
-        """Have the table from now on, and use it beside the loop, one message after the other."""
+        """Declare the table, and handle messages in a thread, one at a time."""
         schema = Schema.parse(self.table, self.columns, self.key)
         tables = ctx.service(EdgeTables)  # type: ignore[type-abstract]  # asked for by protocol
 

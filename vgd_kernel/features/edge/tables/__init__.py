@@ -1,1 +1,1 @@
-"""Tables that the flows of a machine share, and that become equal on all workers."""
+"""SQLite tables that the flows of a machine share, replicated across workers."""

@@ -1,4 +1,4 @@
-"""The conflicts of rows as people read them."""
+"""Formats write conflicts for the conflict log."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from vgd_kernel.features.edge.tables.values import from_column
 from vgd_kernel.features.edge.tables.versions import Conflict, Stamp
 
 MOST_ENTRIES = 1000
-"""Conflicts that are read at a time; the newest."""
+"""Maximum number of conflicts returned, newest first."""
 
 _SENTENCES = {
     "overwritten": "{column} is {value}, written by {winner}; {lost}, written by {loser}, was lost",
@@ -20,7 +20,7 @@ _SENTENCES = {
 
 
 def describe(schema: Schema, key: str, conflict: Conflict) -> Record:
-    """Return a conflict with a sentence that says all of it."""
+    """Return a conflict as a log entry, with a readable description in ``text``."""
     name, _, kind = conflict.column.partition(":")
     column = next((each for each in schema.columns if each.lower() == name), name)
     winner, loser = conflict.winner, conflict.loser

@@ -1,7 +1,7 @@
-"""How tables lie in SQLite: plain tables that any program may use, and their versions beside them.
+"""The SQLite schema: plain tables that any program may use, plus tables of row versions.
 
-Triggers only note the keys of rows that were touched (``vgd_touched``); comparing those rows with
-their versions tells what was written (`vgd_kernel.features.edge.tables.replica`).
+Triggers only record the keys of modified rows (``vgd_touched``). `replica` compares those rows with
+their versions to find what was written.
 """
 
 from __future__ import annotations
@@ -47,21 +47,21 @@ _DECLARATIONS: dict[ColumnType, tuple[str, str]] = {
     "boolean": ("INTEGER", "{0} IN (0, 1)"),
     "json": ("TEXT", "typeof({0}) = 'text' AND json_valid({0}) AND " + _SHORT),
 }
-"""Type and check of a column: what SQL writes into it is what every other worker can take."""
+"""Each column type's affinity and CHECK, so that SQL cannot store what other workers reject."""
 
 
 def quoted(name: str) -> str:
-    """Return the name of a table or column for SQL; `Schema` allows no quotes in it."""
+    """Quote a table or column name. `Schema` does not allow quotes in names."""
     return f'"{name}"'
 
 
 def listed(columns: Iterable[str]) -> str:
-    """Return columns for SQL."""
+    """Return a comma-separated list of quoted columns."""
     return ", ".join(map(quoted, columns))
 
 
 def matching(columns: Iterable[str]) -> str:
-    """Return the condition that columns have the values of as many parameters."""
+    """Return a condition that compares each column with a parameter."""
     return " AND ".join(f"{quoted(column)} IS ?" for column in columns) or "1"
 
 
@@ -72,10 +72,10 @@ def schemas(connection: sqlite3.Connection) -> dict[str, Schema]:
 
 
 def lay_out(connection: sqlite3.Connection, schema: Schema, before: Schema | None) -> Schema:
-    """Make a table, or add the columns that it lacks; return all that it has then.
+    """Create a table or add its missing columns, and return the resulting schema.
 
     Raises:
-        FlowError: It is there with another key, or another type of a column.
+        FlowError: The table exists with a different key or column type.
     """
     if before is None:
         _create(connection, schema)

@@ -1,7 +1,7 @@
-"""Tables of devices that dial out, which the mesh does not reach, merge with the server's file.
+"""Syncs tables through the server for devices that dial out, which the mesh cannot reach.
 
-A worker's heartbeat says how far each of its tables is, and rows move only when one side has
-changed. So the work grows with the number of devices, and an idle link carries nothing more.
+A worker's heartbeat reports the position of each table, and rows move only when one side has
+changed. The work therefore grows with the number of devices, and an idle link has no extra traffic.
 """
 
 from __future__ import annotations
@@ -22,17 +22,17 @@ from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.model.errors import VgdError, WorkerLostError
 
 PAGE_CHARACTERS = 100_000
-"""Rows in one request. A heartbeat waits behind them, for 7 s at 128 kbit/s."""
+"""Size of the rows in one request. It delays a heartbeat by 7 s at 128 kbit/s."""
 
 Json = dict[str, Any]
 Request = Callable[..., Awaitable[Any]]
-"""Carries its keyword arguments to `serve_relay` on a worker."""
+"""Calls `serve_relay` on a worker with its keyword arguments."""
 
 logger = logging.getLogger(__name__)
 
 
 def serve_relay(tables: TableFile, request: Mapping[str, Any]) -> Json:
-    """Take the server's rows; return ours, and what we ask for next. Blocks."""
+    """Merge the server's rows, and return this worker's rows and next cursors. Blocks."""
     if "asked" not in request:
         return {
             name: [", ".join(map(": ".join, schema.columns.items())), ", ".join(schema.key)]
@@ -47,7 +47,7 @@ def serve_relay(tables: TableFile, request: Mapping[str, Any]) -> Json:
 
 
 def _page(tables: TableFile, asked: Json) -> Json:
-    """Return a `syncing.answer` that has rows of each table, so that a busy one starves none."""
+    """Return a `sync.answer` with rows from every table, so that a busy one starves no other."""
     page = syncing.answer(tables, {})
     for name, cursor in asked.items():
         answered = syncing.answer(tables, {name: cursor}, PAGE_CHARACTERS // len(asked))
@@ -65,10 +65,9 @@ class _Partner:
 
 
 class TableRelay:
-    """The server's side. All calls on one loop."""
+    """The server's side of the relay. All calls must be on one event loop."""
 
     def __init__(self, tables: TableFile) -> None:
-        """Take the file of the server's machine."""
         self._tables = tables
         self._partners: defaultdict[str, _Partner] = defaultdict(_Partner)
         self._holders: defaultdict[str, set[str]] = defaultdict(set)  # workers, by table
@@ -83,11 +82,11 @@ class TableRelay:
         return partner.problems if partner and any(n in partner.unmerged for n in names) else []
 
     def expect_unknown_holders(self) -> None:
-        """Take all tables of devices: an older worker may want any of them from the mesh."""
+        """Relay all device tables, because an older worker may need any of them from the mesh."""
         self._has_unknown_holders = True
 
     async def hear(self, worker: str, progress: Json, request: Request, *, is_device: bool) -> None:
-        """Exchange rows with a worker if that is needed, given its `syncing.progress`."""
+        """Exchange rows with a worker if its `sync.progress` or the server's has changed."""
         for name in progress:
             self._holders[name].add(worker)
         if is_device:
@@ -162,5 +161,4 @@ class TableRelay:
                     replica.declare(schema)
 
     def close(self) -> None:
-        """Close the file."""
         self._tables.close()

@@ -1,4 +1,4 @@
-"""The versions of a file's rows within one transaction: stamped, handed out, and merged."""
+"""Stamps, exports and merges the row versions of a table file within one transaction."""
 
 # ruff: noqa: S608 - names in statements are those of a checked schema; values are parameters
 
@@ -14,24 +14,24 @@ from vgd_kernel.features.edge.tables.layout import lay_out, listed, matching, qu
 from vgd_kernel.features.edge.tables.versions import Stamp, Version, merge
 
 BELIEVED_AHEAD_US = 24 * 3600 * 10**6
-"""The clock follows stamps up to a day ahead of this machine's. A later one, of a clock that is
-plainly wrong, holds for its own row only and does not drag all others into the future."""
+"""The hybrid clock follows stamps up to a day ahead of this machine's time. A later stamp comes
+from a wrong clock, so it applies only to its row and does not advance the clock."""
 
 ROWS_PER_ANSWER = 1000
 CHARACTERS_PER_ANSWER = 1_000_000
-"""What another worker gets at a time; merging it keeps writers waiting for a tenth of a second."""
+"""Page size for other workers. Merging a page blocks writers for about 0.1 s."""
 
 
 class Replica:
-    """A file while a transaction is open.
+    """A table file during an open transaction.
 
     Attributes:
-        id: Of the file; one that is made anew has another, and others read it from its start.
+        id: The file's ID. A recreated file gets a new one, so peers read it from the start.
         schemas: Its tables by name.
     """
 
     def __init__(self, connection: sqlite3.Connection, author: str, now_us: int) -> None:
-        """Read what the file knows of itself; `save` writes it back."""
+        """Load the file's ID, clock and sequence number. `save` writes them back."""
         self.connection = connection
         self.schemas = schemas(connection)
         self._author = author
@@ -40,7 +40,7 @@ class Replica:
         self._first_seq = self._seq
 
     def declare(self, schema: Schema) -> None:
-        """Have a table with these columns; new ones get what other workers have written there."""
+        """Create or extend a table. New columns get the values already merged from peers."""
         before = self.schemas.get(schema.name)
         whole = self.schemas[schema.name] = lay_out(self.connection, schema, before)
         if before is not None and whole != before:
@@ -50,7 +50,7 @@ class Replica:
             self.connection.execute("DELETE FROM vgd_touched")
 
     def stamp(self) -> None:
-        """Give versions to what was written into the tables since the last call."""
+        """Create versions for the rows that were modified since the last call."""
         touched = self.connection.execute("SELECT DISTINCT name, key FROM vgd_touched").fetchall()
         for name, noted in touched:
             schema, values = self.schemas[name], json.loads(noted)
@@ -71,7 +71,7 @@ class Replica:
 
     def changes(self, name: str, file: str, after: int, most_characters: int = 0) -> dict[str, Any]:
         """Return versions of a table that follow a cursor, with the next cursor."""
-        seq = after if file == self.id and after <= self._seq else 0  # else: from a backup
+        seq = after if file == self.id and after <= self._seq else 0  # new or restored file
         query = "SELECT key, version, seq FROM vgd_version WHERE name = ? AND seq > ? ORDER BY seq"
         rows: list[list[str]] = []
         size, most = 0, most_characters or CHARACTERS_PER_ANSWER
@@ -101,7 +101,7 @@ class Replica:
         self.connection.execute("DELETE FROM vgd_touched")
 
     def cursor(self, peer: str, name: str) -> tuple[str, int]:
-        """Return the file of a peer and the number up to which a table of it is merged."""
+        """Return a peer's file ID, and the sequence number up to which its table is merged."""
         query = "SELECT file, seq FROM vgd_cursor WHERE peer = ? AND name = ?"
         return self.connection.execute(query, (peer, name)).fetchone() or ("", 0)
 
@@ -132,7 +132,7 @@ class Replica:
         )
 
     def _show(self, schema: Schema, key: str, version: Version) -> None:
-        """Make the row in the table what its version says."""
+        """Update a table's row to match its version."""
         table, values, cells = quoted(schema.name), json.loads(key), _cell_names(schema)
         if not version.cells:
             self.connection.execute(f"DELETE FROM {table} WHERE {matching(schema.key)}", values)
@@ -146,5 +146,5 @@ class Replica:
 
 
 def _cell_names(schema: Schema) -> dict[str, str]:
-    """Return what each column is called in versions: with its type, on which workers may differ."""
+    """Return each column's name in versions. It includes the type, which may vary by worker."""
     return {c: f"{c.lower()}:{kind}" for c, kind in schema.columns.items() if c not in schema.key}

@@ -1,4 +1,4 @@
-"""SQL that people write: it reads and writes rows of the tables, and ends in time."""
+"""Runs user SQL on the tables, with a time limit and access to rows only."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from vgd_kernel.features.edge.table_model import MOST_ROWS, Record
 from vgd_kernel.model.errors import FlowError
 
 LIMIT_S = 5.0
-"""Time for one statement: all writers of the machine wait for it."""
+"""Time limit per statement, because it blocks all writers on the machine."""
 
 _ROW_ACTIONS = (
     sqlite3.SQLITE_READ, sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_DELETE,
@@ -25,10 +25,10 @@ _AUTHORS_FAULTS = (
 def execute(
     connection: sqlite3.Connection, tables: Collection[str], sql: str, parameters: Any
 ) -> list[Record]:
-    """Run one statement in the open transaction; return its rows.
+    """Run one statement in the open transaction and return its rows.
 
     Raises:
-        FlowError: It is wrong, takes too long, has too many rows, or does anything else.
+        FlowError: It is invalid or not allowed, times out, or returns too many rows.
     """
     if not isinstance(parameters, (Mapping, list, tuple)):
         raise FlowError(f"The parameters must be an object or a list, but got {parameters!r:.80}.")
@@ -66,11 +66,7 @@ def execute(
 
 
 def records(cursor: sqlite3.Cursor) -> list[Record]:
-    """Return the rows of a statement by column.
-
-    Raises:
-        FlowError: They are too many.
-    """
+    """Return a cursor's rows as dicts. Raises FlowError if there are too many."""
     rows = cursor.fetchmany(MOST_ROWS + 1)
     names = [column[0] for column in cursor.description or ()]
     cursor.close()

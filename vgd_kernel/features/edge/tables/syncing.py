@@ -1,7 +1,8 @@
-"""Workers fetch from each other what has changed in the tables that both have; no server is asked.
+"""Peer-to-peer table sync: workers pull changes to shared tables from each other.
 
-Each asks a few others every second, in turn, and hands on what it has merged, so rows also travel
-through third workers. Who may ask is decided by the mesh: workers of the same authority.
+Every second, each worker polls a few peers in turn. It also serves the rows it has merged, so
+changes travel through intermediate workers. The mesh admits only workers with certificates from the
+same authority. No server is involved.
 """
 
 from __future__ import annotations
@@ -21,10 +22,10 @@ TOPIC = "tables"
 ROUND_S = 1.0
 
 PEERS_PER_ROUND = 4
-"""How many are asked in a round of those that share a table, and as many of the others."""
+"""Peers polled per round: this many that share a table, and this many others."""
 
 SKEW_LIMIT_S = 60.0
-"""Clocks that differ by more are reported: of writes made apart, the faster clock's win."""
+"""Larger clock skew is reported, because the faster clock wins concurrent writes."""
 
 Json = dict[str, Any]
 Ask = Callable[[str, Json], Awaitable[Json]]
@@ -41,7 +42,7 @@ def progress(tables: TableFile) -> Json:
 
 
 def question(tables: TableFile, peer: str, only: Collection[str] | None = None) -> Json:
-    """Return what to ask a peer: the key and our cursor of each table. Blocks."""
+    """Return the request for a peer: each table's key and this worker's cursor. Blocks."""
     with tables.replica() as replica:
         return {
             name: [schema.key_text, *replica.cursor(peer, name)]
@@ -65,7 +66,7 @@ def answer(tables: TableFile, asked: Mapping[str, Any], most_characters: int = 0
 
 
 def take(tables: TableFile, peer: str, answered: Mapping[str, Any]) -> None:
-    """Merge the answer of a peer. Blocks."""
+    """Merge a peer's response. Blocks."""
     with tables.replica() as replica:
         for name, changes in answered["changes"].items():
             replica.merge(name, changes["rows"])
@@ -73,14 +74,14 @@ def take(tables: TableFile, peer: str, answered: Mapping[str, Any]) -> None:
 
 
 class Syncing:
-    """The rounds of one worker.
+    """A worker's loop that polls its peers for changes.
 
     Attributes:
-        progress: The `progress` of its tables at the last round.
+        progress: The `progress` of its tables in the last round.
     """
 
     def __init__(self, tables: TableFile, peers: Callable[[], Collection[str]], ask: Ask) -> None:
-        """Take the tables, what names the workers that seem alive, and what asks one of them."""
+        """``peers`` lists the live workers, and ``ask`` sends a request to one."""
         self.progress: Json = {}
         self._tables = tables
         self._peers = peers
@@ -91,11 +92,11 @@ class Syncing:
         self._problems: dict[str, list[str]] = {}
 
     def problems(self) -> list[str]:
-        """Return what keeps tables from becoming equal, or makes that unfair, in sentences."""
+        """Return warnings about tables that cannot converge and about clock skew."""
         return [self._tables.damage, *(t for texts in self._problems.values() for t in texts)]
 
     async def run(self) -> None:
-        """Ask round after round, until cancelled; one that does not answer holds up no other."""
+        """Poll until canceled. An unresponsive peer does not delay the others."""
         tasks, number = TaskSet("synchronisation of tables"), 0
         try:
             while True:
@@ -124,7 +125,7 @@ class Syncing:
         return sharing[:PEERS_PER_ROUND] + others[:PEERS_PER_ROUND]
 
     async def pull(self, peer: str) -> None:
-        """Merge all that a peer has and we have not."""
+        """Merge all of a peer's new changes."""
         try:
             has_more = True
             while has_more:
@@ -153,7 +154,7 @@ class Syncing:
 def problems_of(
     peer: str, asked: Json, answered: Json, before_s: float, after_s: float
 ) -> list[str]:
-    """Return why tables of a peer are not merged, or not fairly."""
+    """Return warnings about a peer's mismatched keys and clock skew."""
     problems = [
         (
             f"Table {name} has the key ({key}) on {peer} but ({asked[name][0]}) here, so they are "
@@ -185,7 +186,7 @@ class Peers(Protocol):
 
 
 def share_tables(tables: TableFile, mesh: Peers | None) -> Syncing:
-    """Answer other workers from now on; return what asks them while it runs."""
+    """Start serving other workers' requests, and return the loop that polls them."""
 
     async def reply(_: object, asked: Any) -> Any:
         return await asyncio.to_thread(answer, tables, asked)

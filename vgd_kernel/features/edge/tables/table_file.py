@@ -29,15 +29,14 @@ logger = logging.getLogger(__name__)
 
 
 class TableFile:
-    """`EdgeTables` in a file, which is made on first use. Calls block, from any thread.
+    """Implements `EdgeTables` in a file that is created on first use. It is thread-safe.
 
     Attributes:
         path: The file.
-        damage: Says that a damaged file was moved aside; empty when none was.
+        damage: A warning that a corrupt file was moved aside, or an empty string.
     """
 
     def __init__(self, path: Path, *, clock: Callable[[], float] = time.time) -> None:
-        """Open nothing yet; ``clock`` gives wall-clock seconds."""
         self.path = path
         self.damage = ""
         self.clock = clock
@@ -48,16 +47,14 @@ class TableFile:
         self._declared: list[Schema] = []
 
     def sign_as(self, author: str) -> None:
-        """Have writes carry the name of a worker in place of the machine's."""
+        """Attribute writes to a worker's name instead of the hostname."""
         self._author = author
 
     def declare(self, schema: Schema) -> None:
-        """See `EdgeTables`."""
         with self.replica(schema):
             pass
 
     def write(self, schema: Schema, rows: Sequence[Any]) -> list[Record]:
-        """See `EdgeTables`."""
         written = []
         complete = [_with_key(schema, row) for row in _checked(schema, rows)]
         with self.replica(schema) as replica:
@@ -73,12 +70,11 @@ class TableFile:
         return written
 
     def read(self, schema: Schema, match: Mapping[str, Any]) -> list[Record]:
-        """See `EdgeTables`."""
         with self.replica(schema) as replica:
             return _select(replica, schema, to_columns(schema, match))
 
     def delete(self, schema: Schema, matches: Sequence[Any]) -> list[Record]:
-        """See `EdgeTables`; of a match that has the whole key, only the key counts."""
+        """Delete matching rows. If a match has the entire key, its other values are ignored."""
         deleted = []
         with self.replica(schema) as replica:
             for match in _checked(schema, matches):
@@ -97,13 +93,11 @@ class TableFile:
         return deleted
 
     def execute(self, schema: Schema, sql: str, parameters: Any) -> list[Record]:
-        """See `EdgeTables`."""
         with self.replica(schema) as replica:
             rows = statements.execute(replica.connection, replica.schemas, sql, parameters)
         return _typed(schema, rows)
 
     def conflicts(self, table: str = "") -> list[Record]:
-        """See `EdgeTables`."""
         with self.replica() as replica:
             rows = replica.connection.execute(
                 "SELECT name, key, version FROM vgd_version WHERE conflict_us IS NOT NULL "
@@ -118,7 +112,7 @@ class TableFile:
         return sorted(entries, key=lambda entry: -entry["winner"]["at"])[:MOST_ENTRIES]
 
     def schemas(self) -> dict[str, Schema]:
-        """Return the tables by name; no file is made for that."""
+        """Return the tables by name, without creating the file."""
         if not self._declared and not self.path.exists():
             return {}
         with self.replica() as replica:
@@ -126,11 +120,11 @@ class TableFile:
 
     @contextmanager
     def replica(self, schema: Schema | None = None) -> Iterator[Replica]:
-        """Open a transaction, in which a table is there; what it writes gets versions at its end.
+        """Open a transaction and declare the table. Writes are versioned when it commits.
 
         Raises:
-            FlowError: The table is there with another key or type.
-            PlatformError: The disk refuses, or the file was damaged and has been moved aside.
+            FlowError: The table exists with a different key or column type.
+            PlatformError: A disk error, or the file was corrupt and has been moved aside.
         """
         with self._lock:
             try:
@@ -210,7 +204,7 @@ def _checked(schema: Schema, rows: Sequence[Any]) -> list[Record]:
 
 
 def _with_key(schema: Schema, row: Record) -> Record:
-    """Return a row with its key; a counter would give two workers the same one."""
+    """Return a row with a key. Generated IDs are random, because counters would collide."""
     if schema.key_text == "id: text" and row.get(schema.key[0]) is None:
         return {**row, schema.key[0]: f"{time.time_ns() // 1000:013x}-{uuid.uuid4().hex[:12]}"}
     for column in schema.key:

@@ -1,4 +1,4 @@
-"""Values of messages as SQLite holds them in a column, and back."""
+"""Converts between message values and SQLite column values."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ _EXPECTED: Mapping[ColumnType, str] = {
 
 
 def to_columns(schema: Schema, row: Any) -> dict[str, Any]:
-    """Return the values of a row as SQLite takes them, by the names that the schema spells.
+    """Convert a row to SQLite values, with the column names spelled as in the schema.
 
     Raises:
-        FlowError: It is no row, or has a column or a value that the table cannot hold.
+        FlowError: It is not an object, or has an unknown column or an invalid value.
     """
     if not isinstance(row, Mapping):
         raise FlowError(
@@ -60,7 +60,7 @@ def _stored(column: str, kind: ColumnType, value: Any) -> Any:
 
 
 def _convert(kind: ColumnType, value: Any) -> Any:
-    """Convert what loses nothing by it: MQTT, CSV and forms bring numbers as texts."""
+    """Convert a value losslessly. MQTT, CSV and forms deliver numbers as strings."""
     if kind == "json":
         return json.dumps(value, ensure_ascii=False, allow_nan=False, sort_keys=True)
     if kind == "boolean":
@@ -85,7 +85,7 @@ def _convert(kind: ColumnType, value: Any) -> Any:
 
 
 def from_column(kind: str, value: Any) -> Any:
-    """Return a value of SQLite as messages have it."""
+    """Convert an SQLite value to a message value."""
     if kind == "boolean" and value in (0, 1):
         return bool(value)
     if kind == "json" and isinstance(value, str):

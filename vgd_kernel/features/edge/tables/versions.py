@@ -1,13 +1,13 @@
-"""The version of one row, and how two of them merge. No I/O, no clock.
+"""Row versions and their last-writer-wins merge (a CRDT). No I/O and no clock.
 
-Every value carries a *stamp*: a time of the hybrid clock in microseconds, and its author. Of two
-values of a column the later stamp wins. A delete has a stamp, too, and removes all values before
-it, as in Cassandra. So `merge` takes a maximum everywhere: whatever the order of meetings, and
-however often they are repeated, all who have heard of the same writes have the same row.
+Every value has a *stamp*: a hybrid logical clock time in microseconds, and its author. For each
+column, the later stamp wins. A delete also has a stamp, and removes all earlier values, as in
+Cassandra. `merge` only takes maximums, so it is commutative and idempotent: workers that have seen
+the same writes have the same row.
 
-``seen`` is a version vector: the last stamp of each author that has gone into the row. A value that
-loses against a version which had not seen it was written *apart*: that is a conflict. Conflicts
-travel in the row, so every worker ends with the same log.
+``seen`` is a version vector with each author's latest stamp in the row. A value that loses to a
+version that had not seen it was written concurrently, which is a conflict. Conflicts are stored in
+the row, so every worker ends up with the same log.
 """
 
 from __future__ import annotations
@@ -18,17 +18,17 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple, Self
 
 PRESENCE = ""
-"""The column that an insert writes besides its values: a row may have nothing but its key."""
+"""A hidden column that every insert writes, because a row may have only its key."""
 
 MOST_CONFLICTS = 20
-"""Conflicts that a row remembers; the newest stay."""
+"""The number of most recent conflicts stored per row."""
 
 MOST_LOGGED_CHARACTERS = 2000
-"""A longer text is cut in the log."""
+"""Longer strings are truncated in the conflict log."""
 
 
 class Stamp(NamedTuple):
-    """When and by whom something was written; the author breaks ties."""
+    """The time and author of a write. The author breaks ties."""
 
     time_us: int
     author: str
@@ -42,14 +42,14 @@ class Cell(NamedTuple):
 
 
 class Conflict(NamedTuple):
-    """Two writes that were made apart.
+    """Two concurrent writes.
 
     Attributes:
-        winner: The later one.
-        loser: The earlier one.
-        column: Where they met.
-        kind: ``overwritten``: two values; ``deleted``: a value lost against a delete; ``revived``:
-            a write brought a deleted row back, without the loser's value, which the delete took.
+        winner: The later write.
+        loser: The earlier write.
+        column: The column that both affected.
+        kind: ``overwritten``: two values. ``deleted``: a value lost to a delete. ``revived``: a
+            write restored a deleted row, without the loser's value, which the delete removed.
     """
 
     winner: Cell
@@ -63,7 +63,7 @@ NEVER = Stamp(0, "")
 
 @dataclass(frozen=True, slots=True)
 class Version:
-    """All that is known of a row; it exists while it has cells."""
+    """The replicated state of a row. The row exists while it has cells."""
 
     cells: Mapping[str, Cell] = field(default_factory=dict)
     deleted: Stamp = NEVER
@@ -76,13 +76,13 @@ class Version:
         return max(self.seen.values(), default=0)
 
     def has_seen(self, stamp: Stamp) -> bool:
-        """Tell whether a write has gone into it."""
+        """Return whether a write has been merged into this version."""
         return self.seen.get(stamp.author, 0) >= stamp.time_us
 
     def written(self, values: Mapping[str, Any] | None, stamp: Stamp) -> Version:
-        """Return the version after the row has got these values, or was deleted (None).
+        """Return the version after writing these values, or after a delete for None.
 
-        Only what differs counts as written. The stamp is later than `latest_us`.
+        Only changed values count as written. The stamp must be later than `latest_us`.
         """
         seen = {**self.seen, stamp.author: stamp.time_us}
         if values is None:
@@ -113,7 +113,7 @@ class Version:
 
 
 def merge(one: Version, other: Version) -> Version:
-    """Return the version that has heard of the writes of both; their order does not matter."""
+    """Return the version with the writes of both. The argument order does not matter."""
     deleted = max(one.deleted, other.deleted)
     cells: dict[str, Cell] = {}
     for column, cell in (*one.cells.items(), *other.cells.items()):
@@ -126,8 +126,8 @@ def merge(one: Version, other: Version) -> Version:
 
 
 def _losses(side: Version, other: Version, cells: Mapping[str, Cell]) -> Iterator[Conflict]:
-    """Yield the values of one side that the merge drops without their writers knowing it."""
-    # its writes that came after a delete of which it knew nothing
+    """Yield the conflicts for one side's values that lose to a concurrent write."""
+    # this side's writes that are later than the other side's delete
     reviving = [cell.stamp for cell in side.cells.values() if cell.stamp > other.deleted]
     for column, cell in side.cells.items():
         winner = cells.get(column)
@@ -151,7 +151,7 @@ def _newest(conflicts: Iterable[Conflict]) -> tuple[Conflict, ...]:
 
 
 def _rank(cell: Cell) -> tuple[Stamp, str]:
-    """Order cells; the value counts only where two machines have one name and one time."""
+    """Return a cell's sort key. The value matters only if author and time are equal."""
     return cell.stamp, repr(cell.value)
 
 

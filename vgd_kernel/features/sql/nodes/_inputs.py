@@ -1,4 +1,4 @@
-"""Collects the named input tables of an sql node, which come in separate messages."""
+"""Prepares an sql node's input tables: matches named tables, and converts numeric text."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from vgd_kernel.model.message import SENDER
 from vgd_kernel.model.runtime.platform_context import platform
 
 MAX_WAITING = 100
-"""Most waiting tables per name."""
+"""Maximum number of waiting tables per name."""
 
 
 class InputTables:
@@ -23,7 +23,7 @@ class InputTables:
     """
 
     def __init__(self, ctx: Context, names: Sequence[str]) -> None:
-        """Continue with the tables that waited before a restart."""
+        """Restore the tables that were waiting before a restart."""
         self._ctx = ctx
         self._waiting: dict[str, list[Message]] = {name: [] for name in names}
         self._twins: set[frozenset[str]] = set()

@@ -15,7 +15,7 @@ from vgd_kernel.model import Context, Message
 async def typed_payload(
     ctx: Context, msg: Message, sql: str, database: Database, connection: Connection
 ) -> Any:
-    """Return the payload; a column that is only selected, or stored as text, keeps every cell."""
+    """Return the payload, converting only the text columns that the SQL uses as numbers."""
 
     async def typed(frame: Any) -> Any:
         if not (names := await asyncio.to_thread(numeric_text_columns, frame)):

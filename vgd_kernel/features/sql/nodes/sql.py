@@ -76,12 +76,12 @@ PREVIEW_S = 10.0
 PREVIEW_CHARACTERS = 200
 
 MOST_MESSAGES = 10_000
-"""In one transaction."""
+"""Maximum number of messages in one transaction."""
 
 Transact = Callable[[Sequence[Message]], Awaitable[list[Result]]]
 
 DRY_RUN_S = 2.0
-"""Longest dry run of a setup. The first message waits for it; a slower setup is not a fault."""
+"""Time limit for the setup's dry run, which delays the first message. A timeout is no fault."""
 
 Open = Callable[[Database, AskModel], Connection]
 
@@ -89,7 +89,7 @@ _writers: list[str] = []
 """The file of each running sql node of this process that may write."""
 
 TEXTS_AT_ONCE = 32
-"""Embedded between two chances to cancel."""
+"""Strings per model batch. Cancellation is possible between batches."""
 
 
 _CHANGES = re.compile(r"(?i)\b(insert|update|delete|create|drop|alter|merge|replace\s+into)\b")
@@ -318,7 +318,7 @@ class Sql(NodeWithCredentials):
         return self
 
     def database(self) -> Database:
-        """Return the database, its file as the form names it."""
+        """Return the database settings, with the file path as it was entered."""
         file = self.file.strip()
         return Database(
             file="" if self.engine == "server" or file == ":memory:" else file,
@@ -336,7 +336,7 @@ class Sql(NodeWithCredentials):
         return self.database().oversteps(policy)
 
     async def choices(self, field: str, service: FindService) -> Iterable[str]:
-        """Return the ``tables`` or the ``preview``, as one JSON text."""
+        """Return the ``tables`` or the ``preview`` as one JSON string."""
         return [await shown_in_form(self, field, service)]
 
     def input_files(self) -> Iterable[Input]:
@@ -345,7 +345,7 @@ class Sql(NodeWithCredentials):
         return inputs_named(self.database().file, access=access)
 
     def reach(self) -> Reach:
-        """Return its server, or its file and those that DuckDB is to read."""
+        """Return the server, or the database file and the data files that DuckDB reads."""
         database = self.database()
         if self.engine == "server":
             return database.server_reach()
@@ -359,7 +359,7 @@ class Sql(NodeWithCredentials):
         return not self.read_only and bool(_CHANGES.search(self._all_sql()))
 
     def _all_sql(self) -> str:
-        """Return SQL that changes as much as the node does."""
+        """Return SQL with the same kinds of writes as the node, for access analysis."""
         query = "CREATE TABLE IF NOT EXISTS t; INSERT INTO t" if self.table else self.query
         return f"{self.setup}\n{query}"
 
@@ -377,16 +377,13 @@ class Sql(NodeWithCredentials):
         return handler(self, ctx)
 
 
-# An sql node at work: in a run, and for the preview of its form.
-
-
 def handler(node: Sql, ctx: Context) -> Receive:
-    """Return the handler of a node."""
+    """Open the node's connection, start the database check, and return the message handler."""
 
     async def complete(prompt: str) -> str:
         client = model_client(ctx, node.model)
         reply = await client.ask(ctx, [{"role": "user", "content": prompt}])
-        if reply.is_truncated:  # no error: a low limit is a common way to get one-word answers
+        if reply.is_truncated:  # not an error: a low limit is a common way to get one word
             ctx.status("yellow", "dot", "truncated answers")
             ctx.log(
                 f"complete() returned an answer that was truncated: {reply.text[-80:]!r}. "
@@ -491,16 +488,16 @@ def handler(node: Sql, ctx: Context) -> Receive:
 
 
 def write_id(ctx: Context, msg: Message) -> str:
-    """Return what identifies a write: the node, the wire that the message came by, and its id."""
+    """Return a write's deduplication ID, derived from the node, the sender and the message ID."""
     parts = ctx.id, msg.pop(SENDER, ""), msg.get("_msgid") or ctx.new_id()
     return derived_id(*parts) + derived_id(*reversed(parts))
 
 
 async def shown_in_form(node: Sql, field: str, service: FindService) -> str:
-    """Return the ``tables`` or the ``preview`` as JSON; nothing is changed and no chat model asked.
+    """Return the ``tables`` or the ``preview`` as JSON, without writing or calling a chat model.
 
     Raises:
-        FlowError: Says why there are none.
+        FlowError: The query or its parameters are invalid, or the database cannot be opened.
     """
 
     async def complete(prompt: str) -> str:
@@ -589,7 +586,7 @@ def _sample(text: str) -> Any:
 
 
 def _cell(value: Any) -> list[str]:
-    """Return the text of a value, and its kind for the style."""
+    """Return a preview cell's text, and its kind for styling."""
     if value is None:
         return ["NULL", "null"]
     if isinstance(value, bytes):
@@ -597,9 +594,6 @@ def _cell(value: Any) -> list[str]:
     text = str(value)
     short = text if len(text) <= PREVIEW_CHARACTERS else f"{text[:PREVIEW_CHARACTERS]}…"
     return [short, "number" if isinstance(value, (int, float)) else "text"]
-
-
-# Messages that share a transaction: each waits until all of its batch are committed.
 
 
 @dataclass(slots=True)
@@ -615,10 +609,10 @@ class _Batch:
 
 
 class Batches:
-    """The batches of one node that are not full yet."""
+    """Groups messages into transactions. Each message waits until its batch is committed."""
 
     def __init__(self, ctx: Context, transact: Transact, size: int | None, wait_s: float) -> None:
-        """Take the size of a batch; None: a batch is a sequence, as ``msg.parts`` tells it."""
+        """If ``size`` is None, each sequence (``msg.parts``) is one batch."""
         self._ctx, self._transact, self._size, self._wait_s = ctx, transact, size, wait_s
         self._open: dict[str, _Batch] = {}
 
@@ -669,7 +663,7 @@ class Batches:
             return
         try:
             results = await self._transact([msg for msg, _ in waiting])
-        except Exception as error:  # noqa: BLE001 - each message takes it to the catch nodes
+        except Exception as error:  # noqa: BLE001 - reported with each message
             text = str(error) if isinstance(error, VgdError) else repr(error)
             code = getattr(error, "code", "sql")
             batch.fail(f"The transaction for {len(waiting):,} messages failed: {text}", code)
@@ -679,10 +673,8 @@ class Batches:
                 outcome.set_result(result)
 
 
-# The check of an embedded database when its sql node starts.
-#
-# It changes nothing. The first message still opens the database and runs the setup, since a node
-# before it may create, replace or delete the file.
+# The startup check of an embedded database. It changes nothing. The first message still opens the
+# database and runs the setup, because an upstream node may create, replace or delete the file.
 
 
 def register_writer(database: Database, ctx: Context) -> None:
@@ -693,7 +685,7 @@ def register_writer(database: Database, ctx: Context) -> None:
 
 
 async def find_fault(database: Database, connect: Open) -> str:
-    """Return why a database cannot be opened or set up; empty when nothing is known to be wrong."""
+    """Return why a database cannot be opened or set up, or "" if no problem is found."""
     exists = bool(database.file) and await asyncio.to_thread(os.path.exists, database.file)
     is_shared = _writers.count(database.file) > (0 if database.read_only else 1)
     if database.file:
@@ -741,11 +733,8 @@ async def _skip(purpose: Purpose, texts: Sequence[str]) -> list[Any]:
     raise FlowError("Models are not called in a dry run.")
 
 
-# The models behind the SQL functions ``embed``, ``similar`` and ``complete``.
-
-
 class SqlModels:
-    """Answers what SQL asks; the embedding model is loaded when it is first needed."""
+    """The models behind ``embed``, ``similar`` and ``complete``. The embedder loads lazily."""
 
     def __init__(
         self,
@@ -753,7 +742,7 @@ class SqlModels:
         choice: EmbeddingChoice | None,
         complete: Callable[[str], Awaitable[str]],
     ) -> None:
-        """Take the embedding model, None when its node is missing, and what answers a prompt."""
+        """``choice`` is None if the embedding model's node is missing."""
         self._service, self._choice, self._complete = service, choice, complete
 
     async def ask(self, purpose: Purpose, texts: Sequence[str]) -> list[Any]:
