@@ -169,7 +169,7 @@ class LiveRun(ExtendedRun):
         run = cls(
             frozen,
             engine_loop().wait(starting, timeout_s=_start_limit_s(runnable)),
-            kept,
+            events,
             inspector,
         )
         if path is not None:

@@ -7,7 +7,9 @@ from typing import Any
 
 from pydantic import Field
 
-from vgd_kernel.model import Context, FlowDocument, Message, Node, NodeSpec, Receive
+from vgd_kernel.model import Context, Node, NodeSpec, Receive
+from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.model.message import Message
 from vgd_kernel.model.message import clone
 from vgd_kernel.model.values.serialize import from_jsonable
 
