@@ -15,7 +15,7 @@ from vgd_kernel.features.deployments.mesh.startup import is_wanted
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.trust import Trust
-from vgd_kernel.features.edge.tables.relaying import TableRelay
+from vgd_kernel.features.edge.tables.relay import TableRelay
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.serving.registry import Registry

@@ -19,8 +19,8 @@ FEATURE = Feature(
         "model",
         "outbox",
         "table_model",
-        "tables.relaying",
-        "tables.syncing",
+        "tables.relay",
+        "tables.sync",
         "tables.table_file",
     )
 )

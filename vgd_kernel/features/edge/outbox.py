@@ -157,7 +157,7 @@ def _migrate(path: Path, log: DurableLog) -> None:
             if log.released == log.last:
                 log.release(first - 1 if count and last - first + 1 == count else last)
             select = "SELECT number, time_s, data FROM item ORDER BY number LIMIT 1000"
-            while rows := _some(old.execute(select)):
+            while rows := _fetch_page(old.execute(select)):
                 _append(log, [(time_s, data) for _, time_s, data in rows])
                 with old:
                     old.execute("DELETE FROM item WHERE number <= ?", (rows[-1][0],))
@@ -165,7 +165,7 @@ def _migrate(path: Path, log: DurableLog) -> None:
         path.with_name(path.name + suffix).unlink(missing_ok=True)
 
 
-def _some(cursor: sqlite3.Cursor) -> list[tuple[int, float, bytes]]:
+def _fetch_page(cursor: sqlite3.Cursor) -> list[tuple[int, float, bytes]]:
     """Fetch rows up to about `READ_BYTES`."""
     rows, size_bytes = [], 0
     with closing(cursor):

@@ -14,11 +14,11 @@ COLUMN_TYPES: tuple[ColumnType, ...] = get_args(ColumnType)
 
 DEFAULT_TABLE = "readings"
 
-MOST_COLUMNS = 64
-MOST_VALUE_BYTES = 65_536
+MAX_COLUMNS = 64
+MAX_VALUE_BYTES = 65_536
 """With `MAX_COLUMNS`, a row has at most 4 MB and fits in one response between workers."""
 
-MOST_ROWS = 100_000
+MAX_ROWS = 100_000
 """Rows in one message, read or written."""
 
 Record = dict[str, Any]
@@ -45,7 +45,8 @@ class Schema:
         """Parse the node's fields. A key column that is not listed has the type text.
 
         >>> Schema.parse("Stock", "count: integer, note", "part")
-        Schema(name='stock', columns={'part': 'text', 'count': 'integer', 'note': 'text'}, key=('part',))
+        Schema(name='stock', columns={'part': 'text', 'count': 'integer', 'note': 'text'},
+        key=('part',))
 
         Raises:
             FlowError: Says what is wrong.
@@ -64,8 +65,8 @@ class Schema:
                 raise FlowError(
                     f"the key {column} has the type {typed[column]}; expected text or integer"
                 )
-        if len(typed) > MOST_COLUMNS:
-            raise FlowError(f"there are {len(typed)} columns; expected at most {MOST_COLUMNS}")
+        if len(typed) > MAX_COLUMNS:
+            raise FlowError(f"there are {len(typed)} columns; expected at most {MAX_COLUMNS}")
         return cls(_checked(name.strip(), "table").lower(), typed, tuple(dict.fromkeys(keys)))
 
     @property

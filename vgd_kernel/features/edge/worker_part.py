@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
-from vgd_kernel.features.edge.tables.relaying import serve_relay
+from vgd_kernel.features.edge.tables.relay import serve_relay
 
 
 def attach(endpoint: Any, host: Any, options: Any) -> None:

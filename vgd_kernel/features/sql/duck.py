@@ -31,7 +31,7 @@ from vgd_kernel.features.sql.model import (
 )
 from vgd_kernel.features.sql.results import Fetched
 from vgd_kernel.features.sql.statements import Statement
-from vgd_kernel.features.sql.zones import named_zone
+from vgd_kernel.features.sql.times import named_zone
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
 

@@ -27,19 +27,22 @@ from vgd_kernel.features.sql.model import (
 )
 from vgd_kernel.features.sql.results import Fetched, plain
 from vgd_kernel.features.sql.statements import Statement
-from vgd_kernel.features.sql.time_order import (
+from vgd_kernel.features.sql.times import (
     COLLATE,
     COLLATION,
+    LOCAL_TIME,
+    as_written,
     collate_times,
     compare_times,
+    local_time,
+    with_local_times,
 )
-from vgd_kernel.features.sql.zones import LOCAL_TIME, as_written, local_time, with_local_times
 from vgd_kernel.features.tables.stored_times import with_stored_time_format
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.system.patches import connect_apsw, locks_are_shared
 
-STEPS_PER_LOOK = 20_000
+STEPS_PER_CHECK = 20_000
 """SQLite VM steps between timeout checks (about 0.2 ms). Each check needs the GIL."""
 
 _HARMLESS_PRAGMAS = frozenset({
@@ -97,7 +100,7 @@ class SqliteDriver:
         connection.create_scalar_function("similar", partial(_for_one, functions.similar), 2)
         connection.create_scalar_function(LOCAL_TIME, lambda *t: local_time(t[0], self._zone), 1)
         connection.create_collation(COLLATION, compare_times)
-        connection.set_progress_handler(self._is_late, STEPS_PER_LOOK)
+        connection.set_progress_handler(self._is_late, STEPS_PER_CHECK)
         if database.is_confined or database.read_only:
             connection.authorizer = self._authorize
 

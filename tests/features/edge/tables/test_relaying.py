@@ -5,7 +5,7 @@ import json
 import pytest
 
 from vgd_kernel.features.edge.table_model import Schema
-from vgd_kernel.features.edge.tables import relaying, syncing
+from vgd_kernel.features.edge.tables import relay, sync
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.model.errors import WorkerLostError
 
@@ -17,7 +17,7 @@ STOCK = Schema.parse("stock", "count: integer", "part")
 class Site:
     def __init__(self, folder):
         self.files = {name: TableFile(folder / f"{name}.sqlite") for name in ("server", "a", "b")}
-        self.relay = relaying.TableRelay(self.files["server"])
+        self.relay = relay.TableRelay(self.files["server"])
         self.requests, self.lost_at = 0, 0
 
     async def beat(self, names="ababab", *, is_device=True):
@@ -25,19 +25,19 @@ class Site:
 
             async def request(tables=self.files[name], **fields):
                 self.requests += 1
-                reply = relaying.serve_relay(tables, json.loads(json.dumps(fields)))
+                reply = relay.serve_relay(tables, json.loads(json.dumps(fields)))
                 if self.requests == self.lost_at:
                     raise WorkerLostError("cut")
                 return json.loads(json.dumps(reply))
 
-            progress = syncing.progress(self.files[name])
+            progress = sync.progress(self.files[name])
             await self.relay.hear(name, progress, request, is_device=is_device)
 
 
 @pytest.fixture
 def site(tmp_path, monkeypatch):
-    monkeypatch.setattr(syncing, "ROUND_S", 0)
-    monkeypatch.setattr(relaying, "PAGE_CHARACTERS", 500)
+    monkeypatch.setattr(sync, "ROUND_S", 0)
+    monkeypatch.setattr(relay, "PAGE_CHARACTERS", 500)
     yield (made := Site(tmp_path))
     for tables in made.files.values():
         tables.close()

@@ -8,7 +8,7 @@ import pytest
 
 from vgd_kernel.features.edge.table_model import Schema
 from vgd_kernel.features.edge.tables import replica
-from vgd_kernel.features.edge.tables.syncing import Syncing, answer, question, take
+from vgd_kernel.features.edge.tables.sync import TableSync, answer, cursors_for, take
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.features.edge.tables.versions import Stamp, Version, merge
 from vgd_kernel.model.errors import PlatformError
@@ -42,7 +42,7 @@ class Machine:
         return [(c["kind"], c["column"], c["loser"]["value"]) for c in self.tables.conflicts()]
 
     def pull(self, other, *, whole=True):
-        answered = answer(other.tables, question(self.tables, other.name))
+        answered = answer(other.tables, cursors_for(self.tables, other.name))
         take(self.tables, other.name, answered)
         if whole and answered["has_more"]:
             self.pull(other)
@@ -141,7 +141,7 @@ async def test_apart_a_clock_ten_minutes_ahead_wins_and_that_is_reported(machine
     async def ask(_, asked):
         return answer(fast.tables, asked)
 
-    syncing = Syncing(a.tables, list, ask)
+    syncing = TableSync(a.tables, list, ask)
     await syncing.pull("fast")
     assert (a.rows(), a.log()) == (bolt(1), [("overwritten", "count", 2)])
     assert "The clock of fast is 10 min ahead of" in syncing.problems()[-1]
@@ -156,7 +156,7 @@ async def test_tables_with_different_keys_are_left_alone_and_named(machine):
     async def ask(_, asked):
         return answer(b.tables, asked)
 
-    syncing = Syncing(a.tables, list, ask)
+    syncing = TableSync(a.tables, list, ask)
     await syncing.pull("b")
     assert a.rows() == []
     assert "has the key (id: text) on b but (part: text) here" in syncing.problems()[-1]

@@ -76,7 +76,7 @@ from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.trust import Trust
-    from vgd_kernel.features.edge.tables.relaying import TableRelay
+    from vgd_kernel.features.edge.tables.relay import TableRelay
     from vgd_kernel.features.serving.registry import Registry
 
 

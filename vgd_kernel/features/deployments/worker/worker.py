@@ -46,7 +46,7 @@ from vgd_kernel.features.deployments.worker.worker_options import (
     used_identity,
 )
 from vgd_kernel.features.edge.table_model import EdgeTables
-from vgd_kernel.features.edge.tables.syncing import share_tables
+from vgd_kernel.features.edge.tables.sync import share_tables
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.services import HeavyWork

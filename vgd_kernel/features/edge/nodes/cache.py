@@ -95,11 +95,11 @@ class Cache(Node):
         )
 
         async def work(msg: Message) -> Emitted:
-            now_s, asked = ctx.time(), msg.get("cache")
-            if isinstance(asked, Mapping) and asked.get("node") == ctx.id:
-                key = str(asked.get("key"))
+            now_s, lookup = ctx.time(), msg.get("cache")
+            if isinstance(lookup, Mapping) and lookup.get("node") == ctx.id:
+                key = str(lookup.get("key"))
                 # restore the pending lookup of an upstream cache
-                msg["cache"] = asked.get("outer") or {"key": key, "hit": False, "age": 0}
+                msg["cache"] = lookup.get("outer") or {"key": key, "hit": False, "age": 0}
                 if not _is_failure(msg.get("statusCode")):
                     data = files.pack({"payload": msg.get("payload")})
                     await file.do(lambda cache: cache.set(key, data, now_s))
@@ -111,7 +111,7 @@ class Cache(Node):
             if truthy(msg.get("remove")):
                 await file.do(lambda cache: cache.remove(key))
                 return None
-            outer = asked if isinstance(asked, Mapping) and "node" in asked else None
+            outer = lookup if isinstance(lookup, Mapping) and "node" in lookup else None
             since_s, until_s = (now_s - self.ttl_s, now_s) if self.ttl_s else (-math.inf, math.inf)
             entry = await file.do(lambda cache: cache.get(key, since_s=since_s, now_s=until_s))
             platform(ctx).count({"misses" if entry is None else "hits": 1})

@@ -28,16 +28,16 @@ from vgd_kernel.nodes.storage._files import located
 from vgd_kernel.nodes.storage._threaded_file import ThreadedFile
 from vgd_kernel.system.retry import backoff_s
 
-MOST_UNWRITTEN = 2000
+MAX_UNWRITTEN = 2000
 """The flow's sources pause when more messages than this are waiting to be written."""
 
 BATCH = 100
-LONGEST_PAUSE_S = 60.0
-LONGEST_WAIT_S = 86_400.0
+MAX_PAUSE_S = 60.0
+MAX_WAIT_S = 86_400.0
 """Maximum receipt timeout. Each timeout resends the message to a node that may still hold it."""
 STALLED_S = 5.0
 """When one message takes longer, the time counts as ``stalled_seconds`` in the node's metrics."""
-HOPELESS = frozenset({400, 413, 422})
+PERMANENT_FAILURES = frozenset({400, 413, 422})
 """HTTP statuses that mean the message is invalid, so a retry would fail too."""
 
 
@@ -125,23 +125,23 @@ class Outbox(Node):
 
     def start(self, ctx: Context) -> Receive:
         """Open the file, and send what waits in it."""
-        storing = Storing(
+        writer = OutboxWriter(
             ctx, self.file, int(self.size_mib * 2**20), drops=self.when_full == "drop"
         )
-        forwarding = Forwarding(
-            ctx, storing, at_once=self.at_once, attempts=self.attempts, timeout_s=self.timeout_s
+        forwarder = OutboxForwarder(
+            ctx, writer, at_once=self.at_once, attempts=self.attempts, timeout_s=self.timeout_s
         )
 
         def receive(msg: Any) -> None:
             if isinstance(msg, Receipt):
-                forwarding.hear(msg)
+                forwarder.on_receipt(msg)
             else:
-                storing.receive(msg)
+                writer.receive(msg)
 
         return receive
 
 
-class Storing:
+class OutboxWriter:
     """Writes an outbox's messages. Those that arrive during a write share the next commit.
 
     Attributes:
@@ -173,10 +173,10 @@ class Storing:
 
     def _stay_busy(self) -> None:
         """Keep the run busy with a timer until `allow_idle` is called."""
-        self.rest()
+        self.allow_idle()
         self._busy = self._ctx.after(3600, self._stay_busy)
 
-    def rest(self) -> None:
+    def allow_idle(self) -> None:
         """Let the run be idle: nothing is left to send."""
         if self._busy is not None:
             self._busy.cancel()
@@ -193,7 +193,7 @@ class Storing:
                 )
         self._unwritten.append((msg, self._ctx.time(), data))
         self._holds.append(self._ctx.hold(msg))  # its source must not count it as stored yet
-        if len(self._unwritten) > MOST_UNWRITTEN and self._release is None:
+        if len(self._unwritten) > MAX_UNWRITTEN and self._release is None:
             self._release = self._ctx.press()
         if not self._is_writing:
             self._is_writing = True
@@ -278,20 +278,20 @@ class _Delivery:
     is_delivered: bool = False
 
 
-class Forwarding:
+class OutboxForwarder:
     """Sends an outbox's messages, waits for receipts, and retries on failure.
 
     Delivered messages are removed in batches, so a crash repeats up to `BATCH` of them.
     """
 
     def __init__(
-        self, ctx: Context, storing: Storing, *, at_once: int, attempts: int, timeout_s: float
+        self, ctx: Context, writer: OutboxWriter, *, at_once: int, attempts: int, timeout_s: float
     ) -> None:
         self._ctx = platform(ctx)
         self._files = ctx.service(EdgeFiles)  # type: ignore[type-abstract]  # a protocol
-        self._storing = storing
+        self._writer = writer
         self._at_once, self._attempts, self._timeout_s = at_once, attempts, timeout_s
-        self._under_way: dict[str, _Delivery] = {}
+        self._in_flight: dict[str, _Delivery] = {}
         self._finished: list[int] = []
         self._route = Route({}, frozenset())
         self._resets = self._damaged = self._counted = 0
@@ -299,17 +299,17 @@ class Forwarding:
         self._shown: tuple[object, ...] = ()
         self._busy_since_s = math.inf
         ctx.every(1.0, self._count_stall)
-        ctx.on_close(self._forget)
+        ctx.on_close(self._remove_finished)
         ctx.spawn(self._run(), source=True)
 
     def _count_stall(self) -> None:
         if self._ctx.now() - self._busy_since_s >= STALLED_S:
             self._ctx.count({"stalled_seconds": 1})
 
-    def hear(self, receipt: Receipt) -> None:
+    def on_receipt(self, receipt: Receipt) -> None:
         """Record a downstream node's success or failure with a message."""
         msgid = str(receipt.msg.get("_msgid"))
-        delivery = self._under_way.get(msgid)
+        delivery = self._in_flight.get(msgid)
         mark = receipt.msg.get("outbox")
         if delivery is None or (isinstance(mark, Mapping) and self._is_late(mark, delivery)):
             return
@@ -322,11 +322,11 @@ class Forwarding:
         else:
             if not delivery.open[msgid]:
                 delivery.is_delivered = False  # as in Node-RED, *file* says done before its error
-            del delivery.open[msgid], self._under_way[msgid]
+            del delivery.open[msgid], self._in_flight[msgid]
             delivery.error = receipt.error or f"HTTP status {status}"
-            delivery.is_hopeless = status in HOPELESS
+            delivery.is_hopeless = status in PERMANENT_FAILURES
         delivery.is_waiting = False
-        self._storing.changed.set()
+        self._writer.changed.set()
 
     def _is_late(self, mark: Mapping[str, Any], delivery: _Delivery) -> bool:
         """Tell whether a receipt is for an earlier message that had the same id."""
@@ -340,13 +340,13 @@ class Forwarding:
         return status if isinstance(status, int) else 0
 
     async def _run(self) -> None:
-        storing = self._storing
+        writer = self._writer
         while True:
-            storing.changed.clear()
-            self._resets = storing.resets
+            writer.changed.clear()
+            self._resets = writer.resets
             try:
-                await self._forget()
-                items = await storing.file.do(self._read)
+                await self._remove_finished()
+                items = await writer.file.do(self._read)
             except PlatformError as error:
                 if self._problem != str(error):
                     self._ctx.error(error)
@@ -358,11 +358,11 @@ class Forwarding:
                 self._ctx.count({"dropped": damaged})
                 self._ctx.error(f"{damaged:,} messages in the outbox are corrupt. Check the disk.")
             if not items:
-                storing.dropped = 0
+                writer.dropped = 0
             self._show("")
-            if not items and not storing.changed.is_set():
-                storing.rest()
-                await storing.changed.wait()
+            if not items and not writer.changed.is_set():
+                writer.allow_idle()
+                await writer.changed.wait()
             for first in range(0, len(items), self._at_once):
                 group = [_Delivery(item) for item in items[first : first + self._at_once]]
                 if not await self._deliver(group):
@@ -370,37 +370,37 @@ class Forwarding:
 
     def _read(self, queue: Queue) -> list[Stored]:
         items = queue.first(max(BATCH, self._at_once))
-        self._storing.count, self._damaged = queue.count, queue.damaged
+        self._writer.count, self._damaged = queue.count, queue.damaged
         return items
 
-    async def _forget(self) -> None:
+    async def _remove_finished(self) -> None:
         numbers, self._finished = self._finished, []
         if numbers:
             if any(it and it.spec.type == WIRE_OUT for it in self._route.nodes.values()):
                 is_safe = asyncio.Event()  # the log of a wire takes over from this one
                 self._ctx.service(Wires).when_safe(is_safe.set)  # type: ignore[type-abstract]
                 await is_safe.wait()
-            await self._storing.file.do(lambda queue: queue.remove(numbers))
+            await self._writer.file.do(lambda queue: queue.remove(numbers))
 
     async def _deliver(self, group: list[_Delivery]) -> bool:
         """Retry until all are delivered or abandoned. Return whether one attempt sufficed."""
         failures, timeout_s = 0, self._timeout_s
         self._busy_since_s = self._ctx.now()
-        while group and self._storing.resets == self._resets:
+        while group and self._writer.resets == self._resets:
             self._find_route()
             for delivery in group if self._route.ends else ():
                 self._send(delivery)
             await self._wait(timeout_s, lambda: not any(it.is_waiting for it in group))  # noqa: B023 - called at once
             if any(it.is_waiting for it in group):
-                timeout_s = backoff_s(1, timeout_s, LONGEST_WAIT_S)
+                timeout_s = backoff_s(1, timeout_s, MAX_WAIT_S)
             group = [it for it in group if not self._is_settled(it)]
             if group:
                 self._show(group[0].error if self._route.ends else "not wired to anything")
-                pause_s = backoff_s(failures, 1.0, LONGEST_PAUSE_S)
+                pause_s = backoff_s(failures, 1.0, MAX_PAUSE_S)
                 await self._wait(pause_s, lambda: all(it.is_delivered for it in group))  # noqa: B023 - as above
                 group = [it for it in group if not self._is_settled(it)]
                 failures += 1
-        self._under_way.clear()
+        self._in_flight.clear()
         self._busy_since_s = math.inf
         return not failures and not group  # else the rest of the batch may have been dropped
 
@@ -438,19 +438,19 @@ class Forwarding:
         delivery.attempts += 1
         msg = self._message(delivery)
         msgid = str(msg.get("_msgid") or "")
-        if not msgid or self._under_way.get(msgid, delivery) is not delivery:
+        if not msgid or self._in_flight.get(msgid, delivery) is not delivery:
             msgid = msg["_msgid"] = self._ctx.new_id()  # receipts are matched by it
         ends = [self._route.nodes[id] for id in self._route.ends]
         if not msg.get("qos") and any(it and it.spec.type == "mqtt out" for it in ends):
             msg["qos"] = 1
         delivery.open[msgid] = set(self._route.ends)
         delivery.is_waiting, delivery.error = True, "no response"
-        self._under_way[msgid] = delivery
+        self._in_flight[msgid] = delivery
         self._ctx.send(msg)
 
     async def _wait(self, delay_s: float, is_over: Callable[[], bool] = lambda: False) -> None:
         """Wait for a timeout, a condition or a reset, and keep the status up to date."""
-        changed, is_due = self._storing.changed, asyncio.Event()
+        changed, is_due = self._writer.changed, asyncio.Event()
 
         def ring() -> None:
             is_due.set()
@@ -458,7 +458,7 @@ class Forwarding:
 
         timer = self._ctx.after(delay_s, ring)
         try:
-            while not (is_due.is_set() or is_over() or self._storing.resets != self._resets):
+            while not (is_due.is_set() or is_over() or self._writer.resets != self._resets):
                 changed.clear()
                 await changed.wait()
                 if not is_over():
@@ -468,7 +468,7 @@ class Forwarding:
 
     def _show(self, problem: str) -> None:
         self._problem = problem
-        count, dropped = self._storing.count - len(self._finished), self._storing.dropped
+        count, dropped = self._writer.count - len(self._finished), self._writer.dropped
         if (count, dropped, problem) == self._shown:
             return
         self._shown = (count, dropped, problem)

@@ -10,7 +10,7 @@ import json
 import sqlite3
 from collections.abc import Iterable
 
-from vgd_kernel.features.edge.table_model import MOST_COLUMNS, MOST_VALUE_BYTES, ColumnType, Schema
+from vgd_kernel.features.edge.table_model import MAX_COLUMNS, MAX_VALUE_BYTES, ColumnType, Schema
 from vgd_kernel.model.errors import FlowError
 
 MIGRATIONS = (
@@ -39,7 +39,7 @@ MIGRATIONS = (
     """,
 )
 
-_SHORT = f"length(CAST({{0}} AS BLOB)) <= {MOST_VALUE_BYTES}"
+_SHORT = f"length(CAST({{0}} AS BLOB)) <= {MAX_VALUE_BYTES}"
 _DECLARATIONS: dict[ColumnType, tuple[str, str]] = {
     "text": ("TEXT", "typeof({0}) = 'text' AND " + _SHORT),
     "integer": ("INTEGER", "typeof({0}) = 'integer'"),
@@ -71,7 +71,7 @@ def schemas(connection: sqlite3.Connection) -> dict[str, Schema]:
     return {n: Schema(n, json.loads(columns), tuple(json.loads(key))) for n, columns, key in rows}
 
 
-def lay_out(connection: sqlite3.Connection, schema: Schema, before: Schema | None) -> Schema:
+def ensure_table(connection: sqlite3.Connection, schema: Schema, before: Schema | None) -> Schema:
     """Create a table or add its missing columns, and return the resulting schema.
 
     Raises:
@@ -79,19 +79,19 @@ def lay_out(connection: sqlite3.Connection, schema: Schema, before: Schema | Non
     """
     if before is None:
         _create(connection, schema)
-        whole = schema
+        combined = schema
     else:
         added = _added(schema, before)
         if not added:
             return before
         for column, kind in added.items():
             connection.execute(f"ALTER TABLE {quoted(schema.name)} ADD {_declared(column, kind)}")
-        whole = Schema(schema.name, {**before.columns, **added}, before.key)
+        combined = Schema(schema.name, {**before.columns, **added}, before.key)
     connection.execute(
         "INSERT OR REPLACE INTO vgd_schema VALUES (?, ?, ?)",
-        (whole.name, json.dumps(whole.columns), json.dumps(whole.key)),
+        (combined.name, json.dumps(combined.columns), json.dumps(combined.key)),
     )
-    return whole
+    return combined
 
 
 def _added(schema: Schema, before: Schema) -> dict[str, ColumnType]:
@@ -109,10 +109,10 @@ def _added(schema: Schema, before: Schema) -> dict[str, ColumnType]:
                 "another column name."
             )
     added = {column: kind for column, kind in schema.columns.items() if column.lower() not in kinds}
-    if len(kinds) + len(added) > MOST_COLUMNS:
+    if len(kinds) + len(added) > MAX_COLUMNS:
         raise FlowError(
             f"Table {schema.name} would have {len(kinds) + len(added)} columns in total, which "
-            f"exceeds the limit of {MOST_COLUMNS}. Use another table name."
+            f"exceeds the limit of {MAX_COLUMNS}. Use another table name."
         )
     return added
 

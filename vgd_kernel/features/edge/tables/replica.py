@@ -10,10 +10,10 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from vgd_kernel.features.edge.table_model import Schema
-from vgd_kernel.features.edge.tables.layout import lay_out, listed, matching, quoted, schemas
+from vgd_kernel.features.edge.tables.layout import ensure_table, listed, matching, quoted, schemas
 from vgd_kernel.features.edge.tables.versions import Stamp, Version, merge
 
-BELIEVED_AHEAD_US = 24 * 3600 * 10**6
+MAX_AHEAD_US = 24 * 3600 * 10**6
 """The hybrid clock follows stamps up to a day ahead of this machine's time. A later stamp comes
 from a wrong clock, so it applies only to its row and does not advance the clock."""
 
@@ -42,11 +42,11 @@ class Replica:
     def declare(self, schema: Schema) -> None:
         """Create or extend a table. New columns get the values already merged from peers."""
         before = self.schemas.get(schema.name)
-        whole = self.schemas[schema.name] = lay_out(self.connection, schema, before)
-        if before is not None and whole != before:
+        combined = self.schemas[schema.name] = ensure_table(self.connection, schema, before)
+        if before is not None and combined != before:
             query = "SELECT key, version FROM vgd_version WHERE name = ?"
             for key, text in self.connection.execute(query, (schema.name,)):
-                self._show(whole, key, Version.from_text(text))
+                self._materialize(combined, key, Version.from_text(text))
             self.connection.execute("DELETE FROM vgd_touched")
 
     def stamp(self) -> None:
@@ -65,19 +65,19 @@ class Replica:
             self._clock_us = max(self._clock_us + 1, self._now_us)
             stamp = Stamp(max(self._clock_us, before.latest_us + 1), self._author)
             if (after := before.written(now, stamp)) is not before:
-                self._keep(name, key, after)
+                self._store_version(name, key, after)
         if touched:
             self.connection.execute("DELETE FROM vgd_touched")
 
-    def changes(self, name: str, file: str, after: int, most_characters: int = 0) -> dict[str, Any]:
+    def changes(self, name: str, file: str, after: int, max_characters: int = 0) -> dict[str, Any]:
         """Return versions of a table that follow a cursor, with the next cursor."""
         seq = after if file == self.id and after <= self._seq else 0  # new or restored file
         query = "SELECT key, version, seq FROM vgd_version WHERE name = ? AND seq > ? ORDER BY seq"
         rows: list[list[str]] = []
-        size, most = 0, most_characters or CHARACTERS_PER_ANSWER
+        size, limit = 0, max_characters or CHARACTERS_PER_ANSWER
         for key, text, number in self.connection.execute(query, (name, seq)):
             size += len(key) + len(text)
-            if len(rows) == ROWS_PER_ANSWER or (rows and size > most):
+            if len(rows) == ROWS_PER_ANSWER or (rows and size > limit):
                 return {"rows": rows, "file": self.id, "seq": seq, "has_more": True}
             rows.append([key, text])
             seq = number
@@ -93,11 +93,11 @@ class Replica:
         for key, text in rows:
             before = self._version(name, key)
             after = merge(before, Version.from_text(text))
-            if after.latest_us <= self._now_us + BELIEVED_AHEAD_US:
+            if after.latest_us <= self._now_us + MAX_AHEAD_US:
                 self._clock_us = max(self._clock_us, after.latest_us)
             if after != before:
-                self._keep(name, key, after)
-                self._show(self.schemas[name], key, after)
+                self._store_version(name, key, after)
+                self._materialize(self.schemas[name], key, after)
         self.connection.execute("DELETE FROM vgd_touched")
 
     def cursor(self, peer: str, name: str) -> tuple[str, int]:
@@ -115,7 +115,7 @@ class Replica:
         """Write the clock back, if anything has changed."""
         if self._seq != self._first_seq:
             statement = "UPDATE vgd_file SET clock_us = ?, seq = ?"
-            clock_us = min(self._clock_us, self._now_us + BELIEVED_AHEAD_US)
+            clock_us = min(self._clock_us, self._now_us + MAX_AHEAD_US)
             self.connection.execute(statement, (clock_us, self._seq))
 
     def _version(self, name: str, key: str) -> Version:
@@ -123,7 +123,7 @@ class Replica:
         row = self.connection.execute(query, (name, key)).fetchone()
         return Version.from_text(row[0]) if row else Version()
 
-    def _keep(self, name: str, key: str, version: Version) -> None:
+    def _store_version(self, name: str, key: str, version: Version) -> None:
         self._seq += 1
         conflict_us = max((each.winner.stamp.time_us for each in version.conflicts), default=None)
         self.connection.execute(
@@ -131,7 +131,7 @@ class Replica:
             (name, key, version.to_text(), self._seq, conflict_us),
         )
 
-    def _show(self, schema: Schema, key: str, version: Version) -> None:
+    def _materialize(self, schema: Schema, key: str, version: Version) -> None:
         """Update a table's row to match its version."""
         table, values, cells = quoted(schema.name), json.loads(key), _cell_names(schema)
         if not version.cells:

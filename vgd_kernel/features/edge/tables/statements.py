@@ -7,7 +7,7 @@ import time
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from vgd_kernel.features.edge.table_model import MOST_ROWS, Record
+from vgd_kernel.features.edge.table_model import MAX_ROWS, Record
 from vgd_kernel.model.errors import FlowError
 
 LIMIT_S = 5.0
@@ -17,7 +17,7 @@ _ROW_ACTIONS = (
     sqlite3.SQLITE_READ, sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_DELETE,
 )  # fmt: skip
 _FREE_ACTIONS = (sqlite3.SQLITE_SELECT, sqlite3.SQLITE_FUNCTION, sqlite3.SQLITE_RECURSIVE)
-_AUTHORS_FAULTS = (
+_USER_ERRORS = (
     sqlite3.SQLITE_ERROR, sqlite3.SQLITE_CONSTRAINT, sqlite3.SQLITE_MISMATCH, sqlite3.SQLITE_TOOBIG,
 )  # fmt: skip
 
@@ -54,7 +54,7 @@ def execute(
         code = getattr(error, "sqlite_errorcode", sqlite3.SQLITE_ERROR) & 0xFF
         if code == sqlite3.SQLITE_INTERRUPT:
             raise FlowError(f"The SQL statement timed out after {LIMIT_S:g} s.") from None
-        if code not in (*_AUTHORS_FAULTS, sqlite3.SQLITE_AUTH):
+        if code not in (*_USER_ERRORS, sqlite3.SQLITE_AUTH):
             raise
         raise FlowError(
             f"The SQL statement was rejected: {str(error).rstrip('.')}. Use a single SELECT, "
@@ -67,12 +67,12 @@ def execute(
 
 def records(cursor: sqlite3.Cursor) -> list[Record]:
     """Return a cursor's rows as dicts. Raises FlowError if there are too many."""
-    rows = cursor.fetchmany(MOST_ROWS + 1)
+    rows = cursor.fetchmany(MAX_ROWS + 1)
     names = [column[0] for column in cursor.description or ()]
     cursor.close()
-    if len(rows) > MOST_ROWS:
+    if len(rows) > MAX_ROWS:
         raise FlowError(
-            f"More than {MOST_ROWS:,} rows match, which is the limit for one message. Filter by "
+            f"More than {MAX_ROWS:,} rows match, which is the limit for one message. Filter by "
             "more columns, or use SQL with LIMIT."
         )
     return [dict(zip(names, row, strict=True)) for row in rows]

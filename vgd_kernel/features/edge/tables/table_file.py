@@ -1,9 +1,8 @@
 """The tables of one machine: one SQLite file that its workers, servers and notebooks share."""
 
-# ruff: noqa: S608 - names in statements are those of a checked schema; values are parameters
-
 from __future__ import annotations
 
+import json
 import logging
 import socket
 import sqlite3
@@ -12,18 +11,20 @@ import time
 import uuid
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.features.edge.table_model import MOST_ROWS, Record, Schema
+from vgd_kernel.features.edge.table_model import MAX_ROWS, Record, Schema
 from vgd_kernel.features.edge.tables import statements
-from vgd_kernel.features.edge.tables.conflict_log import MOST_ENTRIES, describe
 from vgd_kernel.features.edge.tables.layout import MIGRATIONS, listed, matching, quoted
 from vgd_kernel.features.edge.tables.replica import Replica
 from vgd_kernel.features.edge.tables.values import from_column, to_columns
-from vgd_kernel.features.edge.tables.versions import Version
+from vgd_kernel.features.edge.tables.versions import Conflict, Stamp, Version
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.system.sqlite import Database
+
+# ruff: noqa: S608 - names in statements are those of a checked schema; values are parameters
 
 logger = logging.getLogger(__name__)
 
@@ -102,14 +103,14 @@ class TableFile:
             rows = replica.connection.execute(
                 "SELECT name, key, version FROM vgd_version WHERE conflict_us IS NOT NULL "
                 "AND ? IN ('', name) ORDER BY conflict_us DESC, name, key LIMIT ?",
-                (table.lower(), MOST_ENTRIES),
+                (table.lower(), MAX_ENTRIES),
             ).fetchall()
         entries = [
             describe(replica.schemas[name], key, conflict)
             for name, key, text in rows
             for conflict in Version.from_text(text).conflicts
         ]
-        return sorted(entries, key=lambda entry: -entry["winner"]["at"])[:MOST_ENTRIES]
+        return sorted(entries, key=lambda entry: -entry["winner"]["at"])[:MAX_ENTRIES]
 
     def schemas(self) -> dict[str, Schema]:
         """Return the tables by name, without creating the file."""
@@ -196,9 +197,9 @@ def _is_damage(error: BaseException | None) -> bool:
 
 
 def _checked(schema: Schema, rows: Sequence[Any]) -> list[Record]:
-    if len(rows) > MOST_ROWS:
+    if len(rows) > MAX_ROWS:
         raise FlowError(
-            f"The message has {len(rows):,} rows, which exceeds the limit of {MOST_ROWS:,}."
+            f"The message has {len(rows):,} rows, which exceeds the limit of {MAX_ROWS:,}."
         )
     return [to_columns(schema, row) for row in rows]
 
@@ -229,3 +230,50 @@ def _select(replica: Replica, schema: Schema, match: Mapping[str, Any]) -> list[
 def _typed(schema: Schema, rows: list[Record]) -> list[Record]:
     kinds = schema.columns
     return [{c: from_column(kinds.get(c, ""), value) for c, value in row.items()} for row in rows]
+
+
+# Formats write conflicts for the conflict log.
+
+MAX_ENTRIES = 1000
+"""Maximum number of conflicts returned, newest first."""
+
+_SENTENCES = {
+    "overwritten": "{column} is {value}, written by {winner}; {lost}, written by {loser}, was lost",
+    "deleted": "deleted by {winner}; {column} = {lost}, written by {loser}, was lost",
+    "revived": "written again by {winner} after {loser} had deleted it; {column} = {lost} was lost",
+}
+
+
+def describe(schema: Schema, key: str, conflict: Conflict) -> Record:
+    """Return a conflict as a log entry, with a readable description in ``text``."""
+    name, _, kind = conflict.column.partition(":")
+    column = next((each for each in schema.columns if each.lower() == name), name)
+    winner, loser = conflict.winner, conflict.loser
+    row = dict(zip(schema.key, json.loads(key), strict=True))
+    value, lost = from_column(kind, winner.value), from_column(kind, loser.value)
+    sentence = _SENTENCES[conflict.kind].format(
+        column=column,
+        value=_shown(value),
+        lost=_shown(lost),
+        winner=f"{winner.stamp.author} at {_moment(winner.stamp)}",
+        loser=f"{loser.stamp.author} at {_moment(loser.stamp)}",
+    )
+    place = ", ".join(f"{each} = {_shown(part)}" for each, part in row.items())
+    return {
+        "table": schema.name,
+        "key": row,
+        "column": column,
+        "kind": conflict.kind,
+        "winner": {"value": value, "by": winner.stamp.author, "at": winner.stamp.time_us / 1e6},
+        "loser": {"value": lost, "by": loser.stamp.author, "at": loser.stamp.time_us / 1e6},
+        "text": f"{schema.name} ({place}): {sentence}.",
+    }
+
+
+def _moment(stamp: Stamp) -> str:
+    return f"{datetime.fromtimestamp(stamp.time_us // 10**6, UTC):%Y-%m-%d %H:%M:%S} UTC"
+
+
+def _shown(value: object) -> str:
+    text = json.dumps(value, ensure_ascii=False)
+    return text if len(text) <= 80 else f"{text[:79]}…"

@@ -10,7 +10,7 @@ from datetime import date
 from numbers import Integral, Real
 from typing import Any
 
-from vgd_kernel.features.edge.table_model import MOST_VALUE_BYTES, ColumnType, Schema
+from vgd_kernel.features.edge.table_model import MAX_VALUE_BYTES, ColumnType, Schema
 from vgd_kernel.model.errors import FlowError
 
 _EXPECTED: Mapping[ColumnType, str] = {
@@ -51,10 +51,10 @@ def _stored(column: str, kind: ColumnType, value: Any) -> Any:
     except (ValueError, TypeError, OverflowError, RecursionError):
         seen = f"a {type(value).__name__}" if kind == "json" else f"{value!r:.80}"
         raise FlowError(f"Column {column} must be {_EXPECTED[kind]}, but got {seen}.") from None
-    if size_bytes > MOST_VALUE_BYTES:
+    if size_bytes > MAX_VALUE_BYTES:
         raise FlowError(
             f"The value for column {column} is {size_bytes:,} bytes, which exceeds the limit of "
-            f"{MOST_VALUE_BYTES:,}. Store large values in files."
+            f"{MAX_VALUE_BYTES:,}. Store large values in files."
         )
     return stored
 

@@ -20,10 +20,10 @@ from typing import Any, Literal, NamedTuple, Self
 PRESENCE = ""
 """A hidden column that every insert writes, because a row may have only its key."""
 
-MOST_CONFLICTS = 20
+MAX_CONFLICTS = 20
 """The number of most recent conflicts stored per row."""
 
-MOST_LOGGED_CHARACTERS = 2000
+MAX_LOGGED_CHARACTERS = 2000
 """Longer strings are truncated in the conflict log."""
 
 
@@ -147,7 +147,7 @@ def _newest(conflicts: Iterable[Conflict]) -> tuple[Conflict, ...]:
     """Return one entry for each write that lost; workers may have seen it lose against several."""
     ordered = sorted(conflicts, key=lambda c: (_rank(c.winner), _rank(c.loser), c.column, c.kind))
     last = {(conflict.loser.stamp, conflict.column): conflict for conflict in ordered}
-    return tuple(last[entry] for entry in sorted(last)[-MOST_CONFLICTS:])
+    return tuple(last[entry] for entry in sorted(last)[-MAX_CONFLICTS:])
 
 
 def _rank(cell: Cell) -> tuple[Stamp, str]:
@@ -156,8 +156,8 @@ def _rank(cell: Cell) -> tuple[Stamp, str]:
 
 
 def _cut(cell: Cell) -> Cell:
-    if isinstance(cell.value, str) and len(cell.value) > MOST_LOGGED_CHARACTERS:
-        return Cell(cell.stamp, cell.value[: MOST_LOGGED_CHARACTERS - 1] + "…")
+    if isinstance(cell.value, str) and len(cell.value) > MAX_LOGGED_CHARACTERS:
+        return Cell(cell.stamp, cell.value[: MAX_LOGGED_CHARACTERS - 1] + "…")
     return cell
 
 

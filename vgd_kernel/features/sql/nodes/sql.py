@@ -30,8 +30,7 @@ from vgd_kernel.features.sql.model import (
     Result,
     SqlError,
 )
-from vgd_kernel.features.sql.nodes._inputs import InputTables
-from vgd_kernel.features.sql.nodes._numbers import typed_payload
+from vgd_kernel.features.sql.nodes._inputs import InputTables, typed_payload
 from vgd_kernel.features.sql.statements import parse_script
 from vgd_kernel.model import (
     Context,
@@ -75,7 +74,7 @@ PREVIEW_ROWS = 20
 PREVIEW_S = 10.0
 PREVIEW_CHARACTERS = 200
 
-MOST_MESSAGES = 10_000
+MAX_MESSAGES = 10_000
 """Maximum number of messages in one transaction."""
 
 Transact = Callable[[Sequence[Message]], Awaitable[list[Result]]]
@@ -88,7 +87,7 @@ Open = Callable[[Database, AskModel], Connection]
 _writers: list[str] = []
 """The file of each running sql node of this process that may write."""
 
-TEXTS_AT_ONCE = 32
+MODEL_BATCH = 32
 """Strings per model batch. Cancellation is possible between batches."""
 
 
@@ -268,7 +267,7 @@ class Sql(NodeWithCredentials):
         default="message", title="Transaction scope"
     )
     exactly_once: bool = Field(default=False, title="Write each message exactly once")
-    batch_size: int = Field(default=100, ge=1, le=MOST_MESSAGES, title="Messages")
+    batch_size: int = Field(default=100, ge=1, le=MAX_MESSAGES, title="Messages")
     wait_s: float = Field(default=1, gt=0, le=3600, title="Maximum wait (s)")
     max_rows: int = Field(default=100_000, ge=1, le=100_000_000, title="Row limit")
     timeout_s: float = Field(default=30, gt=0, le=86_400, title="Timeout (s)")
@@ -337,7 +336,7 @@ class Sql(NodeWithCredentials):
 
     async def choices(self, field: str, service: FindService) -> Iterable[str]:
         """Return the ``tables`` or the ``preview`` as one JSON string."""
-        return [await shown_in_form(self, field, service)]
+        return [await form_preview(self, field, service)]
 
     def input_files(self) -> Iterable[Input]:
         """Return its database file."""
@@ -483,7 +482,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
             msg["sql"]["repeat"] = result.is_repeat
         return msg
 
-    at_once = {"message": 1, "batch": 2 * node.batch_size, "sequence": 2 * MOST_MESSAGES}
+    at_once = {"message": 1, "batch": 2 * node.batch_size, "sequence": 2 * MAX_MESSAGES}
     return ctx.parallel(work, at_once=at_once[node.transaction])
 
 
@@ -493,7 +492,7 @@ def write_id(ctx: Context, msg: Message) -> str:
     return derived_id(*parts) + derived_id(*reversed(parts))
 
 
-async def shown_in_form(node: Sql, field: str, service: FindService) -> str:
+async def form_preview(node: Sql, field: str, service: FindService) -> str:
     """Return the ``tables`` or the ``preview`` as JSON, without writing or calling a chat model.
 
     Raises:
@@ -629,10 +628,10 @@ class Batches:
                 return (await self._transact([msg]))[0]
             count = parts.get("count")
             key, size = str(parts.get("id")), count if isinstance(count, int) else None
-            if (size or 0) > MOST_MESSAGES:
+            if (size or 0) > MAX_MESSAGES:
                 raise SqlError(
                     f"The sequence has {size:,} messages; the limit per transaction is "
-                    f"{MOST_MESSAGES:,}. Send the rows as a single list."
+                    f"{MAX_MESSAGES:,}. Send the rows as a single list."
                 )
         if key not in self._open:
             self._open[key] = _Batch(self._ctx.after(self._wait_s, self._expire, key), size)
@@ -748,8 +747,8 @@ class SqlModels:
     async def ask(self, purpose: Purpose, texts: Sequence[str]) -> list[Any]:
         """See `vgd_kernel.features.sql.model.AskModel`."""
         answers: list[Any] = []
-        for start in range(0, len(texts), TEXTS_AT_ONCE):
-            some = texts[start : start + TEXTS_AT_ONCE]
+        for start in range(0, len(texts), MODEL_BATCH):
+            some = texts[start : start + MODEL_BATCH]
             if purpose != "prompt":
                 answers += await asyncio.to_thread(self._embed, purpose, some)
                 continue

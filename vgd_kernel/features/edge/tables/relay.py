@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from vgd_kernel.features.edge.table_model import Schema
-from vgd_kernel.features.edge.tables import syncing
+from vgd_kernel.features.edge.tables import sync
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.model.errors import VgdError, WorkerLostError
 
@@ -39,20 +39,20 @@ def serve_relay(tables: TableFile, request: Mapping[str, Any]) -> Json:
             for name, schema in tables.schemas().items()
         }
     peer, asked = request["peer"], request["asked"]
-    syncing.take(tables, peer, request["answered"])
+    sync.take(tables, peer, request["answered"])
     return {
         "answered": _page(tables, asked),
-        "asked": syncing.question(tables, peer, asked),
+        "asked": sync.cursors_for(tables, peer, asked),
     }
 
 
 def _page(tables: TableFile, asked: Json) -> Json:
     """Return a `sync.answer` with rows from every table, so that a busy one starves no other."""
-    page = syncing.answer(tables, {})
+    page = sync.answer(tables, {})
     for name, cursor in asked.items():
-        answered = syncing.answer(tables, {name: cursor}, PAGE_CHARACTERS // len(asked))
-        page["keys"] |= answered["keys"]
-        page["changes"] |= answered["changes"]
+        response = sync.answer(tables, {name: cursor}, PAGE_CHARACTERS // len(asked))
+        page["keys"] |= response["keys"]
+        page["changes"] |= response["changes"]
     return page | {"has_more": any(each["has_more"] for each in page["changes"].values())}
 
 
@@ -96,11 +96,11 @@ class TableRelay:
             return
         partner.is_busy, problems = True, partner.problems
         try:
-            ours = await self._own_progress()
+            local = await self._own_progress()
             shared = {
-                name: (mark, ours.get(name))
+                name: (mark, local.get(name))
                 for name, mark in progress.items()
-                if self._is_shared(name, mark[0], ours)
+                if self._is_shared(name, mark[0], local)
             }
             if shared != partner.merged:
                 problems = await self._exchange(worker, list(shared), request) if shared else []
@@ -116,16 +116,16 @@ class TableRelay:
             logger.warning("%s", text)
         partner.problems = problems
 
-    def _is_shared(self, name: str, file: str, ours: Json) -> bool:
+    def _is_shared(self, name: str, file: str, local: Json) -> bool:
         if name not in self._on_devices:
             return False
-        if name in ours:
-            return bool(ours[name][0] != file)  # the built-in workers use this very file
+        if name in local:
+            return bool(local[name][0] != file)  # the built-in workers use this very file
         return len(self._holders[name]) > 1 or self._has_unknown_holders
 
     async def _own_progress(self) -> Json:
-        if time.monotonic() - self._read_s >= syncing.ROUND_S:
-            self._progress = await asyncio.to_thread(syncing.progress, self._tables)
+        if time.monotonic() - self._read_s >= sync.ROUND_S:
+            self._progress = await asyncio.to_thread(sync.progress, self._tables)
             self._read_s = time.monotonic()
         return self._progress
 
@@ -136,22 +136,22 @@ class TableRelay:
             await asyncio.to_thread(self._adopt, [Schema.parse(n, *forms[n]) for n in new])
             self._read_s = -math.inf
         peer = f"server {(await self._own_progress())[names[0]][0]}"  # each has its own file
-        ours: Json = {"changes": {}}
+        local: Json = {"changes": {}}
         is_last = False
         while True:
-            asked = await asyncio.to_thread(syncing.question, tables, worker, names)
+            asked = await asyncio.to_thread(sync.cursors_for, tables, worker, names)
             before_s = tables.clock()
-            reply = await request(peer=peer, asked=asked, answered=ours)
-            theirs = reply["answered"]
-            problems = syncing.problems_of(worker, asked, theirs, before_s, tables.clock())
-            self._partners[worker].unmerged = set(names) - theirs["changes"].keys()
-            await asyncio.to_thread(syncing.take, tables, worker, theirs)
+            reply = await request(peer=peer, asked=asked, answered=local)
+            remote = reply["answered"]
+            problems = sync.problems_of(worker, asked, remote, before_s, tables.clock())
+            self._partners[worker].unmerged = set(names) - remote["changes"].keys()
+            await asyncio.to_thread(sync.take, tables, worker, remote)
             if is_last:  # what was written meanwhile waits for the next heartbeat
                 return problems
-            wanted = {name: reply["asked"][name] for name in names}
-            ours = await asyncio.to_thread(_page, tables, wanted)
-            is_last = not (theirs["has_more"] or ours["has_more"])
-            if is_last and not any(page["rows"] for page in ours["changes"].values()):
+            worker_cursors = {name: reply["asked"][name] for name in names}
+            local = await asyncio.to_thread(_page, tables, worker_cursors)
+            is_last = not (remote["has_more"] or local["has_more"])
+            if is_last and not any(page["rows"] for page in local["changes"].values()):
                 return problems
 
     def _adopt(self, schemas: list[Schema]) -> None:

@@ -41,7 +41,7 @@ def progress(tables: TableFile) -> Json:
         return {name: [replica.id, replica.last_change(name)] for name in replica.schemas}
 
 
-def question(tables: TableFile, peer: str, only: Collection[str] | None = None) -> Json:
+def cursors_for(tables: TableFile, peer: str, only: Collection[str] | None = None) -> Json:
     """Return the request for a peer: each table's key and this worker's cursor. Blocks."""
     with tables.replica() as replica:
         return {
@@ -73,7 +73,7 @@ def take(tables: TableFile, peer: str, answered: Mapping[str, Any]) -> None:
             replica.advance(peer, name, changes["file"], changes["seq"])
 
 
-class Syncing:
+class TableSync:
     """A worker's loop that polls its peers for changes.
 
     Attributes:
@@ -88,7 +88,7 @@ class Syncing:
         self._ask = ask
         self._sharing: set[str] = set()
         self._busy: set[str] = set()
-        self._asked_in: dict[str, int] = {}
+        self._last_round: dict[str, int] = {}
         self._problems: dict[str, list[str]] = {}
 
     def problems(self) -> list[str]:
@@ -102,7 +102,7 @@ class Syncing:
             while True:
                 number += 1
                 for peer in self._next_peers() if await self._has_tables() else ():
-                    self._asked_in[peer] = number
+                    self._last_round[peer] = number
                     self._busy.add(peer)
                     tasks.spawn(self.pull(peer))
                 await asyncio.sleep(ROUND_S)
@@ -119,7 +119,7 @@ class Syncing:
         return bool(self.progress)
 
     def _next_peers(self) -> list[str]:
-        waiting = sorted(set(self._peers()) - self._busy, key=lambda p: self._asked_in.get(p, 0))
+        waiting = sorted(set(self._peers()) - self._busy, key=lambda p: self._last_round.get(p, 0))
         sharing = [peer for peer in waiting if peer in self._sharing]
         others = [peer for peer in waiting if peer not in self._sharing]
         return sharing[:PEERS_PER_ROUND] + others[:PEERS_PER_ROUND]
@@ -129,7 +129,7 @@ class Syncing:
         try:
             has_more = True
             while has_more:
-                asked = await asyncio.to_thread(question, self._tables, peer)
+                asked = await asyncio.to_thread(cursors_for, self._tables, peer)
                 before_s = self._tables.clock()
                 answered = await self._ask(peer, asked)
                 problems = problems_of(peer, asked, answered, before_s, self._tables.clock())
@@ -185,7 +185,7 @@ class Peers(Protocol):
     async def request(self, member: str, topic: str, body: Any) -> Any: ...
 
 
-def share_tables(tables: TableFile, mesh: Peers | None) -> Syncing:
+def share_tables(tables: TableFile, mesh: Peers | None) -> TableSync:
     """Start serving other workers' requests, and return the loop that polls them."""
 
     async def reply(_: object, asked: Any) -> Any:
@@ -196,6 +196,6 @@ def share_tables(tables: TableFile, mesh: Peers | None) -> Syncing:
         return await mesh.request(peer, TOPIC, asked)
 
     if mesh is None:
-        return Syncing(tables, list, ask)
+        return TableSync(tables, list, ask)
     mesh.handle(TOPIC, reply, roles=["worker"])
-    return Syncing(tables, lambda: [member.name for member in mesh.members("worker")], ask)
+    return TableSync(tables, lambda: [member.name for member in mesh.members("worker")], ask)
