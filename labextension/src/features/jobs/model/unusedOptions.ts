@@ -1,4 +1,4 @@
-/** Options of a job that have no effect with its trigger (`features/jobs/no_effect.py`). */
+/** Options of a job that have no effect with its trigger (`features/jobs/validation.py`). */
 
 import { hasSchedule } from './backfills.js';
 import { isObject, type JsonObject } from '../../../model/entry.js';

@@ -46,12 +46,12 @@ const ANSWERS: Record<string, unknown> = {
 };
 
 let changes: unknown[];
-const desk = {
+const actions = {
   showCanvas: vi.fn(),
   shareForm: (thing: Shareable) => <ShareForm {...thing} />,
   showSpaces: vi.fn(),
   openFile: vi.fn(),
-  bring: (_: string, path: string) => Promise.resolve(`ben/${path}`)
+  copyToGroup: (_: string, path: string) => Promise.resolve(`ben/${path}`)
 };
 
 function apiOf(space: string, answers = ANSWERS): Api {
@@ -85,7 +85,7 @@ const enter = (id: string, value: string): void => {
 };
 
 async function showSpaces(): Promise<void> {
-  const hub = new Hub(apiOf(''), desk);
+  const hub = new Hub(apiOf(''), actions);
   hub.show(true);
   render(<SpacesView hub={hub} />);
   await settle();
@@ -114,7 +114,7 @@ describe('the panel of spaces', () => {
     await press('run-now');
     await press('watch');
     expect(changes).toEqual([['ada POST jobs/j1/runs', {}]]);
-    expect(desk.showCanvas).toHaveBeenCalledWith(
+    expect(actions.showCanvas).toHaveBeenCalledWith(
       expect.objectContaining({ space: 'ada', kind: 'deployment', name: 'pumps' })
     );
   });
@@ -139,7 +139,7 @@ describe('a group', () => {
     store.show(true);
     store.schedule('weekly.ipynb');
     render(
-      <HubContext.Provider value={new Hub(apiOf(''), desk)}>
+      <HubContext.Provider value={new Hub(apiOf(''), actions)}>
         <JobsView store={store} />
       </HubContext.Provider>
     );

@@ -1,4 +1,4 @@
-/** Types and parsers for a `chat in` node's turns; see `vgd_kernel/features/ai/nodes/_turn.py`. */
+/** Types and parsers for a `chat in` node's turns (`features/ai/nodes/_chat_turn.py`). */
 
 import {
   isObject,
