@@ -36,7 +36,7 @@ export function arrangeGroups(all: Arranging): ReadonlyMap<string, Point> {
   return inside(all, '').places;
 }
 
-/**  */
+/** @param within The ID of a group, or an empty string for the top level. */
 function inside(all: Arranging, within: string): Inside {
   const { nodes, groups, sizeOf, footOf = () => NO_FOOT, arrange } = all;
   const known = new Set(groups.map(({ id }) => id));

@@ -44,6 +44,8 @@ export function withNeeds(
 /**
  * The entries that a paste adds. Nodes get new IDs. Config nodes and subflows keep their IDs, and
  * are reused if the flow already has them.
+ *
+ * @param origins See `copies`.
  */
 export function pasteInto(
   pasted: readonly Entry[],
@@ -80,6 +82,8 @@ const HIDES = { x: 100, y: STEP };
 /**
  * The offset that centers pasted nodes on `at`. Without a point, they stay where they were copied
  * if that is visible, or else move to the center of the view. They never cover other nodes.
+ *
+ * @param there The entries already on the tab.
  */
 export function landing(
   copied: readonly Entry[],

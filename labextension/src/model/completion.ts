@@ -110,7 +110,11 @@ const PATH =
 const WORD = /(?<![\w$.\])"'])([A-Za-z_$][\w$]*)$/;
 const STEP = /\.([A-Za-z_$][\w$]*)|\[(?:"([^"]*)"|'([^']*)'|(\d+))\]/g;
 
-/** Returns the completions for the text before the cursor. */
+/**
+ * Returns the completions for the text before the cursor.
+ *
+ * @param samples Messages seen at the node, most relevant first.
+ */
 export function completionsAt(
   before: string,
   language: string,

@@ -16,6 +16,8 @@ const NAMING = ['links', 'scope', 'nodes'];
 /**
  * Returns copies with new IDs. References between them are remapped, wires to other nodes are
  * dropped, and links to nodes of the target flow (`byId`) are preserved.
+ *
+ * @param origins Collects the copies that have secrets. Without it, the copies have none.
  */
 export function copies(
   entries: readonly Entry[],

@@ -107,7 +107,13 @@ export function previewOf(
   };
 }
 
-/** Adds entries to a flow, and returns their final IDs in order. */
+/**
+ * Adds entries to a flow, and returns their final IDs in order.
+ *
+ * @param tab The tab for entries whose tab is not imported. If empty, a tab named `label` is added.
+ * @param choices The action for each conflict, by imported ID. The default is to import a copy, but
+ *   to skip an identical config node.
+ */
 export function importEntries(
   writer: FlowWriter,
   preview: Preview,

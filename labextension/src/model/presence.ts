@@ -48,7 +48,7 @@ export class SharedPresence implements Presence {
   private due = false;
   private ended = false;
 
-  /**  */
+  /** @param schedule Runs a callback once after a short delay (50 ms). */
   constructor(
     private readonly awareness: Awareness,
     private readonly schedule: (callback: () => void) => void
