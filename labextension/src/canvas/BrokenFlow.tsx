@@ -1,4 +1,4 @@
-/** Stands in place of the canvas when a file is no flow: the error, and the way to the text. */
+/** Replaces the canvas when a file is not a valid flow. Shows the error and an editor link. */
 
 import type { JSX } from 'react';
 import { parseEntries } from '../model/parse.js';

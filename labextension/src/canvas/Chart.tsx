@@ -1,4 +1,4 @@
-/** A compact drawing of a figure's lines, points and bars, with axes. */
+/** A small SVG chart of a figure's lines, points and bars, with axes. */
 
 import type { JSX } from 'react';
 import type { Picture, Series } from '../model/figure.js';

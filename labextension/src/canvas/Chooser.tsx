@@ -1,4 +1,4 @@
-/** A list to choose from by typing: nodes to find, node types to add, commands to carry out. */
+/** A searchable quick-pick list of nodes, node types, commands, tabs, icons or wire targets. */
 
 import { useReactFlow } from '@xyflow/react';
 import {
@@ -18,7 +18,7 @@ import { Icon } from './icons.js';
 import { iconField } from './nodeIcon.js';
 import type { Chooser as Choosing } from './ui.js';
 
-/** More than a person would read; of a large flow the rest is only counted. */
+/** The maximum number of items listed. The rest are only counted. */
 const SHOWN = 200;
 
 const TITLES = {
@@ -127,7 +127,7 @@ export function Chooser({ choosing }: { choosing: Choosing }): JSX.Element {
             aria-selected={index === at}
             style={{ '--vgd-node-color': item.color } as CSSProperties}
             onPointerMove={() => {
-              setAt(index); // a list that moves under a mouse that rests chooses nothing
+              setAt(index); // not on enter, so that scrolling under the mouse selects nothing
             }}
             onPointerDown={event => {
               event.preventDefault();
@@ -153,7 +153,7 @@ export function Chooser({ choosing }: { choosing: Choosing }): JSX.Element {
 const WIDTH = 240;
 const HEIGHT = 300;
 
-/** Where the wire ended, kept inside the stage; a search stands in the middle (`chooser.css`). */
+/** Positions the list at the wire's end, inside the stage. `chooser.css` centers other kinds. */
 function placeOf(
   choosing: Choosing,
   root: HTMLElement | null,

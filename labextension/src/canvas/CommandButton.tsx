@@ -1,4 +1,4 @@
-/** The button of a command: its icon, its key, whether it can be pressed. */
+/** A toolbar button for a command, with its icon, shortcut and enabled state. */
 
 import type { JSX } from 'react';
 import { isEnabled, isOffered, keyText, labelOf } from './commands/command.js';
@@ -8,7 +8,7 @@ import { ToolButton } from './ToolButton.js';
 
 interface CommandButtonProps {
   readonly id: string;
-  /** Something new stands behind the button. */
+  /** Shows a dot for unseen content. */
   readonly news?: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** While a wire is drawn: the node that would take it, or why it may not end where the pointer is. */
+/** Highlights the target of a wire being dragged, and shows why a connection is not allowed. */
 
 import { useConnection, useReactFlow, ViewportPortal } from '@xyflow/react';
 import type { JSX } from 'react';

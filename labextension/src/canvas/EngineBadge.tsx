@@ -1,4 +1,4 @@
-/** Which engine runs the current tab, and why. A flow that runs only on Python has no badge. */
+/** A badge that names the engine running the current tab. Python-only flows have none. */
 
 import type { JSX } from 'react';
 import type { TabEngine } from '../model/frames.js';

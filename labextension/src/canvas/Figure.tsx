@@ -1,10 +1,10 @@
-/** A Plotly figure that fills its box: by Plotly where the surroundings have it, else a `Chart`. */
+/** Renders a Plotly figure with the host's Plotly if available, or else as a `Chart`. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
 import { parseFigure } from '../model/figure.js';
 import { Chart } from './Chart.js';
 
-/** An event of the window that looks for Plotly; who has it cancels the event and draws. */
+/** A window event that requests Plotly. A listener that renders the figure cancels it. */
 export const DRAWING_FIGURE = 'vgd-drawing-figure';
 
 export interface FigureRequest {

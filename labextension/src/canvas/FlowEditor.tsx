@@ -1,4 +1,4 @@
-/** The whole canvas: toolbar, palette, stage, panels. Both hosts draw this and nothing else. */
+/** The root component of the editor: toolbar, palette, stage and panels. Every host renders it. */
 
 import { ReactFlowProvider } from '@xyflow/react';
 import {
@@ -58,15 +58,15 @@ export interface FlowEditorProps {
   readonly host: Host;
   readonly dark: boolean;
   readonly initial?: Partial<UiState>;
-  /** What a tab without nodes offers to begin with. */
+  /** Starter content for an empty tab. */
   readonly starters?: ReactNode;
   /** The node that is selected at first, and whenever this changes. */
   readonly selected?: string;
-  /** Hears of the selected node; the id is empty unless exactly one is selected. */
+  /** Called with the selected node's ID, which is empty unless exactly one is selected. */
   readonly onSelect?: (id: string) => void;
-  /** Hears what a person chose to see, for the next canvas of the flow. */
+  /** Called when the view state changes, so that the host can restore it later. */
   readonly onView?: (view: Partial<UiState>) => void;
-  /** Hands out the commands, for a host that has a command palette; null when the editor ends. */
+  /** Passes the commands to a host with a command palette, and null on unmount. */
   readonly onCommands?: (commands: CommandRunner | null) => void;
 }
 
@@ -75,12 +75,12 @@ export interface CanvasBox extends HTMLElement {
   vgdCommands?: CommandRunner | null;
 }
 
-/** Keys that mean something while they are held: React Flow hears of them at the document. */
+/** Modifier keys, which must propagate because React Flow listens for them on the document. */
 const HELD: ReadonlySet<string> = new Set(['Control', 'Meta', 'Shift', 'Alt', ' ']);
 
 /** The commands of `commands/`, as a host calls them. */
 export interface CommandRunner {
-  /** What the command does now: a switch says what comes next. */
+  /** The current label. For a toggle, it names the next action. */
   label(id: string): string;
   isEnabled(id: string): boolean;
   isToggled(id: string): boolean;
@@ -144,7 +144,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
   const clipboard = useMemo(() => clipboardHandlers(scope), [scope]);
 
   useLayoutEffect(() => {
-    if (ui.large) root.current?.togglePopover(true); // over all else, where it is in the page
+    if (ui.large) root.current?.togglePopover(true); // show in the top layer
   }, [ui.large]);
 
   const settled = [snapshot, graph.selected, graph.selectedWires, editor];
@@ -163,7 +163,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
         aria-label={host.title ? `Flow ${host.title}` : 'Flow'}
         tabIndex={-1}
         onKeyDownCapture={event => {
-          if (event.nativeEvent.isComposing) event.stopPropagation(); // Enter ends a word, not the input
+          if (event.nativeEvent.isComposing) event.stopPropagation(); // Enter confirms IME input
         }}
         onKeyDown={event => {
           const used = handleKey(event, scope());
@@ -243,7 +243,7 @@ function runnerOf(scope: () => Scope): CommandRunner {
   };
 }
 
-/** The tab that is shown: the chosen one while it is there, else the first that is drawn. */
+/** The chosen tab if it exists, or else the first one. */
 function currentTab(entries: FlowEntries, chosen: string): string {
   const tabs = entries.filter(isTab);
   const there = (tab: Entry): boolean => tab.id === chosen && (isTab(tab) || isSubflow(tab));

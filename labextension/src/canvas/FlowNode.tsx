@@ -1,4 +1,4 @@
-/** A node as it stands on the canvas: box, ports, button, status, counts, errors, picture. */
+/** Renders a node on the canvas: box, ports, button, status, counts, errors and preview. */
 
 import { Handle, Position, type NodeProps } from '@xyflow/react';
 import { memo, type CSSProperties, type JSX } from 'react';
@@ -67,7 +67,7 @@ export const FlowNode = memo(function FlowNode({
   );
 });
 
-/** A picture: an element for the icon of each node makes a large tab slow to move. */
+/** Uses a background image, because an SVG element per node makes a large tab slow to pan. */
 function NodeIcon({ name, unknown }: { name: string; unknown: boolean }): JSX.Element {
   if (!unknown) {
     return <span className="vgd-node-icon" style={{ backgroundImage: iconPicture(name) }} />;

@@ -1,4 +1,4 @@
-/** The tabs of a flow: switch, add, rename (double click), drag to reorder, close with undo. */
+/** The tab bar, which switches, adds, renames, reorders and deletes tabs. */
 
 import { useEffect, useRef, useState, type DragEvent, type JSX } from 'react';
 import { isTab, labelOf, type Entry } from '../model/entry.js';

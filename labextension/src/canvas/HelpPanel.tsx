@@ -1,4 +1,4 @@
-/** What the type of the selected node does. */
+/** The Help panel: the selected node's documentation, or the keyboard shortcuts. */
 
 import type { CSSProperties, JSX } from 'react';
 import { useEditor, useSnapshot } from './context.js';

@@ -1,4 +1,4 @@
-/** A junction: a dot where wires meet; the port for new wires stands at its edges. */
+/** Renders a junction: a dot where wires meet, with ports at its edges. */
 
 import { Handle, Position, type NodeProps } from '@xyflow/react';
 import { memo, type JSX } from 'react';

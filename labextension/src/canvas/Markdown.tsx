@@ -1,4 +1,4 @@
-/** Markdown as React elements: no HTML of the author reaches the page. */
+/** Renders Markdown as React elements, so that no raw HTML reaches the page. */
 
 import type { JSX } from 'react';
 import { parseMarkdown, type Block, type Inline } from '../model/markdown.js';

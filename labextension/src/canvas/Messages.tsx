@@ -1,10 +1,10 @@
-/** What the host has to say, over the stage: a lasting banner, and the last notice. */
+/** Shows the persistent banner and the latest notice over the stage. */
 
 import { useEffect, type JSX } from 'react';
 import { useEditor, useLive } from './context.js';
 import { Icon } from './icons.js';
 
-/** What is merely told goes away after this time; an error or an offer stays until it is closed. */
+/** Notices are dismissed after this time, except for errors and those with a button. */
 const TOLD_MS = 8000;
 
 export function Messages(): JSX.Element {

@@ -1,4 +1,4 @@
-/** The button at the end of a node: sends a message (inject), or switches it on and off (debug). */
+/** A node's button, which sends a message (inject) or toggles the node (debug). */
 
 import type { JSX } from 'react';
 import type { Entry } from '../model/entry.js';
@@ -50,7 +50,7 @@ function Press({ entry, type, label }: ButtonProps): JSX.Element {
   );
 }
 
-/** The state is the field `active`, as in Node-RED; a running node is told at once. */
+/** Toggles the `active` field, as in Node-RED, and updates a running node immediately. */
 function Toggle({ entry, type, label }: ButtonProps): JSX.Element {
   const { host, live, actions } = useEditor();
   const { running } = useLive(live, store => store.state(), 'state');

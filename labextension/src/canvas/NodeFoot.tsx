@@ -1,4 +1,4 @@
-/** What stands below a node: its status, its figures, and the picture that it last displayed. */
+/** The footer below a node: its status, metrics and latest chart preview. */
 
 import { useState, type JSX } from 'react';
 import type { DisplayEvent, NodeStatus } from '../model/frames.js';
@@ -13,7 +13,7 @@ import { usePictures } from './stage/usePictures.js';
 import { PANELS } from './panels/index.js';
 import { renderSlot, SLOTS } from './slots.js';
 
-/** Over a node, its badges and the foot's own distance. */
+/** Space above a node for its badges and the footer's margin. */
 const BADGES = 20;
 
 export function NodeFoot({ id }: { id: string }): JSX.Element {
@@ -36,7 +36,7 @@ export function NodeFoot({ id }: { id: string }): JSX.Element {
   );
 }
 
-/** Ends before the next node; the whole text is its tooltip. */
+/** The status, truncated before the next node. The tooltip has the full text. */
 function Status({ id, status }: { id: string; status: NodeStatus }): JSX.Element {
   const { store, palette, ui } = useEditor();
   const maxWidth = useFootRoom(id);
@@ -69,7 +69,7 @@ function Status({ id, status }: { id: string; status: NodeStatus }): JSX.Element
   );
 }
 
-/** A picture where it covers nothing, else folded; somebody may fold and unfold it. */
+/** A collapsible chart preview, which starts collapsed if it would cover something. */
 function Preview({ id, display }: { id: string; display: DisplayEvent }): JSX.Element {
   const { side = 'below', box } = usePictures().find(({ node }) => node === id) ?? {};
   const over = side === 'above' && box ? box.h - PICTURE.height + BADGES : null;

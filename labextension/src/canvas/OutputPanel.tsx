@@ -1,4 +1,4 @@
-/** The last picture of each node that displayed one. */
+/** The Charts panel: the latest chart or image that each node displayed. */
 
 import { useLayoutEffect, useRef, useState, type JSX } from 'react';
 import { nodeLabel } from '../model/labels.js';

@@ -1,4 +1,4 @@
-/** The palette: node types by category, favourites and recent ones first; to drag or to add. */
+/** The palette: searchable node types by category, with favorites and recent types first. */
 
 import { useMemo, useState, type JSX, type KeyboardEvent } from 'react';
 import { categories, type NodeType } from '../model/palette.js';

@@ -1,4 +1,4 @@
-/** What the run says of itself: whether it goes on and where, and how many problems there are. */
+/** The run status indicator: whether and where the flow runs, and its problem counts. */
 
 import type { JSX } from 'react';
 import { causesOf } from '../model/problems.js';
@@ -14,7 +14,7 @@ export function RunState(): JSX.Element | null {
   const errors = causesOf(problems).filter(({ severity }) => severity === 'error').length;
   const [failed, ...moreFailed] = useLive(live, store => store.failures(), 'failures').keys();
   const place = where === 'deployment' ? 'Deployed' : 'Running';
-  // a refusal repeats the problems, which the list tells once
+  // a refusal repeats the problems, which the Problems panel already lists
   const refused = !degraded && problems.some(problem => message.includes(problem.text));
   const said = refused ? 'Not started' : message;
   const text = [said || (running ? place : ''), running && edited ? 'modified' : '']

@@ -1,4 +1,4 @@
-/** The panel at the right: a form, or one of the panels of `panels/`. Its left edge can be dragged. */
+/** The resizable right sidebar, which shows a node's form or one of the panels in `panels/`. */
 
 import { useLayoutEffect, useRef, useState, type CSSProperties, type JSX } from 'react';
 import { commandOf } from './commands/index.js';
@@ -152,7 +152,7 @@ function otherPanels(): MenuSection[] {
   );
 }
 
-// The left edge of the side panel: dragged, or moved by the arrow keys, it changes the width.
+// The sidebar's resize handle, for dragging and the arrow keys.
 
 const LEAST = 260;
 const MOST = 1400;

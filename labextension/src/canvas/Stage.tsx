@@ -1,4 +1,4 @@
-/** The drawing area: nodes and wires of one tab, dropping, wiring, selecting. */
+/** The drawing area: a React Flow view of one tab that handles drops, wiring and selection. */
 
 import { ReactFlow, SelectionMode, useReactFlow } from '@xyflow/react';
 import { useRef, useState, type DragEvent, type JSX, type MouseEvent, type ReactNode } from 'react';
@@ -78,7 +78,7 @@ export function Stage({
   });
 
   const placed = (at: Point): Point => (ui.snap ? snapped(at) : at);
-  /** Marks the wire that would take what is dragged from the palette. */
+  /** Highlights the wire that a node dragged from the palette would be inserted into. */
   const markUnder = (event: DragEvent, takes: boolean): void => {
     const wire = takes ? wireUnder(event.clientX, event.clientY, graph) : undefined;
     markWire(stage.current, wire, wire ? wireId(wire) : '');
@@ -183,7 +183,7 @@ export function Stage({
         edgesReconnectable={!locked}
         panOnScroll={false}
         zoomOnDoubleClick={false}
-        preventScrolling={atWork || ui.large || !host.keepKeys} // a notebook scrolls on over it
+        preventScrolling={atWork || ui.large || !host.keepKeys} // let a notebook scroll
         connectionRadius={24}
         elevateEdgesOnSelect
       >

@@ -13,7 +13,7 @@ interface ButtonProps {
   readonly essential?: boolean;
   readonly disabled?: boolean;
   readonly tone?: 'accent' | 'danger';
-  /** Something new stands behind the button. */
+  /** Shows a dot for unseen content. */
   readonly news?: boolean;
   readonly onClick: () => void;
 }

@@ -48,7 +48,7 @@ export function Toolbar(): JSX.Element {
   );
 }
 
-/** Messages came since the debug panel was last open. */
+/** Whether messages have arrived since the debug panel was last open. */
 function useNews(): boolean {
   const { ui, live } = useEditor();
   const last = useLive(live, store => store.events().at(-1)?.number ?? 0, 'events');

@@ -1,4 +1,4 @@
-/** Buttons in the corner of the stage that change how it is looked at. */
+/** The zoom, fit, minimap and full-window buttons in the corner of the stage. */
 
 import type { JSX } from 'react';
 import { CommandButton } from './CommandButton.js';

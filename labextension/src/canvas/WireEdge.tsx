@@ -1,4 +1,4 @@
-/** A wire: a curve that shows the messages that go through it, and goes around pictures. */
+/** Renders a wire as a curve that shows message traffic and avoids chart previews. */
 
 import { BaseEdge, getBezierPath, type EdgeProps } from '@xyflow/react';
 import { memo, type JSX } from 'react';

@@ -1,4 +1,4 @@
-/** Everything a person can do on the canvas, by button, key or menu. */
+/** The editing actions behind the canvas's buttons, shortcuts and menus. */
 
 import { useReactFlow, useStoreApi } from '@xyflow/react';
 import { useMemo } from 'react';
@@ -49,29 +49,29 @@ import { reasonOf } from '../model/reason.js';
 import { View, type Neighbors } from './view.js';
 import type { EditorState } from './state.js';
 
-/** Copies stand a little below and right of what was copied. */
+/** The offset of a duplicate from its original. */
 const OFFSET: Point = { x: 20, y: 20 };
 
 export type Actions = ReturnType<typeof makeActions>;
 
-/** What a new node is wired to from the start, so that one undo takes both away. */
+/** The initial wiring of a new node, which is applied in the same undo step. */
 interface Joined {
-  /** The wire that it goes into. */
+  /** The wire to insert it into. */
   readonly into?: WireEnds | undefined;
-  /** The output that it hears. */
+  /** The upstream output. */
   readonly from?: { readonly node: string; readonly port: number } | null;
-  /** The node that it speaks to. */
+  /** The downstream node. */
   readonly before?: string;
   /** Values in place of its defaults. */
   readonly fields?: JsonObject | undefined;
 }
 
-/** In place of an entry that is not there. */
+/** A placeholder for a missing entry. */
 const GONE: Entry = { id: '', type: '', z: ' ' };
 
 type Flow = ReturnType<typeof useReactFlow<CanvasNode, Wire>>;
 
-/** The actions keep their identity; they read what is drawn at the moment they are called. */
+/** Returns stable actions, which read the editor state when they are called. */
 export function useActions(now: () => EditorState): Actions {
   const flow = useReactFlow<CanvasNode, Wire>();
   const stage = useStoreApi<CanvasNode, Wire>();
@@ -79,7 +79,7 @@ export function useActions(now: () => EditorState): Actions {
 }
 
 function makeActions(now: () => EditorState, flow: Flow, view: View) {
-  /** The door of all changes to a tab: says why when a change is refused or the tab is locked. */
+  /** Applies an edit to the tab, or shows a notice if it is refused or the tab is locked. */
   const change = (command: (writer: FlowWriter) => void, merge = ''): void => {
     const { store, live, locked, host } = now();
     if (locked) {
@@ -98,7 +98,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       live.say('warn', error.message);
     }
   };
-  /** What is selected, with all that stands in selected groups. */
+  /** The selected IDs, including the members of selected groups. */
   const selectedIds = (): Set<string> => {
     const { graph, snapshot } = now();
     const within = withMembers(graph.selected, id => snapshot.byId.get(id));
@@ -109,7 +109,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
     const ids = selectedIds();
     return snapshot.entries.filter(entry => ids.has(entry.id));
   };
-  /** The tab that new nodes stand on; an empty flow gets its first one. */
+  /** The tab for new nodes, which is created if the flow has none. */
   const tabFor = (writer: FlowWriter): string => {
     const { ui, snapshot } = now();
     if (ui.tab) return ui.tab;
@@ -182,7 +182,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       return id;
     },
 
-    /** Adds a node from the chooser or the palette, in a row with its neighbors and in sight. */
+    /** Adds a node in line with its neighbors, and pans to show it. */
     append: (typeName: string, place: Joined & Neighbors = {}): void => {
       const { palette, ui } = now();
       const type = palette.get(typeName);
@@ -204,7 +204,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       if (check.warning) live.say('info', check.warning);
     },
 
-    /** Leads a wire elsewhere; one that is let go where it was stays. */
+    /** Reconnects a wire. Does nothing if its ends are unchanged. */
     rewire: (old: WireEnds, ends: WireEnds): void => {
       if (wireId(old) === wireId(ends)) return;
       const { snapshot, palette, live } = now();
@@ -225,7 +225,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       });
     },
 
-    /** Removes what is selected; `heal`: what came to the nodes goes on to what followed them. */
+    /** Removes the selection. With `heal`, connects its upstream and downstream nodes. */
     remove: ({ heal = false } = {}): void => {
       const { graph, ui, palette } = now();
       if (graph.selected.size === 0 && graph.selectedWires.length === 0) return;
@@ -249,7 +249,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       void copySecrets(now(), origins);
     },
 
-    /** What is selected, with the config nodes and subflows that it needs elsewhere. */
+    /** The selection with the config nodes and subflows that it depends on. */
     copiedEntries: (): readonly Entry[] => withNeeds(selectedEntries(), now().snapshot.byId),
 
     paste: (entries: readonly Entry[]): void => {
@@ -323,13 +323,13 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       ui.set({ editing: id, panel: 'form', list: list && isList(list) ? list : null });
     },
 
-    /** Closes the form; the list from which it was opened is there again. */
+    /** Closes the form and returns to the panel that it was opened from. */
     closeForm: (): void => {
       const { ui } = now();
       ui.set({ editing: null, panel: ui.list, list: null });
     },
 
-    /** Shows a node or group wherever it is: its tab, selected, in the middle. */
+    /** Switches to the tab of a node or group, selects it and centers it. */
     reveal: (id: string): void => {
       const { snapshot, graph, ui, palette } = now();
       const entry = snapshot.byId.get(id);
@@ -340,7 +340,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       graph.select([id]);
     },
 
-    /** Goes to an entry of any kind: a tab is shown, a config node has its form alone. */
+    /** Navigates to any entry: shows a tab, opens a config node's form or reveals a node. */
     goTo: (id: string): void => {
       const { snapshot, palette, ui } = now();
       const entry = snapshot.byId.get(id);

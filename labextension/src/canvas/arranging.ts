@@ -1,4 +1,4 @@
-/** Places for nodes by their wires: all of a tab, or what is selected, which stays where it is. */
+/** Computes the auto-arranged positions for a tab, or for a selection at its current location. */
 
 import { arrangeGroups } from '../model/arranging.js';
 import type { Point } from '../model/geometry.js';
@@ -10,7 +10,7 @@ import { sizing, type CanvasNode } from './drawn.js';
 
 const snap = (value: number): number => Math.round(value / 10) * 10;
 
-/** Notes that would lie under a node or a picture go down to a free place. */
+/** Moves notes down if a node or preview would cover them. */
 function clearedNotes(
   nodes: readonly CanvasNode[],
   boxes: readonly Box[],
@@ -22,7 +22,7 @@ function clearedNotes(
   });
 }
 
-/** Groups follow their members and notes stay where they can; `chosen` null: all nodes. */
+/** Arranges the `chosen` nodes, or all if null. Groups follow, and notes move only if needed. */
 export function arrangedPlaces(
   nodes: readonly CanvasNode[],
   chosen: ReadonlySet<string> | null,

@@ -1,11 +1,11 @@
-/** Questions with answers over a connection that carries frames both ways. */
+/** A request-response client over a connection that carries frames in both directions. */
 
 import { isObject, textOf, type Json, type JsonObject } from '../model/entry.js';
 
-/** Longest wait for an answer; the server waits as long for a worker. */
+/** The request timeout. The server uses the same one for workers. */
 const LIMIT_MS = 30_000;
 
-/** The other side refused, or did not answer. */
+/** A request failed or timed out. */
 export class AskError extends Error {
   override readonly name = 'AskError';
 
@@ -24,13 +24,13 @@ interface Waiting {
   readonly timer: ReturnType<typeof setTimeout>;
 }
 
-/** Asks, and gives each answer to who asked. Other views hear the answers, too: ids are random. */
+/** Matches responses to requests. IDs have a random prefix, since other views see them too. */
 export class Asking {
   private readonly waiting = new Map<string, Waiting>();
   private readonly prefix = Math.random().toString(36).slice(2, 10);
   private count = 0;
 
-  /** @param send Sends a frame; tells whether there was a connection. */
+  /** @param send Sends a frame, and returns whether there was a connection. */
   constructor(private readonly send: (frame: JsonObject) => boolean) {}
 
   ask(question: string, args: JsonObject = {}): Promise<Json> {
@@ -50,7 +50,7 @@ export class Asking {
     });
   }
 
-  /** Takes in a frame; tells whether it is an answer, ours or that of another view. */
+  /** Handles a frame, and returns whether it is a response to this view or another. */
   take(frame: unknown): boolean {
     if (!isObject(frame) || frame['kind'] !== 'answer') return false;
     const id = textOf(frame['id']);
@@ -67,7 +67,7 @@ export class Asking {
     return true;
   }
 
-  /** The connection is gone: whoever waits is told. */
+  /** Rejects all pending requests because the connection was lost. */
   lose(): void {
     for (const { reject, timer } of this.waiting.values()) {
       clearTimeout(timer);

@@ -1,4 +1,4 @@
-/** What the chooser lists: node types, nodes, commands, tabs, icons, wires. */
+/** Builds the chooser's items: node types, nodes, commands, tabs, icons or wires. */
 
 import { useMemo } from 'react';
 import { isPlaced, isTab, labelOf, type Entry, type WireEnds } from '../model/entry.js';
@@ -25,7 +25,7 @@ export interface ChooserItem {
   readonly ends?: WireEnds;
 }
 
-/** What can be chosen, of what was typed. */
+/** The items that match the search text. */
 export function useChooserItems(choosing: Chooser, search: string): ChooserItem[] {
   const { store, palette, scope } = useEditor();
   const { entries, byId } = useSnapshot(store);
@@ -68,7 +68,7 @@ function lastUsedFirst(types: readonly NodeType[], recent: readonly string[]): N
   return [...new Set([...used, ...types])];
 }
 
-/** What can be done now, with the key that does it. */
+/** The enabled commands, with their shortcuts. */
 function commandItems(scope: Scope, words: readonly string[]): ChooserItem[] {
   return COMMANDS.filter(command => isEnabled(command, scope))
     .map(command => ({
@@ -84,7 +84,7 @@ function commandItems(scope: Scope, words: readonly string[]): ChooserItem[] {
     });
 }
 
-/** Icons, and none of its own. */
+/** The icons, preceded by the default. */
 function iconItems(words: readonly string[]): ChooserItem[] {
   return ['', ...PICKABLE]
     .map(icon => ({
@@ -115,7 +115,7 @@ function tabItems(
     .filter(({ label }) => words.every(word => label.toLowerCase().includes(word)));
 }
 
-/** Where a wire can lead, for who draws it by keys: from a node, or one that is there to elsewhere. */
+/** Allowed connections for keyboard wiring: from a node, or new ends for an existing wire. */
 function wireItems(scope: Scope, from: Wiring, words: readonly string[]): ChooserItem[] {
   const { graph, palette, snapshot } = scope;
   const named = graph.nodes

@@ -1,4 +1,4 @@
-/** What every part of the canvas can reach, and hooks that select from it. */
+/** The editor's React context, and hooks that subscribe to its stores. */
 
 import {
   createContext,
@@ -22,12 +22,12 @@ export interface Editor {
   readonly store: FlowStore;
   readonly live: LiveStore;
   readonly palette: Palette;
-  /** The node types have not come yet: none is known, and none is unknown. */
+  /** The node types are still loading, so no type counts as unknown yet. */
   readonly waiting: boolean;
   readonly host: Host;
   readonly ui: Ui;
   readonly actions: Actions;
-  /** All of this and what is selected, as it is at the moment of the call; for commands. */
+  /** Returns the current state and selection, for commands. */
   readonly scope: () => Scope;
 }
 
@@ -44,8 +44,8 @@ export function useSnapshot(store: FlowStore): FlowSnapshot {
 }
 
 /**
- * Selects from the live store; draws again only when what is selected is another object. A topic
- * says what is listened to: with many nodes on the canvas each should hear of itself alone.
+ * Selects from the live store, and re-renders only when the result changes identity. The topic
+ * narrows the subscription, so that each node of a large flow reacts only to its own updates.
  */
 export function useLive<T>(live: LiveStore, select: (live: LiveStore) => T, topic: Topic = ''): T {
   const subscribe = useCallback(
@@ -55,7 +55,7 @@ export function useLive<T>(live: LiveStore, select: (live: LiveStore) => T, topi
   return useSyncExternalStore(subscribe, () => select(live));
 }
 
-/** The extras once they have come; null before, and where they cannot come (`failed` says why). */
+/** The lazily loaded extras. They are null while loading or if loading `failed`. */
 export function useExtras(): { readonly extras: Extras | null; readonly failed: string } {
   const { host } = useEditor();
   const [state, setState] = useState<{ extras: Extras | null; failed: string }>({

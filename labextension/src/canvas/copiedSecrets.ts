@@ -1,4 +1,4 @@
-/** Secrets of copied nodes: the kernel or server copies them, from id to id. They never come here. */
+/** Asks the kernel or server to copy the secrets of copied nodes. The browser never sees them. */
 
 import type { Origins } from '../model/copying.js';
 import { isObject, labelOf, type Entry } from '../model/entry.js';
@@ -8,7 +8,7 @@ import type { EditorState } from './state.js';
 
 type Parts = Pick<EditorState, 'host' | 'live' | 'store'>;
 
-/** Entries with secrets that this browser copied last, each as its text. */
+/** The storage key for the last entries with secrets that this browser copied. */
 const COPIED = 'copied';
 
 export function rememberCopied(entries: readonly Entry[]): void {
@@ -20,8 +20,8 @@ export function rememberCopied(entries: readonly Entry[]): void {
 }
 
 /**
- * Pasted entries; those that were not copied in this browser, as they are, without marks of secrets:
- * else a text from anywhere could lead the secrets of a node whose id it knows to another address.
+ * Strips secret markers from pasted entries that were not copied, unchanged, in this browser.
+ * Otherwise, pasted text could send the secrets of a node whose ID it knows to another address.
  */
 export function trusted(entries: readonly Entry[], live: Parts['live']): readonly Entry[] {
   const copied = rememberedIds(COPIED);
@@ -32,7 +32,7 @@ export function trusted(entries: readonly Entry[], live: Parts['live']): readonl
   return entries.map(entry => (strange.includes(entry) ? withoutMarks(entry) : entry));
 }
 
-/** Has the secrets copied; what is not there loses its mark, and is told. */
+/** Copies the secrets. Missing ones lose their marker and are reported to the user. */
 export async function copySecrets(parts: Parts, origins: Origins): Promise<void> {
   const { host, live, store } = parts;
   const made = [...origins].filter(([id]) => store.getSnapshot().byId.has(id)); // not refused

@@ -1,4 +1,4 @@
-/** Entries of a tab or a subflow as React Flow draws them: which node, where, how large. */
+/** Converts the entries of a tab or subflow to React Flow nodes and edges. */
 
 import type { Edge, Node } from '@xyflow/react';
 import { isPlaced, tabOf, wiresOf, type Entry, type WireEnds } from '../model/entry.js';
@@ -36,7 +36,7 @@ const NOTE_LAYER = -1000;
 const ENTER = '0000';
 const CORNER: [number, number] = [0, 0];
 
-/** What is drawn of a tab, or of a subflow with its ports. */
+/** The entries to render for a tab, or for a subflow with its ports. */
 export function shownEntries(entries: readonly Entry[], tab: string): Entry[] {
   const shown = entries.filter(
     entry => tabOf(entry) === tab && (isPlaced(entry) || isGroup(entry))
@@ -116,7 +116,7 @@ export function nodeOf(
   }
 }
 
-/** What a screen reader says of a node: its name, its type, and whether it is left out. */
+/** A node's ARIA label: its name, its type and whether it is disabled. */
 function spoken(entry: Entry, { type }: NodeData): string {
   const kind = type?.label ?? entry.type;
   const name = nodeLabel(entry, type);
@@ -167,7 +167,7 @@ function allWires(entry: Entry): readonly Wire[] {
   return wires;
 }
 
-/** A wire as a screen reader says it; the same one as long as the names are the same. */
+/** Caches labeled wires, so that they keep their identity while their labels are unchanged. */
 const spokenWires = new WeakMap<Wire, Wire>();
 
 function withName(wire: Wire, ariaLabel: string): Wire {
@@ -178,7 +178,7 @@ function withName(wire: Wire, ariaLabel: string): Wire {
   return named;
 }
 
-/** What leads from a port that is there to a node with an input; a wire keeps its identity. */
+/** The wires from an existing output to a node with an input. Each keeps its identity. */
 export function wiresBetween(entries: readonly Entry[], palette: Palette): Wire[] {
   const ends = new Map(entries.map(entry => [entry.id, entry]));
   const nameOf = (entry: Entry): string => nodeLabel(entry, palette.get(entry.type));

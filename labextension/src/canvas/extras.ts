@@ -1,9 +1,8 @@
 /**
- * The heavy parts of the editor, which a host loads when they are first used: code editors, layout.
+ * Types for the lazily loaded parts of the editor, such as code editors and layout.
  *
- * The canvas knows only these types; features add members of their own. `extras/index.ts` is the
- * other side; the notebook gets it from the kernel over the comm, the JupyterLab document as a chunk
- * of its own.
+ * Features add their own members, and `extras/index.ts` implements them. A notebook loads the code
+ * from the kernel over the comm, and a JupyterLab document loads it as a separate chunk.
  */
 
 import type { Completions } from '../model/completion.js';
@@ -37,7 +36,7 @@ export interface FileListOptions {
   readonly onClose: () => void;
 }
 
-/** What dropped files need of the editor. */
+/** The parts of the editor that a file drop uses. */
 export interface DropScope {
   readonly live: LiveStore;
   readonly palette: Palette;
@@ -52,7 +51,7 @@ export interface DropScope {
   };
 }
 
-/** Something is wrong with a line of the code, counted from 1. */
+/** A diagnostic for a line of code, numbered from 1. */
 export interface CodeProblem {
   readonly line: number;
   readonly text: string;
@@ -74,7 +73,7 @@ export interface CodeOptions {
   readonly isLine?: boolean;
   readonly readOnly?: boolean;
   readonly onChange?: (text: string) => void;
-  /** What fits behind this part of the text; null: nothing that we know of. */
+  /** Returns the completions for the text before the cursor, or null. */
   readonly complete?: (before: string) => Completions | null;
 }
 

@@ -1,5 +1,5 @@
 /**
- * What a feature adds to the canvas: the default export of `features/NAME/canvas/index.ts`.
+ * Installs a feature's canvas extensions, the default export of `features/NAME/canvas/index.ts`.
  *
  * The build lists these modules in `generated/canvas.ts`, and each entry point installs that list
  * before it renders an editor. No other part of the core knows which features exist.

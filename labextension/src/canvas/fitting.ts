@@ -1,17 +1,17 @@
-/** Shows a tab as a whole while nobody works on it; later its view keeps its scale. */
+/** Fits a tab to the view until the user interacts, and preserves the zoom afterward. */
 
 import { useEffect, useRef, type RefObject } from 'react';
 import { useEditor } from './context.js';
 import type { Graph } from './graph.js';
 import { focusedElement } from './shadowDom.js';
 
-/** By these a person begins to work. */
+/** The events that count as user interaction. */
 const WORK = ['pointerdown', 'keydown', 'click', 'wheel'] as const;
 
 /**
- * Fits the view when a tab is first drawn, while the page around it is laid out, when a node displays
- * its first picture, and when nodes come from elsewhere: from a cell, from another person. When a panel
- * opens or the window gets another size, the view keeps its scale and moves.
+ * Fits the view on a tab's first render, during page layout, when a node displays its first chart,
+ * and when a cell or collaborator adds nodes. When a panel opens or the window is resized, the view
+ * pans and keeps its zoom.
  */
 export function useFitting(stage: RefObject<HTMLElement>, graph: Graph, tab: string): void {
   const { actions, live, scope } = useEditor();

@@ -1,4 +1,4 @@
-/** Nodes that are arranged glide to their new places, for the eye to follow. */
+/** Animates nodes to their new positions after they are arranged. */
 
 import { useCallback, useRef, type Dispatch, type RefObject, type SetStateAction } from 'react';
 import type { Point } from '../model/geometry.js';
@@ -6,14 +6,14 @@ import type { CanvasNode } from './drawn.js';
 
 const DURATION_MS = 280;
 
-/** Beyond so many nodes a frame would take too long: they jump. */
+/** With more nodes than this, frames take too long and the animation is skipped. */
 const MOST = 400;
 
 export function wantsStillness(): boolean {
   return matchMedia('(prefers-reduced-motion: reduce)').matches;
 }
 
-/** What to call before the document changes: the nodes then glide from where they are now. */
+/** Returns a function to call before an edit, which animates nodes from their old positions. */
 export function useGliding(
   drawn: RefObject<readonly CanvasNode[]>,
   setNodes: Dispatch<SetStateAction<CanvasNode[]>>

@@ -1,4 +1,4 @@
-/** The nodes and wires of one tab for React Flow; selection and sizes stay in the view. */
+/** A hook that holds one tab's React Flow nodes and wires, and the selection. */
 
 import {
   applyNodeChanges,
@@ -26,11 +26,11 @@ export interface Graph {
   readonly selectedWires: readonly WireEnds[];
   readonly onNodesChange: (changes: NodeChange<CanvasNode>[]) => void;
   readonly onWiresChange: (changes: EdgeChange<Wire>[]) => void;
-  /** Selects these nodes and nothing else, also such as are only about to be drawn. */
+  /** Selects exactly these nodes, including those not rendered yet. */
   readonly select: (ids: Iterable<string>) => void;
-  /** Called before a change: nodes glide to their new places. */
+  /** Call before an edit to animate the nodes to their new positions. */
   readonly glide: () => void;
-  /** What a dragged node stands in line with. */
+  /** The alignment guides. */
   readonly guides: Guides;
 }
 
@@ -123,7 +123,7 @@ export function useGraph(
   };
 }
 
-/** The set of before as long as the new one has the same members: what hangs on it stays. */
+/** Returns the previous set while its members are unchanged, so that dependents stay memoized. */
 function useSteady(set: ReadonlySet<string>): ReadonlySet<string> {
   const last = useRef(set);
   if (set.size !== last.current.size || [...set].some(id => !last.current.has(id))) {
@@ -164,7 +164,7 @@ function reconcile(
   return same ? old : nodes;
 }
 
-/** Ports of a subflow are entries made for drawing: they are compared by what they hold. */
+/** Subflow ports are synthesized entries, so they are compared by value. */
 function isSame(one: Entry, other: Entry): boolean {
   return one === other || (isPort(other.id) && sameJson(one, other));
 }
@@ -174,7 +174,7 @@ function withMarks(wires: Wire[], marked: ReadonlySet<string>): Wire[] {
   return wires.map(wire => (marked.has(wire.id) ? { ...wire, selected: true } : wire));
 }
 
-// A group that is dragged takes along what stands in it.
+// Dragging a group moves its members.
 
 /** The changes of React Flow, with a move for each node in a group that moves. */
 function withMemberMoves(

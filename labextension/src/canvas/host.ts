@@ -1,20 +1,20 @@
-/** What the canvas knows of the place it stands in: a notebook output, a document or a page. */
+/** The `Host` interface between the canvas and a notebook output, document or page. */
 
 import type { Json, JsonObject } from '../model/entry.js';
 import type { Presence } from '../model/presence.js';
 import type { History } from '../model/revisions/history.js';
 import type { Extras } from './extras.js';
 
-/** Window event: packages were installed or removed, so whoever holds node types asks for them again. */
+/** A window event: packages were installed or removed, so node types must be reloaded. */
 export const PALETTE_CHANGED = 'vgd-palette-changed';
 
 /**
- * An event of the document by which a canvas looks for a form of jobs; `detail.path`
- * is the file of the flow. Who has one cancels the event and opens it.
+ * A document event that requests a job form for the flow file in `detail.path`. A listener that
+ * opens one cancels the event.
  */
 export const SCHEDULING = 'vgd-scheduling';
 
-/** An event at a canvas that asks the notebook around it to add and run a cell; it cancels it. */
+/** A canvas event that asks the notebook to add and run a cell. The notebook cancels it. */
 export const NEW_CELL = 'vgd-new-cell';
 
 export interface NewCellRequest {
@@ -26,21 +26,21 @@ export interface Capabilities {
   readonly stop: boolean;
   readonly press: boolean;
   readonly deploy: boolean;
-  /** A node alone, all from it on, all up to it: `runPart`. Absent: no; so with those below. */
+  /** Supports `runPart`. This and the following default to false unless noted. */
   readonly parts?: boolean;
-  /** The run can be asked: contexts, breakpoints, recordings. */
+  /** Supports contexts, breakpoints and recordings. */
   readonly inspect?: boolean;
   /** Outputs can be pinned. Absent: as `inspect`. */
   readonly pin?: boolean;
-  /** The test cases of the flow can be played. */
+  /** The flow's test cases can be run. */
   readonly test?: boolean;
   /** Forms can browse files and preview tables. Absent: as `run`. */
   readonly files?: boolean;
-  /** False: the person may not add jobs. */
+  /** If false, the user may not add jobs. */
   readonly schedule?: boolean;
 }
 
-/** The node alone; it and all that it leads to; it and all that leads to it. */
+/** The extent of a partial run: the node only, with its downstream, or with its upstream. */
 export type Part = 'this' | 'from' | 'to';
 
 /** The name of a flow's deployment in a space, and the names that other deployments have. */
@@ -52,7 +52,7 @@ export interface Naming {
 
 /** The cluster on which a deployment is placed. */
 export interface Placing {
-  /** What the flow as a whole asks of its workers. */
+  /** The worker requirements of the whole flow. */
   placement(): JsonObject | Promise<JsonObject>;
   /** Deploys the flow with another placement, which stays for later deployments, as `access` does. */
   deploy(
@@ -64,9 +64,9 @@ export interface Placing {
   ): void;
   /** Absent where the name cannot be chosen. Without `space`: where the flow was last deployed. */
   naming?(space?: string): Promise<Naming>;
-  /** In a hub: where it is deployed (empty: in one's own space), and the groups it can go to. */
+  /** In a hub: its current space (empty for the user's own), and the available groups. */
   spaces?(): Promise<{ readonly space: string; readonly groups: readonly string[] }>;
-  /** Keeps the new revision of the rollout in progress, or goes back to the old one. */
+  /** Completes or rolls back the rollout in progress. */
   endRollout?(verb: 'finish' | 'abort'): void;
   /** Labels that workers have now. */
   labels(): Promise<readonly (readonly [string, string])[]>;
@@ -76,9 +76,9 @@ export interface Host {
   readonly capabilities: Capabilities;
   /** Names the flow for screen readers. */
   readonly title: string;
-  /** The surroundings have shortcuts of their own (a notebook) that must not see our keys. */
+  /** The host (a notebook) has its own shortcuts, so key events must not propagate to it. */
   readonly keepKeys: boolean;
-  /** Why nothing can be changed here; absent where it can. */
+  /** The reason that the flow is read-only. Absent if it is editable. */
   readonly readOnly?: string;
   /** Unchanged table nodes reuse their results, unless the run is `full`. */
   run(options?: { readonly full: boolean }): void;
@@ -86,29 +86,29 @@ export interface Host {
   press(node: string): void;
   /** Hands a message to a node of the running flow. */
   send(node: string, msg: JsonObject): void;
-  /** Runs a part of the flow; while all of it runs, only lets a message go that way. */
+  /** Runs part of the flow. If the flow is running, only sends a message along that path. */
   runPart(node: string, part: Part, msg: JsonObject): void;
   deploy(): void;
   /**
-   * Asks the run, or who keeps it; rejects with an `AskError`. The questions stand in
-   * `vgd_kernel/services/inspection`.
+   * Sends a request to the run or its owner, and rejects with an `AskError`. The requests are
+   * defined in `vgd_kernel/services/inspection`.
    */
   ask(question: string, args?: JsonObject): Promise<Json>;
-  /** The heavy parts of the editor, loaded when they are first asked for. */
+  /** Loads the lazy parts of the editor on first use. */
   extras(): Promise<Extras>;
-  /** The others who have the flow open; absent where a flow has one person. */
+  /** The collaborators. Absent for a single-user flow. */
   readonly presence?: Presence;
   /** Absent where the host knows no workers. */
   readonly placing?: Placing;
-  /** Revisions of the flow; absent where nobody keeps them. */
+  /** The flow's revisions. Absent if the host stores none. */
   readonly history?: History;
   /** Runs code in a new cell of the flow's kernel; absent: `NEW_CELL` is dispatched. */
   newCell?(code: string): Promise<void>;
   /** Opens the file as text; absent where there is no file. */
   openAsText?(): void;
   /**
-   * Opens the form by which the flow is run by the clock; absent where nobody keeps jobs. False:
-   * there is none around the canvas, which shows its own and asks `hosting.schedule`.
+   * Opens the host's form for scheduling the flow. Absent without a job service. If it returns
+   * false, the canvas shows its own form and requests `hosting.schedule`.
    */
   schedule?(): Promise<boolean>;
 }

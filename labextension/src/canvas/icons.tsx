@@ -1,4 +1,4 @@
-/** Icons as strokes on a 24 by 24 field; they take the colour of the text. */
+/** The editor's SVG icons: strokes on a 24 by 24 grid in the current text color. */
 
 import type { JSX } from 'react';
 import { darkened, isPicture, nearestIcon } from './packageIcons.js';
@@ -170,10 +170,10 @@ export function Icon({ name, size = 16 }: { name: string; size?: number }): JSX.
   );
 }
 
-/** Icons as pictures, for the many nodes of a tab: an element of its own for each is dear to move. */
+/** Caches icons as CSS images, because an element per node makes a large tab slow to pan. */
 const pictures = new Map<string, string>();
 
-/** The value of `background-image` that shows an icon in the dark of a node's coloured field. */
+/** The `background-image` value for a dark icon on a node's colored background. */
 export function iconPicture(name: string): string {
   const known = pictures.get(name);
   if (known !== undefined) return known;

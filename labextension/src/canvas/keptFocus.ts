@@ -1,10 +1,10 @@
-/** Keys go on working when what had the focus is gone: a deleted node, a closed input. */
+/** Returns the focus to the editor when the focused element is removed, so shortcuts still work. */
 
 import { useEffect, useRef, type RefObject } from 'react';
 import { flushSync } from 'react-dom';
 import { focusedElement } from './shadowDom.js';
 
-/** Moves the focus from a node to its editor, before the node goes; else the page would take it. */
+/** Moves the focus from a node to its editor before the node is removed. */
 export function releaseNode(isLeaving: (id: string) => boolean = () => true): void {
   const holder = focusedElement()?.closest<HTMLElement>('.react-flow__node');
   const id = holder?.dataset['id'];
@@ -12,14 +12,14 @@ export function releaseNode(isLeaving: (id: string) => boolean = () => true): vo
   holder?.closest<HTMLElement>('.vgd-editor')?.focus({ preventScroll: true });
 }
 
-/** Closes an input by a key, and gives the focus to the editor: keys go on working there. */
+/** Closes an input from the keyboard and focuses the editor. */
 export function leaveInput(input: HTMLElement, close: () => void): void {
   const editor = input.closest<HTMLElement>('.vgd-editor');
-  flushSync(close); // the input is gone before it could lose the focus and finish once more
+  flushSync(close); // remove the input before its blur handler can submit again
   editor?.focus({ preventScroll: true });
 }
 
-/** Gives the focus to the editor when the element of it that had the focus left the page. */
+/** Focuses the editor when its focused element has left the page. */
 export function useKeptFocus(root: RefObject<HTMLElement>): void {
   const last = useRef<Element | null>(null);
   useEffect(() => {
@@ -35,7 +35,7 @@ export function useKeptFocus(root: RefObject<HTMLElement>): void {
       ended.abort();
     };
   }, [root]);
-  // after every drawing: only then is it known what is gone
+  // runs after every render, when removed elements can be detected
   useEffect(() => {
     if (last.current?.isConnected !== false || focusedElement() !== document.body) return;
     last.current = null;

@@ -1,4 +1,4 @@
-/** Icons that a person gave to a node: Node-RED's field `icon`, as far as it can be drawn here. */
+/** Maps Node-RED's `icon` field, a node's custom icon, to and from the editor's icons. */
 
 import { textOf, type Entry } from '../model/entry.js';
 
@@ -74,7 +74,7 @@ const BY_FONT_NAME = new Map(Object.entries(FONT_AWESOME).map(([own, name]) => [
 /** Icons that a node can be given. */
 export const PICKABLE: readonly string[] = Object.keys(FONT_AWESOME);
 
-/** What stands in the flow file for one of our icons, so that Node-RED draws the same thing. */
+/** The `icon` field value for an editor icon, so that Node-RED shows an equivalent. */
 export function iconField(icon: string): string {
   return `font-awesome/fa-${FONT_AWESOME[icon] ?? 'circle-o'}`;
 }

@@ -1,8 +1,8 @@
 /**
- * The far view of a large tab: plain boxes, and all wires as one path.
+ * The zoomed-out rendering of a large tab: plain boxes, with wires merged into a few paths.
  *
- * Where a node is a few pixels wide nobody reads its label or aims at its ports; left out, a thousand
- * nodes pan and drag as smoothly as ten. Nodes are still selected, dragged and opened.
+ * Labels and ports are unusable at this size. Without them, a thousand nodes pan and drag as
+ * smoothly as ten. Nodes can still be selected, dragged and opened.
  */
 
 import { ViewportPortal, type NodeProps } from '@xyflow/react';
@@ -16,10 +16,10 @@ import { MANY_NODES, type FarView } from './stage/nearby.js';
 import { NODE_TYPES } from './stage/nodeTypes.js';
 import type { Moving, Sight } from './stage/sight.js';
 
-/** While zooming, from here on no node is drawn for the first time: that takes longer than a frame. */
+/** Below this zoom, no new nodes are mounted during a zoom, since that takes over a frame. */
 const ZOOMING_FAR = 0.75;
 
-/** Which of the far view is to be drawn: it begins at once, and ends when the view rests. */
+/** Chooses the level of detail. It drops immediately, and returns when the view stops moving. */
 export function useFarView(graph: Graph, sight: Sight, moving: Moving): FarView {
   const many = graph.nodes.length > MANY_NODES;
   const limit = moving === 'zoom' ? ZOOMING_FAR : READABLE_ZOOM;
@@ -61,7 +61,7 @@ export const FarNode = memo(function FarNode({
   );
 });
 
-/** What the far view draws in place of `NODE_TYPES`. */
+/** Replaces `NODE_TYPES` in the zoomed-out view. */
 export const FAR_NODE_TYPES = { ...NODE_TYPES, flow: FarNode };
 
 /** All wires of the tab, below the nodes; and boxes for all nodes, where they are `covered`. */
@@ -94,7 +94,7 @@ export const Overview = memo(function Overview({
   );
 });
 
-/** The browser skips paths outside of the piece of the picture that it draws. */
+/** The tile size. The browser skips paths outside the area that it paints. */
 const SQUARE = 600;
 
 interface Path {
@@ -148,7 +148,7 @@ function wirePaths(nodes: Graph['nodes'], wires: Graph['wires']): Path[] {
   return paths.all();
 }
 
-/** Where a wire's curve is met by straight pieces, which the browser draws in half the time. */
+/** Sample points that approximate a curve with lines, which render in half the time. */
 const BENDS = [0, 0.2, 0.5, 0.8, 1];
 
 function bent(x1: number, y1: number, x2: number, y2: number): string {

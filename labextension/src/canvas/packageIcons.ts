@@ -1,8 +1,8 @@
-/** Icons of community nodes: a picture of their package, or the nearest of ours. */
+/** Resolves the icons of community nodes to a package image or the closest built-in icon. */
 
 import { iconOf } from './nodeIcon.js';
 
-/** Our icon to words in names of Font Awesome and of Node-RED that mean about the same. */
+/** Built-in icons, with patterns for similar Font Awesome and Node-RED icon names. */
 const NEAREST: readonly (readonly [string, RegExp])[] = [
   ['clock', /clock|calendar|time|sun|moon/],
   ['chart', /chart|signal/],
@@ -36,7 +36,7 @@ export function nearestIcon(name: string): string {
   return iconOf({ id: '', type: '', icon }, nearest);
 }
 
-/** A picture, which Node-RED draws in white, as SVG in the dark of our icons. */
+/** Wraps a white Node-RED icon in an SVG that darkens it. */
 export function darkened(picture: string): string {
   return (
     "<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 24 24'><filter id='f'>" +

@@ -1,6 +1,6 @@
-/** What this browser remembers of how a person looks at flows, not of the flows. */
+/** Stores view preferences in `localStorage` as sets of IDs. */
 
-/** A set of ids under a key; empty where the browser keeps nothing. */
+/** Reads a stored set, which is empty if storage is unavailable. */
 export function rememberedIds(key: string): ReadonlySet<string> {
   try {
     const data: unknown = JSON.parse(localStorage.getItem(`vgd.${key}`) ?? '[]');
@@ -14,6 +14,6 @@ export function rememberIds(key: string, ids: Iterable<string>): void {
   try {
     localStorage.setItem(`vgd.${key}`, JSON.stringify([...ids]));
   } catch {
-    // a private window: it holds until the page is left
+    // storage is unavailable, as in a private window
   }
 }

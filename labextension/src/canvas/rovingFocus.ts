@@ -1,6 +1,6 @@
 /**
- * One stop of the Tab key for a whole toolbar; arrow keys, Home and End go from button to button.
- * Source: WAI-ARIA Authoring Practices, "Toolbar Pattern".
+ * A roving tabindex for toolbars: one Tab stop, with arrow keys, Home and End between buttons.
+ * Follows the WAI-ARIA Authoring Practices, "Toolbar Pattern".
  */
 
 import { useEffect, useRef, type KeyboardEvent, type RefObject } from 'react';
@@ -15,7 +15,7 @@ function buttonsOf(toolbar: HTMLElement | null): HTMLButtonElement[] {
   return [...enabled].filter(button => getComputedStyle(button).display !== 'none');
 }
 
-/** Makes one button of the toolbar the stop: the given one, the last one, or the first that can be. */
+/** Sets the Tab stop to the preferred button, the previous stop or the first enabled one. */
 function settle(toolbar: HTMLElement | null, wanted?: Element | null): void {
   const buttons = buttonsOf(toolbar);
   const stop =
@@ -28,14 +28,14 @@ function settle(toolbar: HTMLElement | null, wanted?: Element | null): void {
   }
 }
 
-/** @param columns Buttons in a row, where they stand in several: up and down go from row to row. */
+/** @param columns The number of buttons per row in a grid, which enables Up and Down. */
 export function useRovingFocus(columns = 0): Roving {
   const ref = useRef<HTMLDivElement>(null);
   useEffect(() => {
     const toolbar = ref.current;
     if (!toolbar) return undefined;
     settle(toolbar);
-    // buttons come, go and are disabled without the toolbar being drawn again
+    // buttons can be added, removed or disabled without the toolbar re-rendering
     const observer = new MutationObserver(() => {
       settle(toolbar);
     });

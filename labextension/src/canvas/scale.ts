@@ -1,4 +1,4 @@
-/** Scales and axes of a chart: numbers, dates and names to places. */
+/** Chart scales and axis ticks for numbers, dates and categories. */
 
 export interface Scale {
   place(value: number | string): number;
@@ -42,7 +42,7 @@ export function scaleOf(
   let high = numbers.reduce((a, b) => Math.max(a, b), -Infinity);
   if (!Number.isFinite(low)) [low, high] = [0, 1];
   const margin = banded && distinct > 1 ? (high - low) / (distinct - 1) / 2 : 0;
-  // around a single value there is room: an hour around a moment
+  // pad a single value, by an hour for a date
   const alone = dates ? HOUR_MS : Math.abs(low) / 2 || 0.5;
   const room = margin || (low === high ? alone : 0);
   low -= room;

@@ -1,8 +1,8 @@
-/** When changes of a run are drawn: with a repaint, at most 20 times a second. */
+/** Throttles the rendering of live updates to at most 20 repaints per second. */
 
 const SHORTEST_MS = 50;
 
-/** Returns what calls back before the next repaint, but no sooner than 50 ms after the last. */
+/** Returns a scheduler that calls back before a repaint, at least 50 ms after the last call. */
 export function calmSchedule(): (callback: () => void) => void {
   let last = 0;
   return callback => {

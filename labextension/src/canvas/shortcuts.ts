@@ -1,4 +1,4 @@
-/** Keys of the canvas. A key that does something here goes no further. */
+/** Handles the canvas's keyboard shortcuts. */
 
 import type { KeyboardEvent } from 'react';
 import type { Point } from '../model/geometry.js';
@@ -19,7 +19,7 @@ function stepOf(event: KeyboardEvent, snap: boolean): Point | null {
   return direction ? { x: direction.x * length, y: direction.y * length } : null;
 }
 
-/** Carries out what a key means; tells whether it meant anything. */
+/** Runs the action for a key, and returns whether the key was handled. */
 export function handleKey(event: KeyboardEvent, scope: Scope): boolean {
   const { actions, graph, ui } = scope;
   if (event.key === 'Escape') {
@@ -50,8 +50,8 @@ export function handleKey(event: KeyboardEvent, scope: Scope): boolean {
 }
 
 /**
- * `Mod+Shift+Z`; a sign that needs Shift to be typed (`+`) is named without it. With Alt the key
- * counts, not its sign: on a Mac `Alt+C` types ç.
+ * The chord of a key event, such as `Mod+Shift+Z`. Shift is omitted for symbols such as `+`. With
+ * Alt, the physical key is used, because `Alt+C` types ç on a Mac.
  */
 export function chordOf(
   event: Pick<KeyboardEvent, 'key' | 'ctrlKey' | 'metaKey' | 'altKey' | 'shiftKey'> & {
@@ -86,7 +86,7 @@ export function isTyping(target: EventTarget | null): boolean {
   );
 }
 
-/** Buttons are pressed by the key, wires selected. */
+/** Whether the target handles Enter itself, as buttons and wires do. */
 function hasOwnEnter(target: EventTarget): boolean {
   return (
     target instanceof Element &&

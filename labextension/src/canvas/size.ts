@@ -1,6 +1,6 @@
 /**
- * Sizes of nodes: multiples of twice the grid, so that a node whose centre is on the grid has its
- * edges there too, and moving by the grid keeps both.
+ * Computes node sizes and port positions. Sizes are multiples of twice the grid step, so a node
+ * centered on the grid also has its edges on it.
  */
 
 import { Position, type NodeHandle } from '@xyflow/react';
@@ -18,7 +18,7 @@ const PORT_STEP = 16;
 const HANDLE = 10;
 const BORDER = 1;
 
-/** Width of a character where there is nothing to measure with. */
+/** The assumed character width when text cannot be measured. */
 const CHARACTER = 7.2;
 
 let context: CanvasRenderingContext2D | null | undefined;
@@ -30,7 +30,7 @@ export function nodeHeight(outputs: number): number {
   return Math.max(LOWEST, stepped(8 + PORT_STEP * outputs));
 }
 
-/** Where the ports of a node stand, so that a wire can be drawn to a node that is not drawn. */
+/** The port positions of a node, so that wires can end at nodes that are not rendered. */
 export function portsOf(
   width: number,
   height: number,

@@ -1,4 +1,4 @@
-/** Things that keep their identity, so that what hangs on them is not drawn again. */
+/** Helpers that keep callbacks and subtrees stable to avoid re-renders. */
 
 import { memo, useCallback, useRef, type ReactNode } from 'react';
 
@@ -12,12 +12,12 @@ export function useStable<Values extends unknown[], Result>(
 }
 
 interface StillProps {
-  /** The children are drawn again when one of these is another object. */
+  /** The children re-render when one of these changes identity. */
   readonly when: readonly unknown[];
   readonly children: ReactNode;
 }
 
-/** Keeps its children still while something else moves: a drag changes the stage and nothing else. */
+/** Memoizes its children, so that a drag re-renders only the stage. */
 export const Still = memo(
   function Still({ children }: StillProps) {
     return children;

@@ -15,6 +15,6 @@ export interface EditorState {
   readonly graph: Graph;
   readonly ui: Ui;
   readonly host: Host;
-  /** The tab that is shown is locked: it can be looked at, not changed. */
+  /** The current tab is read-only. */
   readonly locked: boolean;
 }

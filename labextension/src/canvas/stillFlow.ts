@@ -1,4 +1,4 @@
-/** A flow that can be looked at, not changed: nobody would keep the changes. */
+/** A read-only `FlowStore` and host for a saved view of a flow. */
 
 import type { Host } from './host.js';
 import type { Entry } from '../model/entry.js';
@@ -13,7 +13,7 @@ export class StillFlow implements FlowStore {
   readonly host: Host;
   private readonly snapshot: FlowSnapshot;
 
-  /** @param refusal What a person is told who tries to change it. */
+  /** @param refusal The notice shown when the user tries to edit. */
   constructor(
     title: string,
     entries: readonly Entry[],

@@ -1,4 +1,4 @@
-/** What the view itself remembers: open panels, the tab, the node whose form is open. */
+/** The editor's UI state: the current tab, open panels, dialogs and view options. */
 
 import { useCallback, useMemo, useState, type ReactNode } from 'react';
 import type { Point } from '../model/geometry.js';
@@ -11,20 +11,20 @@ import { releaseNode } from './keptFocus.js';
 import { rememberedIds, rememberIds } from './remembered.js';
 import type { Tested } from '../model/pins.js';
 
-/** What the left button of the mouse does on the empty canvas. */
+/** The pointer tool, which determines what a drag on the empty canvas does. */
 export type Tool = 'hand' | 'box' | 'lasso' | 'slice';
 
 /** `form`, or the id of a panel in `panels/index.ts`. */
 export type Panel = string;
 
-/** A message is asked for, to be handed to a node. */
+/** The target of the dialog that sends a message to a node. */
 export interface Giving {
   readonly node: string;
-  /** `press`: the node of the running flow gets it; else a part of the flow runs with it. */
+  /** `press` injects into the running flow. The others start a partial run. */
   readonly part: 'press' | 'this' | 'from';
 }
 
-/** The message whose way is shown: the one that was at a node at a time, or else the next one. */
+/** The traced message: the one at a node at a given time, or else the next one. */
 export interface Followed {
   readonly node: string;
   readonly time: number;
@@ -32,7 +32,7 @@ export interface Followed {
   readonly isNext?: boolean;
 }
 
-/** A wire from a node is drawn, or this one is led elsewhere. */
+/** The subject of keyboard wiring: a node to connect or a wire to reconnect. */
 export type Wiring = { readonly node: string } | { readonly wire: WireEnds };
 
 /** A chooser is open: to find a node, a command, or to add a node (perhaps at the end of a wire). */
@@ -61,22 +61,22 @@ export type OpenDialog =
   | { readonly kind: 'feature'; readonly render: (dark: boolean) => ReactNode }
   | { readonly kind: 'cell'; readonly source: CellSource };
 
-/** What was clicked with the right button. */
+/** The kind of target of a context menu. */
 export type MenuPlace = 'node' | 'wire' | 'pane' | 'group' | 'tab';
 
 /** The context menu is open, at a point of the editor. */
 export interface Menu extends Point {
   readonly place: MenuPlace;
-  /** What was clicked: id of the node, wire, group or tab; empty for the pane. */
+  /** The ID of the clicked node, wire, group or tab. Empty for the pane. */
   readonly target: string;
 }
 
 export interface UiState {
   /** Id of the tab, or of the subflow whose inside is shown. */
   readonly tab: string;
-  /** The tabs and subflows through which a person came to the subflow that is shown. */
+  /** The breadcrumb trail to the open subflow. */
   readonly trail: readonly string[];
-  /** Tabs that this person does not want to see. */
+  /** The tabs that this user has hidden. */
   readonly hiddenTabs: ReadonlySet<string>;
   readonly panel: Panel | null;
   readonly editing: string | null;
@@ -94,27 +94,27 @@ export interface UiState {
   readonly dialog: OpenDialog | null;
   /** Two states of the flow are compared, over the stage. */
   readonly comparing: Compared | null;
-  /** Id of what a list of differences points at in the picture. */
+  /** The ID of the entry highlighted in the visual diff. */
   readonly showing: string;
   readonly debug: DebugFilter;
-  /** The messages that the debug panel keeps showing while new ones wait; null: it follows. */
+  /** The messages shown while the debug panel is paused, or null. */
   readonly frozen: readonly NumberedEvent[] | null;
   readonly tested: Tested;
   readonly giving: Giving | null;
   readonly followed: Followed | null;
-  /** When the followed message came to each node on its way, by id. */
+  /** The arrival time of the traced message, by node ID. */
   readonly way: ReadonlyMap<string, string> | null;
-  /** Rates and latencies stand below the nodes. */
+  /** Shows rates and latencies below the nodes. */
   readonly figures: boolean;
-  /** Nodes are coloured by their share of the time. */
+  /** Colors nodes by their share of execution time. */
   readonly heat: boolean;
-  /** What is drawn or moved stands on the grid. */
+  /** Snaps nodes to the grid. */
   readonly snap: boolean;
-  /** Lines show what a dragged node stands in line with, and pull it there. */
+  /** Shows alignment guides and snaps to them. */
   readonly guides: boolean;
 }
 
-/** Switches of the view that hold for all flows of a person, in this browser. */
+/** View options that this browser stores for all flows. */
 const KEPT = ['snap', 'guides'] as const;
 const SWITCHED_OFF = 'switched-off';
 

@@ -1,9 +1,9 @@
-/** Key chords that the canvas has no use for, offered to what is around it. */
+/** Forwards shortcuts that the canvas does not handle to its host. */
 
-/** An event of the canvas, which bubbles; `detail` is the keyboard event. Who uses the key cancels it. */
+/** A bubbling event with the keyboard event as `detail`. A listener that uses it cancels it. */
 export const UNUSED_KEY = 'vgd-key';
 
-/** Offers a chord such as Ctrl+S; letters and arrows alone would cut and delete the cells around. */
+/** Forwards chords such as Ctrl+S. Plain keys would cut or delete the surrounding cells. */
 export function offerKey(event: KeyboardEvent): void {
   const isChord = event.ctrlKey || event.metaKey || event.altKey || /^F\d/.test(event.key);
   if (!isChord || event.defaultPrevented) return;

@@ -1,4 +1,4 @@
-/** The browser's copy, cut and paste on the canvas: Node-RED's JSON as text. */
+/** Handles the browser's copy, cut and paste events with Node-RED JSON. */
 
 import type { ClipboardEvent } from 'react';
 import type { Scope } from './commands/command.js';

@@ -1,4 +1,4 @@
-/** What is seen of a tab: shows all of it or a part, and knows where something new has room. */
+/** Controls the viewport (fit, center, pan) and finds free positions for new nodes. */
 
 import {
   getViewportForBounds,
@@ -22,7 +22,7 @@ import type { EditorState } from './state.js';
 const PADDING = { x: '36px', top: '24px', bottom: '52px' } as const;
 const GLIDE_MS = 200;
 
-/** All of a tab is not enlarged; what is selected may be. */
+/** The maximum zoom when fitting a tab or a selection. */
 const LARGEST = { all: 1, some: 1.5 };
 
 /** The smallest zoom at which the status of a node can be read. */
@@ -31,7 +31,7 @@ const READABLE = 0.8;
 /** Room around a node, for its button and the beginning of its wires. */
 const BESIDE = 40;
 
-/** A line of status or figures below a node. */
+/** The size of a status or metrics line below a node. */
 const LINE: Size = { width: 130, height: 20 };
 
 /** A new node whose name is not known yet, with some room around it. */
@@ -39,7 +39,7 @@ const NEW = { w: 140, h: 50 };
 
 type Parts = Pick<EditorState, 'graph' | 'live' | 'palette' | 'snapshot' | 'ui'>;
 
-/** What a new node is placed by: where the user pointed, and the nodes that it is wired to. */
+/** Placement hints for a new node: the pointer position and the nodes it is wired to. */
 export interface Neighbors {
   readonly at?: Point | undefined;
   readonly unpointed?: boolean;
@@ -52,17 +52,17 @@ interface Extent {
   readonly height: number;
 }
 
-/** The view of a tab: as it was set, and until when it glides there. */
+/** A tab's saved viewport, and the time when its animation ends. */
 interface Kept {
   readonly view: Viewport;
   readonly until: number;
-  /** Finds it anew when more is to be seen; null: somebody moved it, or works beside it. */
+  /** Recomputes the viewport when the content grows. Null after the user has interacted. */
   readonly find: (() => Viewport) | null;
-  /** What was last chosen, and on a stage of which size: panels come and go over it. */
+  /** The last chosen viewport and the stage size then, before panels opened or closed. */
   readonly chosen: {
     readonly view: Viewport;
     readonly stage: Extent;
-    /** The tab as it opens: no room is left empty while a part of it is out of sight. */
+    /** It is the initial view, which leaves no empty margin while nodes are offscreen. */
     readonly opening: boolean;
   };
 }
@@ -81,7 +81,7 @@ export class View {
     private readonly stage: ReturnType<typeof useStoreApi<CanvasNode, Wire>>
   ) {}
 
-  /** The stage tells where the mouse is on the screen; null: elsewhere. */
+  /** Records the pointer's screen position, or null when it leaves the stage. */
   point = (at: Point | null): void => {
     this.pointer = at;
   };
@@ -90,12 +90,12 @@ export class View {
   pointed = (): Point | null =>
     this.pointer && onGrid(this.flow.screenToFlowPosition(this.pointer));
 
-  /** Where something new should stand: under the mouse, else in the middle of what is seen. */
+  /** The position for a new node: at the pointer, or else in the center of the view. */
   cursor = (): Point => this.pointed() ?? this.free();
 
   /**
-   * Where a new node has room: at the place that somebody chose, but under no picture; else in the
-   * middle of what is seen, where nothing stands. A picture that it will display counts, too.
+   * A position for a new node: `chosen`, moved clear of previews, or else a free spot near the
+   * center of the view with room for the node's own preview.
    */
   free = (type?: NodeType, chosen?: Point): Point => {
     const seen = this.seen();
@@ -159,26 +159,26 @@ export class View {
     this.glide(moved, 0);
   };
 
-  /** What stands below a node: the picture that it displays, or will. */
+  /** The size of the preview that a node displays or will display. */
   footOf = (entry: Entry): Size => {
     const { live, palette } = this.now();
     const draws = palette.get(entry.type)?.displays === true && entry['d'] !== true;
     return draws || live.display(entry.id) ? PICTURE : NO_FOOT;
   };
 
-  /** The part of the tab that is seen, in the flow's units. */
+  /** The visible area in flow coordinates. */
   seen = (): Box => {
     const { transform, width, height } = this.stage.getState();
     const [x, y, zoom] = transform;
     return { x: -x / zoom, y: -y / zoom, w: width / zoom, h: height / zoom };
   };
 
-  /** Shows all, or these nodes. */
+  /** Fits the view to these nodes, or to all. */
   fit = (ids?: ReadonlySet<string>): void => {
     this.show(() => this.around(ids), GLIDE_MS);
   };
 
-  /** Brings a node into the middle, also on a tab that is only about to be shown. */
+  /** Centers a point, even on a tab that is not shown yet. */
   centre = (tab: string, { x, y }: Point): void => {
     const zoom = Math.max(this.flow.getZoom(), READABLE);
     const find = (): Viewport => {
@@ -190,10 +190,10 @@ export class View {
   };
 
   /**
-   * Shows a tab: at first all of it, and anew when more came or the page was laid out;
-   * later as it was left.
+   * Shows a tab. It is fitted at first and when its content or the layout changes. After user
+   * interaction, its saved viewport is restored.
    *
-   * @param working Somebody works here: on a stage of another size the scale stays, the view moves.
+   *  @param working The user is active, so a resize pans the view and keeps the zoom.
    */
   open = (tab: string, working = false): void => {
     this.keepMoved();
@@ -205,13 +205,13 @@ export class View {
     else this.show(kept?.find ?? this.first, 0);
   };
 
-  /** Where somebody draws, the view no longer follows what comes. */
+  /** Stops fitting a tab automatically once the user edits it. */
   stay = (tab: string): void => {
     this.measure();
     this.keep(tab, this.flow.getViewport());
   };
 
-  /** Shows a tab anew, as when it is first opened. */
+  /** Returns to the tab's initial view. */
   begin = (): void => {
     this.show(this.first, GLIDE_MS);
   };
@@ -241,7 +241,7 @@ export class View {
     this.extent = { width, height };
   }
 
-  /** Where somebody moved the view, it stays. */
+  /** Saves the viewport if the user has moved it. */
   private keepMoved(): void {
     const kept = this.kept.get(this.tab);
     if (!kept || performance.now() < kept.until) return;
@@ -262,7 +262,7 @@ export class View {
     this.glide(view, duration);
   }
 
-  /** Shows what was chosen on a stage of its size now: the middle stays in sight, or what is at work. */
+  /** Adapts a saved viewport to the stage size, keeping its center or the active node visible. */
   private follow({ chosen }: Kept): void {
     const { width, height } = this.extent;
     const { zoom } = chosen.view;
@@ -291,10 +291,7 @@ export class View {
     void this.flow.setViewport(view, { duration: glides });
   }
 
-  /**
-   * The view, moved as far as needed to see the node whose form is open, else what is selected and
-   * was in sight.
-   */
+  /** Pans to keep the edited node visible, or else a selection that was visible. */
   private withWork(view: Viewport, { view: before, stage }: Kept['chosen']): Viewport {
     const { graph, snapshot, ui } = this.now();
     const edited = snapshot.byId.get(ui.editing ?? '');
@@ -321,7 +318,7 @@ export class View {
     return ids ? shown.filter(({ id }) => ids.has(id)) : shown;
   }
 
-  /** The view in which all, or these, are as large as the stage lets them be. */
+  /** The viewport that fits these nodes, or all. */
   private around(ids?: ReadonlySet<string>): Viewport {
     const entries = this.entries(ids);
     if (entries.length === 0) return this.flow.getViewport();
@@ -355,17 +352,17 @@ export class View {
 
 type Span = readonly [from: number, to: number];
 
-/** Where something stands on the stage along one axis, with room around it. */
+/** The padded screen interval of a box along one axis. */
 function spanOf(at: number, size: number, view: number, zoom: number): Span {
   return [view + at * zoom - BESIDE, view + (at + size) * zoom + BESIDE];
 }
 
-/** By how much it has to move to be seen: its beginning, where there is no room for all. */
+/** The pan that makes an interval visible, or its start if it does not fit. */
 function shift([from, to]: Span, room: number): number {
   return from < 0 ? -from : Math.max(-from, Math.min(0, room - to));
 }
 
-/** By how much a tab has to move where it leaves room empty at one end and is cut at the other. */
+/** The pan that removes empty space at one end while content is cut off at the other. */
 function filling([from, to]: Span, room: number): number {
   if (from > 0 && to > room) return Math.max(-from, room - to);
   return from < 0 && to < room ? Math.min(-from, room - to) : 0;

@@ -1,4 +1,4 @@
-/** Commands that put nodes in order: align, distribute, arrange by their wires, lock. */
+/** Commands that align, distribute and auto-arrange nodes, and lock a tab. */
 
 import { aligned, distributed, type Axis, type Edge } from '../../model/align.js';
 import type { Point } from '../../model/geometry.js';

@@ -1,4 +1,4 @@
-/** Copy, cut and paste as commands; the keys are the browser's own events (`useClipboard`). */
+/** The copy, cut and paste commands. Their shortcuts are browser events (`useClipboard`). */
 
 import { clipboardText } from '../../model/clipboard.js';
 import { isObject } from '../../model/entry.js';
@@ -7,10 +7,10 @@ import { rememberCopied, trusted } from '../copiedSecrets.js';
 import { reasonOf } from '../../model/reason.js';
 import { hasNodes, type EditorCommand, type Scope } from './command.js';
 
-/** What was copied here last, for a browser that lets nobody read its clipboard. */
+/** The last copied text, for browsers that block reading the clipboard. */
 let kept = '';
 
-/** The text of what is selected; kept for a paste that may not ask the browser. */
+/** Serializes the selection and saves it as the fallback for a paste. */
 export function copiedText({ actions }: Scope): string {
   const entries = actions.copiedEntries();
   rememberCopied(entries);
@@ -48,7 +48,7 @@ async function read(scope: Scope): Promise<void> {
   paste(scope, text);
 }
 
-/** Whether the `imported` policy would confine a flow; so also when that is unknown. */
+/** Whether the `imported` policy would sandbox a flow. True if that is unknown. */
 function needsSandbox({ host }: Scope): Promise<boolean> {
   return host.ask('editor.reach', { flow: [] }).then(
     answer => isObject(answer) && Boolean(answer['sandbox_node']),
@@ -57,8 +57,8 @@ function needsSandbox({ host }: Scope): Promise<boolean> {
 }
 
 /**
- * Pastes a text; says why when it is no flow. One that brings secrets, or comes from elsewhere and
- * must be sandboxed, goes through the Import dialog.
+ * Pastes text, or shows why it is not a flow. Text with secrets, or external text that must be
+ * sandboxed, goes through the Import dialog.
  */
 export function paste(scope: Scope, text: string): void {
   const { actions, live, ui } = scope;

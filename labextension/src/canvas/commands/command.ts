@@ -1,20 +1,20 @@
 /**
- * What a person can do in the editor, as data: toolbar, context menu, keys, the command list of the
- * canvas and JupyterLab's command palette are all drawn from the one table in `commands/index.ts`.
+ * The `EditorCommand` type and its helpers. The toolbar, context menus, shortcuts, command list and
+ * JupyterLab's command palette are all built from the table in `commands/index.ts`.
  */
 
 import type { Actions } from '../actions.js';
 import type { MenuPlace } from '../ui.js';
 import type { EditorState } from '../state.js';
 
-/** The editor as it is at the moment a command looks at it. */
+/** The current editor state, as passed to a command. */
 export interface Scope extends EditorState {
   readonly actions: Actions;
-  /** Where this editor is drawn: a notebook may show several. */
+  /** The editor's root element. A notebook may show several editors. */
   readonly root: HTMLElement | null;
 }
 
-/** Commands of a group stand together in menus and lists, in this order. */
+/** Command groups, in the order used by menus and lists. */
 export const GROUPS = [
   'Edit',
   'Insert',
@@ -41,26 +41,26 @@ export interface ButtonSpec {
 export interface EditorCommand {
   /** `verb-noun`; JupyterLab knows the command as `vgd:ID`, tests the button as `tool-ID`. */
   readonly id: string;
-  /** What stands in lists and menus. */
+  /** The text shown in lists and menus. */
   readonly label: string | ((scope: Scope) => string);
   readonly group: CommandGroup;
   readonly icon?: string;
-  /** Key chords such as `Mod+Shift+Z` (Mod: Ctrl, on a Mac also Cmd); each may stand once. */
+  /** Unique key chords such as `Mod+Shift+Z`. Mod is Ctrl, or Cmd on a Mac. */
   readonly keys?: readonly string[];
-  /** The key of the browser's own event that does the same (copy, paste): shown, not listened to. */
+  /** A shortcut that the browser handles (copy, paste). It is only displayed. */
   readonly nativeKey?: string;
   /** Context menus that offer the command; `toolbar` is the More menu. */
   readonly menus?: readonly (MenuPlace | 'toolbar')[];
   /** Id of the submenu that holds it, in the menus that have that submenu. */
   readonly submenu?: string;
   readonly button?: ButtonSpec;
-  /** The command changes what stands on the tab: it is not enabled while the tab is locked. */
+  /** The command edits the tab, so it is disabled while the tab is locked. */
   readonly edits?: true;
-  /** Absent: always. What is not offered is in no menu, list or toolbar. */
+  /** Whether the command appears in menus, lists and toolbars. Defaults to true. */
   readonly offered?: (scope: Scope) => boolean;
-  /** Absent: always. What is not enabled is shown grey. */
+  /** Whether the command is enabled or grayed out. Defaults to true. */
   readonly enabled?: (scope: Scope) => boolean;
-  /** Present: the command is a switch. */
+  /** Makes the command a toggle, and returns its state. */
   readonly toggled?: (scope: Scope) => boolean;
   readonly run: (scope: Scope) => void;
 }
@@ -89,18 +89,17 @@ const SHOWN_KEYS: readonly (readonly [string, string])[] = [
   ['PageDown', 'PgDn']
 ];
 
-/** `Mod+Shift+Z` as a person reads it. */
+/** Formats a command's shortcut for display. */
 export function keyText(command: EditorCommand): string {
   const chord = command.keys?.[0] ?? command.nativeKey ?? '';
   return SHOWN_KEYS.reduce((text, [key, shown]) => text.replace(key, shown), chord);
 }
 
-/** Something is selected: nodes. */
 export function hasNodes({ graph }: Scope): boolean {
   return graph.selected.size > 0;
 }
 
-/** Something is selected: nodes or wires. */
+/** Whether any nodes or wires are selected. */
 export function hasSelection({ graph }: Scope): boolean {
   return graph.selected.size > 0 || graph.selectedWires.length > 0;
 }

@@ -1,4 +1,4 @@
-/** Commands that run parts of a flow, hold messages, and record. */
+/** Commands for partial runs, pins, breakpoints, recordings and test cases. */
 
 import type { DebugPlace } from '../../model/debugger.js';
 import { samePlace } from '../../model/debugger.js';
@@ -37,7 +37,7 @@ function partCommand(
   };
 }
 
-/** Where a breakpoint would be: on the wires that are selected, else before the nodes. */
+/** The breakpoint locations: the selected wires, or else the inputs of the selected nodes. */
 function places({ graph, snapshot }: Scope): DebugPlace[] {
   if (graph.selectedWires.length > 0) {
     return graph.selectedWires.map(({ source, port, target }) => ({ node: target, source, port }));
@@ -67,7 +67,7 @@ const isRecorded = ({ live }: Scope): boolean => {
   return !running && steps > 0;
 };
 
-/** Goes through a recording; the canvas shows the step. */
+/** Creates a command that moves to another step of the recording. */
 function stepCommand(
   id: string,
   label: string,

@@ -1,4 +1,4 @@
-/** Commands that change the flow: undo, copies, removal, arrangement. */
+/** Basic editing commands: undo, redo, add, duplicate and delete. */
 
 import { hasNodes, hasSelection, type EditorCommand } from './command.js';
 

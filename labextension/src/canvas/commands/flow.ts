@@ -1,4 +1,4 @@
-/** Commands for the whole flow: import, export, find and replace. */
+/** The commands that import and export a flow. */
 
 import type { EditorCommand } from './command.js';
 

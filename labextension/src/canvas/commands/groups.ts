@@ -1,4 +1,4 @@
-/** Commands of groups: make, dissolve, fill, empty, merge. */
+/** Commands that create, ungroup and merge groups, and change their members. */
 
 import { textOf, type Entry } from '../../model/entry.js';
 import {
@@ -17,7 +17,7 @@ function selectedGroups({ graph, snapshot }: Scope): Entry[] {
   return [...graph.selected].flatMap(id => snapshot.byId.get(id) ?? []).filter(isGroup);
 }
 
-/** What is selected and stands in the document (ports of a subflow cannot be grouped). */
+/** The selected IDs, except for subflow ports, which cannot be grouped. */
 function groupable({ graph, snapshot }: Scope): Set<string> {
   return new Set([...graph.selected].filter(id => snapshot.byId.has(id)));
 }

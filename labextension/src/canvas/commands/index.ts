@@ -1,4 +1,4 @@
-/** All commands of the editor. A new one joins the table of its subject, or of its feature. */
+/** The table of all editor commands, with lookups by ID, shortcut and menu. */
 
 import type { EditorCommand, Scope } from './command.js';
 import type { MenuPlace } from '../ui.js';
@@ -39,7 +39,7 @@ export const COMMANDS: EditorCommand[] = [
   ...PANELS.map(panelCommand)
 ];
 
-/** The command of an id that stands in this code. */
+/** Returns the command with this ID, or throws if there is none. */
 export function commandOf(id: string): EditorCommand {
   const command = COMMANDS.find(each => each.id === id);
   if (!command)
@@ -54,7 +54,7 @@ export function commandOfKey(chord: string): EditorCommand | undefined {
   return COMMANDS.find(({ keys }) => keys?.includes(chord));
 }
 
-/** What the context menu of a place offers. */
+/** The sections of a context menu. */
 export function menuOf(place: MenuPlace, scope: Scope): MenuSection[] {
   return sectionsOf(COMMANDS, place, scope);
 }

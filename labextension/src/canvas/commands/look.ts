@@ -1,4 +1,4 @@
-/** Commands that change how nodes look, and the menu by key. */
+/** Commands that edit, disable and restyle the selected nodes, and open the context menu. */
 
 import { parsePort } from '../../model/ports.js';
 import { isGroup } from '../../model/groups.js';
@@ -13,7 +13,7 @@ function boxed({ graph }: Scope): Entry[] {
     .map(node => node.data.entry);
 }
 
-/** What the menu by key is about, and where on the screen that is. */
+/** The target of a context menu opened from the keyboard. */
 function placeOfMenu({ graph, snapshot }: Scope): { place: MenuPlace; target: string } {
   const [id] = graph.selected;
   if (id !== undefined) {

@@ -1,4 +1,4 @@
-/** What a context menu offers: rows that stand at once, and submenus by what people look for. */
+/** Organizes commands into the sections and submenus of a context menu. */
 
 import { GROUPS, isOffered, type CommandGroup, type EditorCommand, type Scope } from './command.js';
 import type { MenuPlace } from '../ui.js';
@@ -11,16 +11,16 @@ export interface Submenu {
   readonly commands: readonly EditorCommand[];
 }
 
-/** Rows between two lines. */
+/** The rows between two separators. */
 export type MenuSection = readonly (EditorCommand | Submenu)[];
 
-/** A submenu takes commands by their id, and what no other one names by their group. */
+/** A submenu claims commands by ID, and otherwise unclaimed ones by group. */
 export interface Folding extends Omit<Submenu, 'commands'> {
   readonly ids?: readonly string[];
   readonly groups?: readonly CommandGroup[];
 }
 
-/** Menus that would be too long to be read; what is taken by no submenu stands at the first level. */
+/** The submenus of long menus. Unclaimed commands stay at the top level. */
 export const FOLDED: Partial<Record<MenuPlace, Folding[]>> = {
   node: [
     { id: 'for-run', label: 'Run and debug', icon: 'run', groups: ['Run', 'Debug'] },

@@ -1,4 +1,4 @@
-/** Commands that move the focus from one part of the editor to the next, as F6 does in programs. */
+/** Commands that move the focus between the areas of the editor (F6). */
 
 import type { EditorCommand, Scope } from './command.js';
 import { focusedElement } from '../shadowDom.js';

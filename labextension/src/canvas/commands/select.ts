@@ -1,4 +1,4 @@
-/** Commands that choose what is selected. */
+/** Commands that change the selection or zoom to it. */
 
 import { connected, ofSameType, type Direction } from '../../model/selecting.js';
 import { hasNodes, type EditorCommand, type Scope } from './command.js';

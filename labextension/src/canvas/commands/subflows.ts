@@ -1,4 +1,4 @@
-/** Commands of subflows: make, open, leave, ports, dissolve, delete. */
+/** Commands that create, open, close, inline and delete subflows, and add their ports. */
 
 import type { Origins } from '../../model/copying.js';
 import { labelOf, newId, type Entry } from '../../model/entry.js';
@@ -15,14 +15,14 @@ import { copySecrets } from '../copiedSecrets.js';
 import { sizing } from '../drawn.js';
 import { hasNodes, type EditorCommand, type Scope } from './command.js';
 
-/** The instance that is selected, alone. */
+/** The selected subflow instance, if nothing else is selected. */
 function selectedInstance({ graph, snapshot }: Scope): Entry | undefined {
   const [id] = graph.selected;
   const entry = graph.selected.size === 1 ? snapshot.byId.get(id ?? '') : undefined;
   return entry && snapshot.byId.has(definitionOf(entry)) ? entry : undefined;
 }
 
-/** The subflow whose inside is shown. */
+/** The subflow that is open. */
 function shownSubflow({ snapshot, ui }: Scope): Entry | undefined {
   const entry = snapshot.byId.get(ui.tab);
   return entry && isSubflow(entry) ? entry : undefined;

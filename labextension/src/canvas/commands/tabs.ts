@@ -1,4 +1,4 @@
-/** Commands of tabs: the one that is shown, or that whose menu is open. */
+/** Commands that add, switch, reorder, hide, disable and delete tabs. */
 
 import { isTab, labelOf, tabOf, type Entry } from '../../model/entry.js';
 import { addTab, removeTab } from '../../model/commands.js';
@@ -50,7 +50,7 @@ export function deleteTab(scope: Scope, tab: string): void {
     }
   };
   live.say('info', `Deleted “${labelOf(entry)}” and ${nodes}.`, offer);
-  // after another edit it would take back that one
+  // after another edit, Undo would revert that edit instead
   const stop = store.subscribe(() => {
     stop();
     if (live.notice()?.offer === offer) live.dismiss();

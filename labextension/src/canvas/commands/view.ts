@@ -1,4 +1,4 @@
-/** Commands that change what is seen, not the flow. */
+/** Commands for the view: zoom, palette, minimap, grid and search. */
 
 import type { EditorCommand } from './command.js';
 

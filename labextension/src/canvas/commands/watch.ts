@@ -1,10 +1,10 @@
-/** Commands that show what a run does. */
+/** Commands for monitoring a run: problems, metrics and debug messages. */
 
 import { causesOf, type Cause } from '../../model/problems.js';
 import type { EditorCommand, Scope } from './command.js';
 import { hasNodes } from './command.js';
 
-/** What keeps a flow, or a part of it, from running. */
+/** The errors that prevent all or part of the flow from running. */
 const errorsOf = ({ live }: Scope): Cause[] =>
   causesOf(live.state().problems).filter(({ severity }) => severity === 'error');
 

@@ -1,4 +1,4 @@
-/** Commands of wires: healing, junctions, links; and the tools of the mouse. */
+/** Commands for wires, junctions and links, and for the pointer tools. */
 
 import { addJunctions, detachNodes, linkedWith, type Cut } from '../../model/healing.js';
 import type { Point } from '../../model/geometry.js';
@@ -25,7 +25,7 @@ const TOOLS: readonly (readonly [Tool, string, string, string])[] = [
   ['slice', 'Mouse: cut wires', 'cut', 'X']
 ];
 
-/** What a wire can be led from: the one selected node, or the one selected wire. */
+/** The starting point for keyboard wiring: the single selected node or wire. */
 function wiringOf({ graph }: Scope): Wiring | null {
   const [wire, ...wires] = graph.selectedWires;
   if (wire) return wires.length === 0 ? { wire } : null;

@@ -235,7 +235,7 @@ function usePortLabel(entry: Entry, side: 'in' | 'out'): (port: DataPort) => str
 function Picture(props: {
   readonly question: string;
   readonly args: JsonObject;
-  /** Shows what the node displays from now on, too. */
+  /** Also shows the node's later displays. */
   readonly isLive?: boolean;
 }): JSX.Element {
   const { live } = useEditor();

@@ -237,7 +237,7 @@ function viewsOf(data: NodeData): View[] {
   return data.error_count > 0 ? [...views, 'errors'] : views;
 }
 
-/** The result of a node; for one that has none, what it was given. */
+/** The initial view: a node's output, or its input if it has no output. */
 function firstView(data: NodeData): View {
   const hasResult = data.has_display || totalOf(data.outputs) > 0;
   const hasFailed = (data.errors.at(-1)?.time ?? -1) > newestOf(data.outputs);

@@ -1,4 +1,4 @@
-/** A table of any size: only the rows and columns in view are drawn and fetched. */
+/** A virtualized table that renders and fetches only the visible rows and columns. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
 import { counted, grouped, type TableColumn } from '../../model/nodeData.js';

@@ -7,7 +7,7 @@ import { reasonOf } from '../../model/reason.js';
 import { plainOf } from '../../model/value.js';
 import type { Scope } from '../commands/command.js';
 
-/** The last message into a node as JSON, to begin with when one is to be given; null: none. */
+/** A node's last input as JSON, to prefill a message. Null if there is none. */
 export async function lastInput(
   ask: (question: string, args: JsonObject) => Promise<Json>,
   node: string

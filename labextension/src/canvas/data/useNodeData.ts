@@ -1,4 +1,4 @@
-/** The data of a node, asked for again when the run has changed. */
+/** A hook that fetches a node's data and refreshes it when the run changes. */
 
 import { useEffect, useState } from 'react';
 import { isObject } from '../../model/entry.js';
@@ -6,7 +6,7 @@ import type { NodeData } from '../../model/nodeData.js';
 import { reasonOf } from '../../model/reason.js';
 import { useEditor } from '../context.js';
 
-/** A busy flow is asked at most once in this time. */
+/** The minimum time between requests. */
 const PAUSE_MS = 800;
 
 interface Answer {
@@ -15,7 +15,7 @@ interface Answer {
   readonly reason: string;
 }
 
-/** @param node An id in the run; with an empty one, nothing is asked. */
+/** @param node The node's ID in the run. If it is empty, nothing is fetched. */
 export function useNodeData(node: string): Answer {
   const { host, live } = useEditor();
   const [answer, setAnswer] = useState<Answer & { readonly node: string }>();

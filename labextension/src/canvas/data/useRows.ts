@@ -1,4 +1,4 @@
-/** The cells of a table that are in view, fetched in blocks. */
+/** A hook that fetches the visible cells of a table in blocks. */
 
 import { useEffect, useMemo, useReducer, useRef } from 'react';
 import type { JsonObject } from '../../model/entry.js';

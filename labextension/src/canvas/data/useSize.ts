@@ -1,4 +1,4 @@
-/** The inner size of an element, kept up to date. */
+/** A hook that tracks the inner size of an element. */
 
 import { useLayoutEffect, useState, type RefObject } from 'react';
 import type { Size } from '../../model/geometry.js';

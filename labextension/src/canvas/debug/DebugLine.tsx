@@ -1,4 +1,4 @@
-/** One debug message or log line: when, from which node, and the value as a tree. */
+/** Renders one debug message or log line with its time, node and value tree. */
 
 import { memo, useState, type JSX } from 'react';
 import { nodeLabel } from '../../model/labels.js';

@@ -1,4 +1,4 @@
-/** Debug messages and log lines of the run, newest last; a click on a name shows the node. */
+/** The Messages panel: the run's debug messages and log lines, with filters and pinned values. */
 
 import { useMemo, type JSX } from 'react';
 import { nodeLabel } from '../../model/labels.js';
@@ -138,7 +138,7 @@ function countAfter(events: readonly NumberedEvent[], number: number): number {
   return events.reduce((sum, event) => sum + (event.number > number ? 1 : 0), 0);
 }
 
-/** Values that a person keeps in sight, above the messages. */
+/** The pinned values, shown above the messages. */
 function PinnedValues(): JSX.Element | null {
   const { live } = useEditor();
   const pins = useLive(live, view => view.pinned(), 'pins');

@@ -1,4 +1,4 @@
-/** A long list of rows of any height: only what is in sight is drawn; sticks to its end. */
+/** A virtualized list with variable row heights that can follow its end. */
 
 import {
   useCallback,
@@ -12,16 +12,16 @@ import {
   type ReactNode
 } from 'react';
 
-/** Rows that are drawn above and below what is in sight, in pixels. */
+/** The overscan above and below the visible area, in pixels. */
 const MARGIN = 400;
 
 /** Height of a row that was never drawn. */
 const ESTIMATE = 52;
 
-/** Height of the list where nothing is measured. */
+/** The assumed height of the list before it is measured. */
 const UNKNOWN = 600;
 
-/** Closer to the end than this the list follows what comes. */
+/** Within this distance of the end, the list follows new rows. */
 const NEAR_END = 24;
 
 export interface VirtualListProps {
@@ -30,13 +30,13 @@ export interface VirtualListProps {
   readonly label: string;
   readonly testId: string;
   readonly role?: 'log' | 'group' | 'tree';
-  /** What else stands at the element of the list: keys, the active row. */
+  /** Extra attributes for the list element, such as key handlers. */
   readonly attributes?: HTMLAttributes<HTMLDivElement>;
   /** Height of a row that was never drawn, where it is known. */
   readonly rowHeight?: number;
-  /** Follow the end while it is in sight. */
+  /** Follows new rows while the end is visible. */
   readonly follow?: boolean;
-  /** Row that is to be in sight. */
+  /** The row to scroll into view. */
   readonly reveal?: number | undefined;
   readonly children?: ReactNode;
 }
@@ -72,7 +72,7 @@ export function VirtualList(props: VirtualListProps): JSX.Element {
     const list = box.current;
     if (list && following.current) list.scrollTop = list.scrollHeight;
     look();
-  }, [keys, measures, look]); // not after a mere scroll: what it draws must not scroll again
+  }, [keys, measures, look]); // not on scroll, which would scroll again
   useEffect(() => {
     const list = box.current;
     const top = reveal === undefined ? undefined : offsets[reveal];
@@ -112,7 +112,7 @@ export function VirtualList(props: VirtualListProps): JSX.Element {
   );
 }
 
-/** Where each row begins, and after the last where the list ends. */
+/** The top offset of each row, followed by the total height. */
 function offsetsOf(
   keys: readonly number[],
   heights: ReadonlyMap<number, number>,
@@ -140,7 +140,7 @@ function findRow(offsets: Float64Array, y: number): number {
   return low;
 }
 
-/** Gives a callback ref per row; hears of each row's height as it changes. */
+/** Returns a callback ref for each row, and reports changes in row height. */
 function useRowSizes(
   onSize: (key: number, height: number) => void
 ): (key: number) => (element: HTMLElement | null) => void {

@@ -1,4 +1,4 @@
-/** Which events the debug panel shows. */
+/** Filters the debug panel's events by text, node and level. */
 
 import { tabOf, type Entry } from '../../model/entry.js';
 import type { RunEvent } from '../../model/frames.js';
@@ -23,7 +23,7 @@ export interface DebugFilter {
 
 export const NO_FILTER: DebugFilter = { text: '', nodes: 'all', hidden: [] };
 
-/** What the filter looks at besides the events. */
+/** The editor state that the filter depends on. */
 export interface FilterScope {
   readonly selected: ReadonlySet<string>;
   readonly tab: string;
@@ -52,8 +52,8 @@ export function filterEvents(
 }
 
 /**
- * The filter after a click on the canvas: the messages of the node, when it has any; all of them
- * after a click beside (no node). What a person chose in the list of the panel stays.
+ * The filter after a click on the canvas: the clicked node if it has messages, or else all nodes. A
+ * choice of tab or selection in the panel is preserved.
  */
 export function filterOfClick(
   filter: DebugFilter,
@@ -77,7 +77,7 @@ function nodesMeant(nodes: string, scope: FilterScope): ((id: string) => boolean
   return scope.byId.has(nodes) ? id => id === nodes : null; // a deleted node hides no others
 }
 
-/** Searching the same events again and again must not write them out each time. */
+/** Caches the search text of each event. */
 const texts = new WeakMap<RunEvent, string>();
 
 function textOf(event: RunEvent, scope: FilterScope): string {

@@ -1,4 +1,4 @@
-/** A dialog over the editor: Escape and a click beside it close it, Tab stays inside. */
+/** A modal dialog that traps the focus and closes on Escape or a click outside. */
 
 import { useEffect, useRef, type JSX, type KeyboardEvent, type ReactNode } from 'react';
 import { Icon } from '../icons.js';

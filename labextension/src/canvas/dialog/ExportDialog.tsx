@@ -1,4 +1,4 @@
-/** Gives a flow out: JSON, snippet, Python, SVG or PNG; of the selection, the tab or all. */
+/** The dialog that exports a selection, tab or flow as JSON, a snippet, Python, SVG or PNG. */
 
 import { useEffect, useState, type JSX } from 'react';
 import { exportText, partOf, type Part } from '../../model/exporting.js';
@@ -181,9 +181,9 @@ export function ExportDialog(): JSX.Element {
   );
 }
 
-// Files for the person: a download, and pictures drawn from SVG.
+// Download and PNG conversion helpers.
 
-/** Pixels of a picture per pixel of the drawing: sharp on a screen of today, and in print. */
+/** The PNG scale factor, for high-density screens and print. */
 const SHARPNESS = 2;
 
 function download(name: string, data: Blob): void {

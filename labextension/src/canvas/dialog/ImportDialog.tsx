@@ -1,4 +1,4 @@
-/** Takes a flow in: pasted, dropped or from a file; shows what comes before it comes. */
+/** The dialog that previews and imports a pasted, dropped or uploaded flow. */
 
 import { useEffect, useMemo, useState, type JSX } from 'react';
 import type * as Rest from '../../generated/rest.js';
@@ -23,7 +23,7 @@ import type { Scope } from '../commands/command.js';
 
 type Read = { readonly entries: readonly Entry[] } | { readonly problem: string };
 
-/** What an import reaches, and the sandbox node that applies the `imported` policy to it. */
+/** The request for an import's resource access and the `imported` policy's sandbox node. */
 const REACH = 'editor.reach';
 
 const CHOICES: readonly (readonly [Choice, string])[] = [
@@ -302,7 +302,7 @@ function withoutCredentials(entry: Entry): Entry {
   ) as Entry;
 }
 
-// Carries out an import: one step of undo; secrets go to the kernel or server.
+// Applies an import as one undo step, and sends its secrets to the kernel or server.
 
 function takeIn(
   scope: Scope,

@@ -1,4 +1,4 @@
-/** What a flow reaches, the sandbox switch, and what the sandbox would refuse. */
+/** Shows the resources that a flow accesses, the sandbox switch and the accesses it would deny. */
 
 import type { JSX } from 'react';
 import type * as Rest from '../../generated/rest.js';
@@ -6,7 +6,7 @@ import { accessLines, reachLines, type Line, type Refusal } from '../../model/re
 import { CheckRow } from '../form/rows.js';
 
 interface Props {
-  /** Null while it is being worked out. */
+  /** Null while loading. */
   readonly reach: Rest.Reach | null;
   /** Why it is unknown, or why the last change was refused. */
   readonly problem: string;

@@ -1,4 +1,4 @@
-/** Files that are dropped on the stage become the nodes that open them. */
+/** Turns files dropped on the stage into the nodes that open them. */
 
 import { useReactFlow } from '@xyflow/react';
 import { useEffect, type RefObject } from 'react';
@@ -15,7 +15,7 @@ const CONTENTS_MIME = 'application/x-jupyter-icontents';
 /** A larger file that no node type opens is not read as a flow. */
 const MAX_IMPORT_BYTES = 50_000_000;
 
-/** What is used of Lumino's drag events; the canvas also runs without Lumino. */
+/** The subset of Lumino's drag event that is used. The canvas also runs without Lumino. */
 interface LuminoDrag extends MouseEvent {
   readonly mimeData: { getData(type: string): unknown };
   readonly proposedAction: string;

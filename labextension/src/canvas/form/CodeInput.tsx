@@ -1,4 +1,4 @@
-/** Code of a node: with what is wrong with it, and completion of what was seen at run time. */
+/** A node's code field, with diagnostics and completion from messages seen at run time. */
 
 import { useMemo, type JSX } from 'react';
 import { completionsAt } from '../../model/completion.js';
@@ -12,10 +12,10 @@ import { messagesSeen, useArrived } from './seen.js';
 
 export interface CodeInputProps extends InputProps {
   readonly language: string;
-  /** Name of the field in the entry: problems of the node that name it stand at their line. */
+  /** The field's name in the entry, used to match the node's problems. */
   readonly field: string;
   readonly entry: Entry;
-  /** Completes as in this language beside the own one: `mustache`. */
+  /** Overrides the language used for completion, such as `mustache`. */
   readonly complete?: string;
 }
 
@@ -38,7 +38,7 @@ export function CodeInput(props: CodeInputProps): JSX.Element {
   );
 }
 
-/** What is wrong with a field, at the line that the text names, else at the first. */
+/** A field's problems, each at the line that its text names or else at line 1. */
 function problemsIn(notes: readonly ProblemNote[], field: string): CodeProblem[] {
   return notes
     .filter(note => note.field === field)

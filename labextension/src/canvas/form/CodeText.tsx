@@ -1,4 +1,4 @@
-/** A text in the code editor of the extras; in a text area until it has come, and where it cannot. */
+/** A code editor that falls back to a text area while the extras are loading or unavailable. */
 
 import { useEffect, useRef, useState, type JSX, type KeyboardEvent } from 'react';
 import { flushSync } from 'react-dom';

@@ -1,4 +1,4 @@
-/** A config node, chosen among those of its type, edited or made in place. */
+/** A dropdown that selects, edits or creates a config node of one type. */
 
 import type { JSX } from 'react';
 import { configLabel, configsOf } from '../../model/configs.js';

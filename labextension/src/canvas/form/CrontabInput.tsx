@@ -1,4 +1,4 @@
-/** Times of the calendar as a crontab, with samples. */
+/** An input for a cron expression, with examples. */
 
 import type { JSX } from 'react';
 
@@ -10,7 +10,7 @@ const SAMPLES = [
   ['0 0 1 * *', 'first day of the month']
 ] as const;
 
-/** What a new crontab begins with. */
+/** The default cron expression. */
 export const EVERY_MORNING = SAMPLES[0][0];
 
 export function CrontabInput(props: {

@@ -1,4 +1,4 @@
-/** Environment values as rows of name, type and value. */
+/** An editor for environment variables, as rows of name, type and value. */
 
 import type { JSX } from 'react';
 import { isObject, textOf, type JsonObject } from '../../model/entry.js';

@@ -1,4 +1,4 @@
-/** The fields of a form or of one row of a list, each with its label, hint and finding. */
+/** Renders the fields of a form or list row, each with its label, hint and error. */
 
 import {
   useContext,
@@ -34,7 +34,7 @@ export interface FieldsProps {
   readonly fields: readonly Field[];
   readonly values: Draft;
   readonly findings: Findings;
-  /** Path of the surroundings, with a dot at the end; empty at the top. */
+  /** The path prefix, ending in a dot. Empty at the top level. */
   readonly path: string;
   readonly onChange: (change: Draft) => void;
 }
@@ -67,7 +67,7 @@ export function Fields(props: FieldsProps): JSX.Element {
   );
 }
 
-/** A field that a person has set, or must look at: its section begins open. */
+/** Whether a field is set or invalid, in which case its section starts open. */
 function isTouched(field: Field, { values, findings, path }: FieldsProps): boolean {
   const value = values[field.key];
   return (
@@ -80,7 +80,7 @@ function FieldRow(props: FieldsProps & { field: Field }): JSX.Element {
   const { field, path, findings } = props;
   const id = useId();
   const { problem } = useContext(FieldHintsContext);
-  // what the table says of a field keeps nobody from saving: tomorrow's table may differ
+  // a table hint does not block saving, because the table may change
   const finding =
     findings.get(path + field.key) ?? (problem?.field === path + field.key ? problem.text : '');
   const note = `${id}-note`;
@@ -235,7 +235,7 @@ function Control(props: ControlProps): JSX.Element {
   }
 }
 
-/** The choice that leaves it to a guess says what was guessed. */
+/** Adds the detected value to the label of the automatic choice. */
 function withGuess(choices: readonly Choice[], guess: string | undefined): readonly Choice[] {
   if (!guess) return choices;
   const label = `Detected: ${choices.find(({ value }) => value === guess)?.label ?? guess}`;
@@ -252,13 +252,13 @@ function languageOf(language: string, values: Draft, fields: readonly Field[]): 
   return typeof value === 'string' ? value : '';
 }
 
-// A list of rules: rows to add, remove and move by mouse or keys, each a small form.
+// A list field: rows of subforms that can be added, removed and reordered.
 
 interface ListInputProps extends InputProps {
   readonly field: Field & { kind: 'list' };
   readonly path: string;
   readonly findings: Findings;
-  /** The fields of the node itself, which a row may take for its own. */
+  /** The node's own values, which a row may edit as its own. */
   readonly outer: Draft;
   readonly onOuter: (change: Draft) => void;
 }
@@ -390,7 +390,7 @@ type RowProps = ListInputProps & {
   readonly onRow: (row: Json) => void;
 };
 
-/** The fields of one row; those that it has not itself may be fields of the node. */
+/** Renders one row. Fields that the row lacks may be stored on the node. */
 function RowFields({ field, row, path, findings, outer, onRow, onOuter }: RowProps): JSX.Element {
   const key = textOf(row[field.fields[0]?.key ?? '']);
   const shared = Object.entries(field.rows[key] ?? {}).filter(([own]) => (row[own] ?? '') === '');

@@ -1,4 +1,4 @@
-/** The form of what is edited, and forms that open on top of it. */
+/** The stack of open forms: the edited node's form, and nested ones such as config nodes. */
 
 import { useEffect, useMemo, useState, type JSX } from 'react';
 import { configLabel } from '../../model/configs.js';
@@ -10,7 +10,7 @@ import { NodeForm } from './NodeForm.js';
 
 interface Layer {
   readonly entry: Entry;
-  /** The entry is not in the flow before the form is done. */
+  /** The entry is new, and is added to the flow when the form is submitted. */
   readonly fresh: boolean;
   readonly onDone: (id: string) => void;
 }

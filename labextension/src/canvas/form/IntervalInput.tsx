@@ -1,4 +1,4 @@
-/** A span of seconds, typed in the unit that fits. */
+/** An input for a duration in seconds, with a unit selector. */
 
 import { useState, type JSX } from 'react';
 

@@ -1,4 +1,4 @@
-/** A value that has no form of its own, as JSON text. */
+/** A JSON text area for values that have no dedicated control. */
 
 import { useState, type JSX } from 'react';
 import type { Json } from '../../model/entry.js';
@@ -23,7 +23,7 @@ export function JsonInput({ id, value, describedBy, testId, onChange }: InputPro
   );
 }
 
-/** The value of a JSON text; a text that is no JSON stays a text, which the form refuses. */
+/** Parses JSON. Invalid text stays a string, which validation rejects. */
 function parsed(text: string): Json {
   try {
     return JSON.parse(text) as Json;

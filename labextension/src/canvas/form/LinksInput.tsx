@@ -1,4 +1,4 @@
-/** Link nodes on any tab. */
+/** An input that selects link nodes from any tab. */
 
 import type { JSX } from 'react';
 import { labelOf, tabOf } from '../../model/entry.js';

@@ -1,11 +1,11 @@
-/** Nodes to choose by check boxes (one: by a list), found by typing. */
+/** A filterable list of nodes with checkboxes or radio buttons. */
 
 import { useState, type JSX } from 'react';
 import type { Entry } from '../../model/entry.js';
 import { nodeLabel } from '../../model/labels.js';
 import { useEditor } from '../context.js';
 
-/** A list this long is seen at once. */
+/** Longer lists get a filter input. */
 const SHORT = 8;
 
 export function NodeChecks(props: {
@@ -15,9 +15,9 @@ export function NodeChecks(props: {
   readonly others: readonly Entry[];
   readonly chosen: readonly string[];
   readonly single?: boolean;
-  /** What stands beside the name. */
+  /** The text shown beside the name. */
   readonly detailOf: (entry: Entry) => string;
-  /** What is said when there is nothing to choose. */
+  /** The message for an empty list. */
   readonly none: string;
   readonly onChange: (chosen: string[]) => void;
 }): JSX.Element {

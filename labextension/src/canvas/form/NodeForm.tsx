@@ -1,4 +1,4 @@
-/** The form of one entry: edits a draft; Done writes what changed as one step of undo. */
+/** The settings form of one entry. It edits a draft, and Done applies it as one undo step. */
 
 import { useEffect, useMemo, useRef, useState, type JSX, type ReactNode } from 'react';
 import { sameJson, tabOf, type Entry, type Json } from '../../model/entry.js';
@@ -18,10 +18,10 @@ const NEXT_NODE_DISTANCE = 140;
 
 interface NodeFormProps {
   readonly entry: Entry;
-  /** The entry joins the flow with Done. */
+  /** The entry is new, and Done adds it to the flow. */
   readonly fresh: boolean;
   readonly hidden: boolean;
-  /** The form was opened from another one, which stands below it. */
+  /** The form is nested in another one. */
   readonly onTop: boolean;
   readonly onClose: () => void;
   readonly onDone: () => void;
@@ -41,7 +41,7 @@ export function NodeForm(props: NodeFormProps): ReactNode {
   const parts = partsOf(entry, palette, store.getSnapshot());
   const findings = parts.flatMap(item => [...item.check(values)]);
   const known = useLive(live, view => view.problemsOf(entry.id));
-  // a field says itself what is wrong with it
+  // a field shows its own error
   const problems = causesOf(known).filter(
     ({ places }) => !findings.some(([path]) => path === places[0]?.field)
   );
@@ -129,10 +129,10 @@ export function NodeForm(props: NodeFormProps): ReactNode {
   };
   const endsRow = tabOf(entry) === ui.tab && sameJson(entry['wires'], [[]]);
   useOpenForm(store, secrets.size > 0, () => {
-    // a form that is only looked at keeps nothing from running
+    // an unchanged form does not block a run
     const isTouched = Object.entries(changes).some(([key, value]) => !sameJson(entry[key], value));
     if (!fresh && !isTouched && secrets.size === 0) return '';
-    return props.onTop ? done() : finish(); // below nothing else it stays open, to go on with
+    return props.onTop ? done() : finish(); // the bottom form stays open
   });
   const provide = (inner: ReactNode): ReactNode =>
     SLOTS.formProviders.reduce(
@@ -299,7 +299,7 @@ function enabledAs(entry: Entry, enabled: boolean): Draft {
   return entry.type === 'tab' ? { disabled: !enabled } : { d: enabled ? undefined : true };
 }
 
-/** The names of the secrets that are set once those that were typed are kept. */
+/** The names of the secrets that will be set after the typed ones are saved. */
 function namesAfter(entry: Entry, typed: ReadonlyMap<string, string>): string[] {
   const names = new Set(secretsSet(entry));
   for (const [name, text] of typed) {

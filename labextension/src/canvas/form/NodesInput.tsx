@@ -1,4 +1,4 @@
-/** Nodes of the same tab; null means all of them. */
+/** An input that selects nodes on the same tab. Null means all of them. */
 
 import type { JSX } from 'react';
 import { isPlaced, tabOf, type Entry } from '../../model/entry.js';

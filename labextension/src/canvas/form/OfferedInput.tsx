@@ -1,4 +1,4 @@
-/** A text that is typed, or chosen from what the service behind the node offers. */
+/** A text input with options that are fetched from the node's service. */
 
 import { useRef, useState, type JSX } from 'react';
 import { typedText, type Json } from '../../model/entry.js';
@@ -9,17 +9,17 @@ import { useChoices } from './useChoices.js';
 
 interface OfferedProps extends InputProps {
   readonly field: string;
-  /** The form as it is now: an address that was just typed counts. */
+  /** The current draft, so that an unsaved address is used. */
   readonly draft: Readonly<Record<string, Json | undefined>>;
 }
 
-/** The service is asked only by the button: to open a form reaches nobody. */
+/** Contacts the service only when the button is clicked, never when the form opens. */
 export function OfferedInput(props: OfferedProps): JSX.Element {
   const { id, value, field, draft, title, describedBy, testId, onChange } = props;
   const askChoices = useChoices();
   const [choices, setChoices] = useState<readonly string[]>([]);
   const [note, setNote] = useState('');
-  const latest = useRef(0); // a wrong address fails long after the corrected one has answered
+  const latest = useRef(0); // ignores a late failure of an earlier request
   const ask = async (): Promise<void> => {
     const number = ++latest.current;
     setChoices([]);

@@ -1,4 +1,4 @@
-/** Small lists: an object of texts as rows of name and value, and a list of texts. */
+/** Inputs for a list of name-value pairs and for a list of strings. */
 
 import type { JSX } from 'react';
 import { isObject, typedText, type Json } from '../../model/entry.js';
@@ -6,7 +6,7 @@ import { Icon } from '../icons.js';
 import type { InputProps } from './inputs.js';
 
 interface PairsProps extends InputProps {
-  /** Pairs that are offered: names, and the values that a name has elsewhere. */
+  /** Suggested names and values. */
   readonly known?: readonly (readonly [string, string])[];
 }
 
@@ -70,7 +70,7 @@ interface RowsProps {
   readonly testId: string;
   readonly rows: readonly (readonly string[])[];
   readonly labels: readonly string[];
-  /** What is offered while a part of a row is typed. */
+  /** Returns the suggestions for one cell. */
   readonly offers?: (index: number, part: number) => readonly string[];
   readonly onRow: (index: number, row: readonly string[]) => void;
   readonly onRemove: (index: number) => void;

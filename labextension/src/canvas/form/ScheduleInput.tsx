@@ -1,4 +1,4 @@
-/** When a node begins by itself: never, in an interval, or at specific times (crontab). */
+/** An input for a node's schedule: none, an interval or a cron expression. */
 
 import type { JSX } from 'react';
 import { typedText, type Json } from '../../model/entry.js';

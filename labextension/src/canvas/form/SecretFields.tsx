@@ -1,4 +1,4 @@
-/** The credentials of a node type: secrets that leave the browser only towards the server. */
+/** The credential fields of a node's form. Their values are sent only to the kernel or server. */
 
 import { useId, type JSX } from 'react';
 import { textOf } from '../../model/entry.js';
@@ -6,7 +6,7 @@ import { withoutPrefix, type NodeType } from '../../model/palette.js';
 import type { Draft } from './form.js';
 import { SecretInput } from './SecretInput.js';
 
-/** What a person reads for the names that Node-RED's nodes use. */
+/** Labels for the credential names that Node-RED's nodes use. */
 const LABELS: Readonly<Record<string, string>> = {
   user: 'Username',
   username: 'Username',
@@ -70,7 +70,7 @@ function SecretRow({
   );
 }
 
-/** HTTP requests, SQL, TLS and table files ask for what the kind that was chosen needs. */
+/** Whether a credential applies, given the node's authentication type or provider. */
 function isAsked(type: string, name: string, values: Draft): boolean {
   if (type === 'tls-config') {
     const kind = values['certType'] ?? 'files';

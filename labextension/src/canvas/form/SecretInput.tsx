@@ -1,6 +1,6 @@
 /**
- * A secret: typed here, sent to the kernel or server with Done, and never shown again. The flow
- * itself holds only the mark that it is set.
+ * A write-only input for a secret. Done sends it to the kernel or server, and the flow stores only
+ * a marker that it is set.
  */
 
 import type { ChangeEvent, JSX } from 'react';

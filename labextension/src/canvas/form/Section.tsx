@@ -1,4 +1,4 @@
-/** A part of a form that can be folded. */
+/** A collapsible section of a form. */
 
 import { useState, type JSX, type ReactNode } from 'react';
 
@@ -6,7 +6,7 @@ export function Section(props: {
   readonly title: string;
   /** Whether it begins open. */
   readonly open: boolean;
-  /** Something inside is wrong: it is open until that is put right. */
+  /** A field inside is invalid, which keeps the section open. */
   readonly wrong?: boolean;
   readonly children: ReactNode;
 }): JSX.Element {

@@ -1,13 +1,13 @@
-/** A time whose sign says what happens: none at all, one wait, or again and again. */
+/** An input for a signed duration: zero for none, positive to wait once, negative to repeat. */
 
 import { useState, type JSX } from 'react';
 import { typedText, type Json } from '../../model/entry.js';
 import type { InputProps } from './inputs.js';
 
-/** What a person reads for zero, for more, and for less. */
+/** The labels for zero, positive and negative values. */
 export type SpanLabels = Readonly<Record<'zero' | 'more' | 'less', string>>;
 
-/** The length that a new wait begins with. */
+/** The default duration. */
 const FIRST = '250';
 
 export function SpanInput(props: InputProps & { readonly labels: SpanLabels }): JSX.Element {

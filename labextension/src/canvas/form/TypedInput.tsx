@@ -1,4 +1,4 @@
-/** A value with its type, as in Node-RED: `msg.` payload, number 5, JSONata … */
+/** An input for a value and its type (`msg.`, number, JSONata…), like Node-RED's TypedInput. */
 
 import { useId, useState, type JSX } from 'react';
 import { fieldsAt } from '../../model/completion.js';
@@ -243,7 +243,7 @@ function pathsOf(seen: readonly unknown[]): string[] {
   ]);
 }
 
-/** What a value becomes when its type changes, so that the form is not at once in error. */
+/** Converts a value when its type changes, so that the form stays valid. */
 function convert(value: Json, type: string): Json {
   const text = typedText(value);
   if (type === 'bool') return text === 'true' ? 'true' : 'false';

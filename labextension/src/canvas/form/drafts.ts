@@ -1,7 +1,7 @@
 /**
- * Edits of forms that were left by another way than Done or Cancel: a panel or another node was
- * opened, Escape was pressed, the page was closed. They are there again with the form, and a notice
- * leads back to it. Secrets stay in the page, which asks before it closes.
+ * Preserves unapplied edits when a form is left without Done or Cancel, such as by opening another
+ * node or closing the page. Reopening the form restores them, and a notice links to it. Secrets
+ * stay in memory only, so the page prompts before it closes.
  */
 
 import { useEffect, useRef } from 'react';
@@ -23,13 +23,13 @@ const NO_SECRETS: ReadonlyMap<string, string> = new Map();
 
 const left = new WeakMap<FlowStore, Map<string, Edits & { readonly offer: Offer }>>();
 
-/** What was left of an entry's form, or nothing. */
+/** The unapplied edits of an entry's form. */
 export function editsLeft({ store, host }: Parts, entry: Entry): Edits {
   const edits = left.get(store)?.get(entry.id);
   return edits ?? { changes: storedDraft(host.title, entry) ?? {}, secrets: NO_SECRETS };
 }
 
-/** Keeps the edits when the form or the page goes; returns what ends them, for Done and Cancel. */
+/** Preserves edits on unmount or page close. Returns a function that discards them. */
 export function useKeptEdits(entry: Entry, edits: Edits): () => void {
   const { store, live, actions, palette, host } = useEditor();
   const now = useRef({ entry, edits, ended: false });
@@ -67,7 +67,7 @@ export function useKeptEdits(entry: Entry, edits: Edits): () => void {
   };
 }
 
-/** Leads back to a form that was open when the page was closed. */
+/** Offers to reopen a form that had a draft when the page was closed. */
 export function useStoredDrafts(): void {
   const { store, live, actions, palette, waiting, host } = useEditor();
   const told = useRef(false);
@@ -84,7 +84,7 @@ export function useStoredDrafts(): void {
   }, [store, live, actions, palette, waiting, host]);
   useEffect(
     () => () => {
-      // the forms of this editor end after it
+      // this editor's forms unmount after it
       queueMicrotask(() => {
         for (const id of asking.get(store) ?? []) askBeforeClosing(store, id, false);
       });
@@ -114,7 +114,7 @@ function askBeforeClosing(store: FlowStore, id: string, isLost: boolean): void {
 }
 
 function ask(event: BeforeUnloadEvent): void {
-  event.preventDefault(); // the browser asks in its own words
+  event.preventDefault(); // the browser shows its own prompt
 }
 
 function changedFields(entry: Entry, changes: Draft): Draft {
@@ -127,14 +127,14 @@ function isChanged(entry: Entry, { changes, secrets }: Edits): boolean {
   return secrets.size > 0 || Object.keys(changedFields(entry, changes)).length > 0;
 }
 
-// What was typed into forms and not done, kept by this browser: it outlives the page. Never secrets.
+// Drafts in `localStorage`, which outlive the page. Secrets are never stored.
 
 const KEY = 'vgd.drafts';
 
-/** Older ones make room. */
+/** Older drafts are dropped. */
 const MOST = 20;
 
-/** A changed field: as it was and as it was typed; an absent value is a field that is not there. */
+/** A field's old and new value. An absent value means that the field is not set. */
 interface Field {
   readonly was?: Json;
   readonly is?: Json;
@@ -162,7 +162,7 @@ function write(drafts: readonly (readonly [string, Fields])[]): boolean {
 
 const keyOf = (flow: string, id: string): string => JSON.stringify([flow, id]);
 
-/** Stores the changed fields of an entry's form; none: forgets it. Tells whether that was possible. */
+/** Stores a form's changed fields, or removes its draft if there are none. False on failure. */
 function storeDraft(flow: string, entry: Entry, changes: Draft): boolean {
   const key = keyOf(flow, entry.id);
   const drafts = read();
@@ -175,7 +175,7 @@ function storeDraft(flow: string, entry: Entry, changes: Draft): boolean {
   return write([...others, [key, Object.fromEntries(fields) as Fields]]);
 }
 
-/** The entries of a flow into whose forms something was typed. */
+/** The IDs of a flow's entries that have a draft. */
 function storedIds(flow: string): string[] {
   return read().flatMap(([key]) => {
     const [of, id] = JSON.parse(key) as [string, string];
@@ -183,7 +183,7 @@ function storedIds(flow: string): string[] {
   });
 }
 
-/** What was typed into the form of an entry; null when nothing was, or the entry changed since. */
+/** An entry's stored draft. Null if there is none or the entry has changed since. */
 function storedDraft(flow: string, entry: Entry): Draft | null {
   const fields = read().find(([key]) => key === keyOf(flow, entry.id))?.[1];
   if (!isObject(fields)) return null;

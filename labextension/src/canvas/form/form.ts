@@ -1,4 +1,4 @@
-/** What the parts of one form share: the entry, its draft, and forms that open on top of it. */
+/** Types and React contexts shared by the parts of a form. */
 
 import { createContext, useContext, type ComponentType } from 'react';
 import type { Entry, Json } from '../../model/entry.js';
@@ -6,7 +6,6 @@ import type { Findings } from '../../model/validate.js';
 
 export type Draft = Readonly<Record<string, Json | undefined>>;
 
-/** What one part of a form needs. */
 export interface PartProps {
   readonly values: Draft;
   readonly findings: Findings;
@@ -17,13 +16,13 @@ export interface FormPart {
   readonly id: string;
   readonly title: string;
   readonly Body: ComponentType<PartProps>;
-  /** What is wrong, by path. */
+  /** Returns the error messages by path. */
   readonly check: (values: Draft) => Findings;
 }
 
 export interface FormScope {
   readonly entry: Entry;
-  /** Secrets that were typed: name to text; an empty text removes one. */
+  /** The typed secrets by name. An empty string removes a secret. */
   readonly secrets: ReadonlyMap<string, string>;
   readonly setSecret: (name: string, text: string | undefined) => void;
   /**

@@ -1,4 +1,4 @@
-/** One-line inputs: text, number, choice. */
+/** Basic form inputs: text, number, checkbox and dropdown. */
 
 import { useState, type JSX } from 'react';
 import { typedText, type Json } from '../../model/entry.js';
@@ -32,7 +32,7 @@ export function TextInput(props: InputProps & { readonly placeholder?: string })
   );
 }
 
-/** Keeps what is typed ("1e", "-") until it is a number; then the value is a number. */
+/** Preserves partial input such as "1e" or "-", and reports the value as a number. */
 export function NumberInput(
   props: InputProps & { field: Field & { kind: 'number' } }
 ): JSX.Element {

@@ -1,6 +1,6 @@
 /**
- * The forms that are open on a flow. What runs the flow takes in what they hold, as Done would; one
- * that cannot be done keeps it from running, and says why.
+ * Tracks a flow's open forms, so that a run applies them first. A form that cannot be applied
+ * blocks the run with a notice.
  */
 
 import { useEffect, useRef } from 'react';
@@ -9,7 +9,7 @@ import type { FlowStore } from '../../model/flow.js';
 import type { LiveStore } from '../../model/live.js';
 import { untouchedNodes } from './untouched.js';
 
-/** Writes what a form holds into the flow; answers what is wrong, or an empty text. */
+/** Applies a form to the flow. Returns an error message, or an empty string. */
 export type Finish = () => string | Promise<string>;
 
 interface OpenForm {
@@ -17,7 +17,7 @@ interface OpenForm {
   readonly hasSecrets: () => boolean;
 }
 
-/** Those on top of others stand last. */
+/** The open forms, with the topmost last. */
 const open = new WeakMap<FlowStore, readonly OpenForm[]>();
 
 export function useOpenForm(store: FlowStore, hasSecrets: boolean, finish: Finish): void {
@@ -44,7 +44,7 @@ export function applyOpenForm(store: FlowStore): void {
   if (form && above.length === 0 && !form.hasSecrets()) void form.finish();
 }
 
-/** Acts once all open forms are done: at once where none is open or has secrets to keep. */
+/** Applies all open forms and then calls `act`, synchronously unless secrets must be saved. */
 export function afterForms(
   { store, live }: { readonly store: FlowStore; readonly live: LiveStore },
   act: () => void
@@ -57,7 +57,7 @@ export function afterForms(
       act();
       return;
     }
-    // what the form on top has chosen is to stand in the one below before that is done
+    // flush the top form's result into the form below before that one is applied
     const wrong = flushSync(() => form.finish());
     if (typeof wrong === 'string') goOn(wrong);
     else void wrong.then(goOn);

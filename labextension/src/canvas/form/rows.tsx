@@ -1,4 +1,4 @@
-/** Rows of forms that come from no schema: label and control. */
+/** Labeled form rows for forms that are not built from a schema. */
 
 import { useId, type JSX } from 'react';
 import { isObject, type Json, type JsonObject } from '../../model/entry.js';
@@ -8,7 +8,7 @@ interface RowProps {
   readonly title: string;
   readonly testId: string;
   readonly description?: string;
-  /** What is wrong with the value. */
+  /** The validation error. */
   readonly finding?: string | undefined;
   readonly value: string;
   readonly onChange: (value: string) => void;

@@ -1,4 +1,4 @@
-/** Messages that were seen at a node and near it, as samples for completion. */
+/** Collects sample messages at and near a node for code completion. */
 
 import { useEffect, useRef, type RefObject } from 'react';
 
@@ -9,7 +9,7 @@ import { useEditor, useLive } from '../context.js';
 
 const SAMPLES = 40;
 
-/** A message that came to a node of the run, asked for when its code is opened; null: none did. */
+/** Fetches a message that the running node received. The ref is null if there is none. */
 export function useArrived(node: string): RefObject<unknown> {
   const { host, live } = useEditor();
   const running = useLive(live, store => store.state().running, 'state');
@@ -20,13 +20,13 @@ export function useArrived(node: string): RefObject<unknown> {
       message => {
         if (message !== null) arrived.current = plainOf(message);
       },
-      () => undefined // the run has just ended: what debug nodes showed is left
+      () => undefined // the run just stopped; debug messages remain as samples
     );
   }, [host, node, running]);
   return arrived;
 }
 
-/** What debug nodes showed: those next to the node first, then the others, each newest first. */
+/** Debug messages, newest first, with those from neighboring nodes before the others. */
 export function messagesSeen(
   live: LiveStore,
   entry: Entry,

@@ -1,4 +1,4 @@
-/** Nodes that were just added: what they lack is no error until they are edited, or the flow runs. */
+/** Tracks newly added nodes, whose problems are hidden until they are edited or the flow runs. */
 
 import type { FlowStore } from '../../model/flow.js';
 

@@ -1,4 +1,4 @@
-/** Asking the service behind a node what it offers for a field of the form. */
+/** A hook that fetches a field's options from the service behind a node. */
 
 import { textOf, type Json, type JsonObject } from '../../model/entry.js';
 import { withoutPrefix } from '../../model/palette.js';
@@ -7,14 +7,14 @@ import { useForm } from './form.js';
 
 type Draft = Readonly<Record<string, Json | undefined>>;
 
-/** Returns what asks the service behind the node for a field, with the form as it is now. */
+/** Returns a function that fetches a field's options for the current draft. */
 export function useChoices(): (field: string, draft: Draft) => Promise<string[]> {
   const { host, store } = useEditor();
   const { entry, secrets } = useForm();
   return async (field, draft) => {
     const { byId, entries } = store.getSnapshot();
     const named = new Set(Object.values(draft).map(textOf));
-    // what is asked for a confined flow is confined too
+    // requests for a sandboxed flow are sandboxed too
     for (const each of entries) if (withoutPrefix(each.type) === 'sandbox') named.add(each.id);
     const configs = [...named].flatMap(each => {
       const other = byId.get(each);

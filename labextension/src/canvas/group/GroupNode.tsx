@@ -1,4 +1,4 @@
-/** A group on the canvas: a frame behind its nodes, with its name and, when chosen, its tools. */
+/** Renders a group: a frame behind its nodes, with its name and a toolbar when selected. */
 
 import { NodeToolbar, Position, type NodeProps } from '@xyflow/react';
 import { memo, useState, type JSX } from 'react';
@@ -10,7 +10,7 @@ import { leaveInput } from '../keptFocus.js';
 import { GroupTools } from './GroupTools.js';
 import { groupStyle, labelPlace, showsLabel } from './look.js';
 
-/** Tools float over all nodes, though the frame itself lies behind them. */
+/** The toolbar is above all nodes, although the frame is behind them. */
 const ABOVE = { zIndex: 1001 };
 
 export const GroupNode = memo(function GroupNode(props: NodeProps<CanvasNode>): JSX.Element {

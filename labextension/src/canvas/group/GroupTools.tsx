@@ -1,4 +1,4 @@
-/** The tools over a chosen group: colours, where its name stands, name, settings, ungroup. */
+/** The toolbar of a selected group: color, name position, rename, settings and ungroup. */
 
 import { useState, type CSSProperties, type JSX } from 'react';
 import type { Entry, Json } from '../../model/entry.js';

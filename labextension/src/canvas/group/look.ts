@@ -1,9 +1,9 @@
-/** How a group looks: Node-RED's `style`, with the theme's colours where it says nothing. */
+/** Reads and writes a group's Node-RED `style`, defaulting to the theme's colors. */
 
 import type { CSSProperties } from 'react';
 import { isObject, textOf, type Entry, type Json } from '../../model/entry.js';
 
-/** Frame and tint that can be picked; hues that stand out in light and dark. */
+/** The selectable colors, which work in light and dark themes. */
 export const GROUP_COLORS: readonly { readonly name: string; readonly color: string }[] = [
   { name: 'Gray', color: '#8f8f8f' },
   { name: 'Red', color: '#e5534b' },
@@ -40,7 +40,7 @@ export function colorOf(group: Entry): string {
   return textOf(style['stroke']) || textOf(style['fill']);
 }
 
-/** Frame, tint and name of a group in one colour; null: as the theme has it. */
+/** Sets a group's frame, fill and label to one color, or to the theme's if null. */
 export function colored(group: Entry, color: string | null): Record<string, Json> {
   const own = Object.entries(styleOf(group));
   const rest = Object.fromEntries(

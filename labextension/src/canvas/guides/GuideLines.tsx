@@ -1,4 +1,4 @@
-/** The lines that show what a dragged node stands in line with. */
+/** Renders the alignment guides of a dragged node. */
 
 import { ViewportPortal } from '@xyflow/react';
 import { useSyncExternalStore, type JSX } from 'react';

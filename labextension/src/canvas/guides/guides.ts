@@ -1,4 +1,4 @@
-/** While nodes are dragged: lines through what they stand in line with, and a small pull to it. */
+/** Computes alignment guides while nodes are dragged, and snaps the nodes to them. */
 
 import type { NodeChange } from '@xyflow/react';
 import { guidesFor, type Guide } from '../../model/align.js';
@@ -6,14 +6,14 @@ import { boxOf, type Box, type SizeOf } from '../../model/groups.js';
 import type { Palette } from '../../model/palette.js';
 import { sizing, type CanvasNode, type NodeData } from '../drawn.js';
 
-/** Nearer than this a dragged node is pulled into line; less than half a step of the grid. */
+/** The snap distance, which is less than half a grid step. */
 const REACH = 4;
 
 const NONE: readonly Guide[] = [];
 
-/** What the guide lines are drawn from; apart from the graph, so that only they are drawn again. */
+/** The guides' store. It is separate from the graph, so that only the lines re-render. */
 export class Guides {
-  /** Switched off, everything stays where the mouse brings it. */
+  /** If false, nodes do not snap. */
   enabled = true;
   private shown: readonly Guide[] = NONE;
   private dragging = false;
@@ -26,7 +26,7 @@ export class Guides {
 
   now = (): readonly Guide[] => this.shown;
 
-  /** The changes of a drag with the nodes in line; other changes as they are. */
+  /** Snaps the position changes of a drag, and returns other changes as they are. */
   pull(
     changes: NodeChange<CanvasNode>[],
     nodes: readonly CanvasNode[],
@@ -53,7 +53,7 @@ export class Guides {
   }
 }
 
-/** Boxes of what stays, made once: each step of a drag asks for all of them. */
+/** Caches the boxes of stationary nodes, which every drag step needs. */
 const known = new WeakMap<NodeData, Box>();
 
 function resting(data: NodeData, size: SizeOf): Box {
@@ -62,7 +62,7 @@ function resting(data: NodeData, size: SizeOf): Box {
   return box;
 }
 
-/** The box around all that moves, and the boxes of what stays; a group stands for what is in it. */
+/** The bounding box of the dragged nodes, and the boxes of the other nodes except groups. */
 function boxes(
   changes: NodeChange<CanvasNode>[],
   nodes: readonly CanvasNode[],

@@ -1,4 +1,4 @@
-/** Two states of the flow in one picture, over the stage: what came, went, changed and moved. */
+/** A visual diff of two versions of a flow, with added, removed, changed and moved nodes. */
 
 import {
   Controls,

@@ -1,4 +1,4 @@
-/** What a merge left to decide, over the stage: both values of each field, to choose from. */
+/** Lists unresolved merge conflicts, with a button for each side's value. */
 
 import type { JSX } from 'react';
 import type { Json } from '../../model/entry.js';
@@ -10,7 +10,7 @@ import { useEditor, useLive, useSnapshot } from '../context.js';
 
 const LONGEST = 120;
 
-/** How the two sides of a merge are called. */
+/** The labels for the two sides of a merge. */
 interface Sides {
   readonly ours: string;
   readonly theirs: string;

@@ -1,4 +1,4 @@
-/** What differs, entry by entry and field by field. */
+/** Lists the differences between two versions of a flow, by entry and field. */
 
 import { useMemo, type JSX } from 'react';
 import { textOf, type Json } from '../../model/entry.js';
@@ -12,7 +12,7 @@ import { placeOf } from '../../model/revisions/place.js';
 import { useEditor } from '../context.js';
 import type { Compared } from './picture.js';
 
-/** A sign beside the colour, for who cannot tell the colours apart. */
+/** Symbols that accompany the colors, for color-blind users. */
 export const SIGNS: Readonly<Record<DifferenceKind, string>> = {
   added: '+',
   removed: '−',

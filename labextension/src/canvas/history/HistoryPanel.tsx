@@ -1,4 +1,4 @@
-/** The revisions of the flow: keep one, compare two, go back to one. */
+/** The History panel, which saves, compares and restores revisions. */
 
 import { useCallback, useEffect, useMemo, useState, type JSX } from 'react';
 import type { Entry } from '../../model/entry.js';
@@ -118,7 +118,7 @@ function Body({ history }: { history: History }): JSX.Element {
   );
 }
 
-/** The entries of a revision, null until they are there. */
+/** Loads the entries of a revision. Null while loading. */
 function useEntries(history: History, revision: Revision | null): readonly Entry[] | null {
   const { live } = useEditor();
   const [known, setKnown] = useState<{ key: string; entries: readonly Entry[] } | null>(null);
@@ -140,7 +140,7 @@ function useEntries(history: History, revision: Revision | null): readonly Entry
   return revision && known?.key === revision.key ? known.entries : null;
 }
 
-/** Keeps the flow as it is, with a message. */
+/** Saves a revision with a message. */
 function CommitForm(props: { readonly onCommit: (message: string) => Promise<void> }): JSX.Element {
   const { live } = useEditor();
   const [message, setMessage] = useState('');

@@ -1,4 +1,4 @@
-/** What a comparison draws: the nodes of both states, with the wires of both. */
+/** Builds the nodes and wires of a visual diff from two versions of a flow. */
 
 import type { Edge, Node } from '@xyflow/react';
 import { isPlaced, tabOf, wiresOf, type Entry } from '../../model/entry.js';
@@ -11,7 +11,7 @@ export interface Compared {
   readonly before: readonly Entry[];
   readonly after: readonly Entry[];
   readonly differences: readonly EntryDifference[];
-  /** Whose two states these are: revisions, or what code builds and what is drawn. */
+  /** Set when comparing a notebook's code with its canvas, and not two revisions. */
   readonly of?: 'code';
 }
 
@@ -19,7 +19,7 @@ export interface ComparedData extends Record<string, unknown> {
   readonly label: string;
   readonly color: string;
   readonly kind: DifferenceKind | null;
-  /** The place that a moved node has left. */
+  /** Marks the previous position of a moved node. */
   readonly ghost: boolean;
 }
 

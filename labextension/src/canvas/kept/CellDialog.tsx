@@ -1,4 +1,4 @@
-/** The new source of a cell, to copy: where a canvas cannot write into the notebook itself. */
+/** Shows a cell's new source for copying, when the canvas cannot edit the notebook. */
 
 import { useState, type JSX } from 'react';
 import { useEditor } from '../context.js';

@@ -1,4 +1,4 @@
-/** The two ways to be done with kept edits; dropping them asks once. */
+/** Buttons that write canvas changes to the cell or, after confirmation, discard them. */
 
 import { useState, type JSX } from 'react';
 import { useKept } from './useKept.js';

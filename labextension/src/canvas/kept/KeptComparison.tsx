@@ -1,4 +1,4 @@
-/** What the code builds and what is drawn, over the stage: as a picture, and as a list. */
+/** Compares the flow that a notebook's code builds with the canvas, as a diagram and a list. */
 
 import { useEffect, useRef, type JSX } from 'react';
 import { useEditor } from '../context.js';
@@ -33,7 +33,7 @@ export function KeptComparison(props: { compared: Compared; dark: boolean }): JS
       data-testid="kept-comparison"
       tabIndex={-1}
       onKeyDown={event => {
-        event.stopPropagation(); // no key edits what cannot be seen
+        event.stopPropagation(); // do not edit the hidden canvas
         if (event.key === 'Escape') onClose();
       }}
     >

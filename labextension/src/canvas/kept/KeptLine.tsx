@@ -1,6 +1,6 @@
 /**
- * One line beside the tabs of a notebook's canvas: how many edits are kept, and what can be done with
- * them. Where it has no room for all of that (`style/kept.css`), the rest folds out below it.
+ * The bar beside a notebook canvas's tabs that counts its canvas changes and offers actions. When
+ * space is short (`style/kept.css`), the actions move into a dropdown.
  */
 
 import { useState, type JSX } from 'react';
@@ -119,7 +119,7 @@ function isClosed(about: string): boolean {
   try {
     return sessionStorage.getItem(CLOSED + about) !== null;
   } catch {
-    return false; // no storage: it holds as long as the canvas is shown
+    return false; // no storage: hidden only while this canvas is shown
   }
 }
 

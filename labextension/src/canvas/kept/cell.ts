@@ -1,13 +1,13 @@
 /**
- * Asks the notebook around a canvas to write into the cell that built the flow. What stands around
- * the canvas (`lab/cell`) hears of it by an event at the canvas' element.
+ * Asks the enclosing notebook to rewrite the cell that built the flow, through a DOM event that
+ * `lab/cell` handles.
  */
 
 import { isObject, textOf, type Json } from '../../model/entry.js';
 
 export const CELL_EVENT = 'vgd-cell';
 
-/** A source for the cell that has another one now. */
+/** The current and new source of the cell. */
 export interface CellSource {
   readonly before: string;
   readonly after: string;
@@ -16,7 +16,7 @@ export interface CellSource {
 }
 
 export interface CellRequest extends CellSource {
-  /** Whoever has the notebook takes the request; rejects with what a person should know. */
+  /** Called by the notebook to accept the request. The promise rejects with a user message. */
   readonly take: (written: Promise<void>) => void;
 }
 
@@ -25,7 +25,7 @@ export function parseCellSource(answer: Json): CellSource {
   return { before: textOf(before), after: textOf(after), file: textOf(file) };
 }
 
-/** Writes into the cell; null: nobody around the canvas can. */
+/** Writes the cell. Returns null if no notebook accepts the request. */
 export function writeCell(canvas: Element, source: CellSource): Promise<void> | null {
   const taken: Promise<void>[] = [];
   const detail: CellRequest = { ...source, take: written => taken.push(written) };

@@ -1,4 +1,4 @@
-/** What can be done with the edits that are stored in a notebook. */
+/** A hook with the actions on a notebook's canvas changes: compare, write and discard. */
 
 import { useMemo } from 'react';
 import { isObject } from '../../model/entry.js';
@@ -14,7 +14,7 @@ export interface KeptActions {
   readonly show: () => void;
   readonly write: () => void;
   readonly drop: () => void;
-  /** Says where the notebook's changes come from; null: it has none. */
+  /** Chooses the source of the notebook's changes, or null for none. */
   readonly choose: (source: string | null) => void;
 }
 
@@ -44,7 +44,7 @@ export function useKept(): KeptActions {
     };
     const drop = async (): Promise<void> => {
       const { before } = await compare();
-      // by the canvas' own hand, so that its undo takes it back
+      // edit through the store, so that Undo restores the changes
       store.change(writer => {
         writer.replace(before);
       });

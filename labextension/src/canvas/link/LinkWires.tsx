@@ -1,4 +1,4 @@
-/** The links of selected link nodes: dashed to ends on this tab, a button for ends elsewhere. */
+/** Shows the links of selected link nodes: dashed lines on this tab, buttons for other tabs. */
 
 import { getBezierPath, Position, ViewportPortal } from '@xyflow/react';
 import type { JSX } from 'react';

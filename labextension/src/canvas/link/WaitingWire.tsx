@@ -1,4 +1,4 @@
-/** The wire that was let go in the void, while the node at its other end is chosen. */
+/** Renders a wire released on the empty canvas while the user chooses its other node. */
 
 import { getBezierPath, Position, useReactFlow, ViewportPortal } from '@xyflow/react';
 import type { JSX } from 'react';

@@ -1,4 +1,4 @@
-/** The menu of the right mouse button: the commands that fit what was clicked. */
+/** The context menu, with the commands for the clicked target. */
 
 import type { JSX } from 'react';
 import { menuOf } from '../commands/index.js';

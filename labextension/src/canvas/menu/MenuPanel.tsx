@@ -29,11 +29,11 @@ const MARGIN = 4;
 /** The mouse may cross other rows on its way to the submenu that is open. */
 const CROSSING_MS = 200;
 
-/** Where a menu would like its corner to be: with the width of what it stands beside. */
+/** The preferred position of a menu's top left corner. */
 export interface MenuSpot {
   readonly left: number;
   readonly top: number;
-  /** The menu goes to the left of this, where there is no room at the right. */
+  /** If there is no room on the right, the menu ends at this x coordinate. */
   readonly besides?: number;
 }
 
@@ -229,7 +229,7 @@ function rowsOf(menu: HTMLElement | null): HTMLElement[] {
   return [...(menu?.querySelectorAll<HTMLElement>(':scope > [role="group"] > button') ?? [])];
 }
 
-/** Arrow keys, Home, End and the first letter of a row; tells whether the key meant something. */
+/** Handles arrow keys, Home, End and type-ahead. Returns whether the key was handled. */
 function moveFocus(
   { key, ctrlKey, metaKey, altKey }: KeyboardEvent,
   menu: HTMLElement | null,
@@ -263,7 +263,7 @@ function startingWith(rows: readonly HTMLElement[], at: number, letter: string):
   return order.find(index => starts(rows[index])) ?? -1;
 }
 
-/** Shows the menu over all else, as a canvas in a notebook is lower than it; whole, in the window. */
+/** Shows the menu inside the window, in the top layer because it may overflow the canvas. */
 function show(box: HTMLElement, { left, top, besides }: MenuSpot): void {
   box.togglePopover(true);
   const { width, height } = box.getBoundingClientRect();

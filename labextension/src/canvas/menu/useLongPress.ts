@@ -1,10 +1,10 @@
-/** A finger that rests opens the context menu, as the right button of a mouse does. */
+/** A hook that opens the context menu on a long touch. */
 
 import { useEffect, type RefObject } from 'react';
 
 const REST_MS = 550;
 
-/** A finger that trembles less than this rests. */
+/** Movement beyond this many pixels cancels the long press. */
 const TREMBLE = 10;
 
 export function useLongPress(root: RefObject<HTMLElement>): void {

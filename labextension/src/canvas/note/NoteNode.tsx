@@ -1,4 +1,4 @@
-/** A comment as a sticky note: headline and Markdown; a double click edits the text in place. */
+/** Renders a comment as a sticky note with a title and Markdown, editable by double-click. */
 
 import { NodeResizeControl, NodeToolbar, Position, type NodeProps } from '@xyflow/react';
 import { memo, useState, type JSX } from 'react';
@@ -10,7 +10,7 @@ import { leaveInput } from '../keptFocus.js';
 import { Markdown } from '../Markdown.js';
 import { NOTE_COLORS, noteColor, noteFields, noteSize, SMALLEST } from './note.js';
 
-/** Tools float over all nodes, though the frame itself lies behind them. */
+/** The toolbar is above all nodes, although the note is behind them. */
 const ABOVE = { zIndex: 1001 };
 
 export const NoteNode = memo(function NoteNode(props: NodeProps<CanvasNode>): JSX.Element {

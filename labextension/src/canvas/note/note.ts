@@ -1,4 +1,4 @@
-/** A comment as a note: Node-RED's `name` and `info`; size and colour stand under `vgd`. */
+/** Reads and writes the size and color of a comment node, which are stored under `vgd.note`. */
 
 import { isObject, textOf, type Entry, type Json } from '../../model/entry.js';
 import type { Size } from '../../model/geometry.js';
@@ -15,7 +15,7 @@ function own(entry: Entry): Record<string, Json> {
   return isObject(vgd) && isObject(vgd['note']) ? vgd['note'] : {};
 }
 
-/** The size that a person gave it; else that of its headline, or room for a text. */
+/** The size set by the user, or else a default for its title or text. */
 export function noteSize(entry: Entry): Size {
   const { w, h } = own(entry);
   if (typeof w === 'number' && typeof h === 'number') return { width: w, height: h };
@@ -27,7 +27,7 @@ export function noteColor(entry: Entry): NoteColor {
   return NOTE_COLORS.find(color => color === own(entry)['color']) ?? 'yellow';
 }
 
-/** The fields of a comment whose size or colour changes; what else stands under `vgd` stays. */
+/** The field update for a new size or color, preserving the rest of `vgd`. */
 export function noteFields(
   entry: Entry,
   change: { readonly w?: number; readonly h?: number; readonly color?: NoteColor }

@@ -1,4 +1,4 @@
-/** Whether a node's last result is stale or was reused, and the way to a full run. */
+/** Badges and notes that mark results as stale or reused, with a button for a full run. */
 
 import type { JSX } from 'react';
 import type { FreshnessFrame } from '../../model/frames.js';

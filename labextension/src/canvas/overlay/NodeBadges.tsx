@@ -1,4 +1,4 @@
-/** What a run says of a node, at its edges: messages, errors, problems, share of the time. */
+/** A node's badges: message count, errors, problems and heat map overlay. */
 
 import type { CSSProperties, JSX } from 'react';
 import { packageOf } from '../../model/packages.js';
@@ -60,7 +60,7 @@ export function NodeBadges(props: {
   );
 }
 
-/** The node's part of the time, as warmth over it; drawn while the heat map is on (by style). */
+/** The node's share of execution time. CSS shows it while the heat map is on. */
 function Heat({ id }: { id: string }): JSX.Element | null {
   const { live } = useEditor();
   const share = useLive(live, store => store.metrics(id)?.share ?? 0, `node:${id}`);

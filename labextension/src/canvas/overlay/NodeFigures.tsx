@@ -1,4 +1,4 @@
-/** Rate and latency of a node, in a line below it. */
+/** Shows a node's message rate and latency below it. */
 
 import type { JSX } from 'react';
 import type { NodeLive } from '../../model/frames.js';
@@ -22,7 +22,7 @@ export function NodeFigures({ id, line }: { id: string; line: number }): JSX.Ele
   const isSingle = useLive(live, store => isSingleMessage(store.node(id)), `node:${id}`);
   if (!metrics || isSingle) return null;
   const { p50Us, p99Us, timed, sendRates } = metrics;
-  const rate = metrics.rate || Math.max(0, ...sendRates); // a source gets nothing, it sends
+  const rate = metrics.rate || Math.max(0, ...sendRates); // a source only sends
   const latencies = [
     ...(timed >= ENOUGH.p50 ? [`p50 ${durationText(p50Us)}`] : []),
     ...(timed >= ENOUGH.p99 ? [`p99 ${durationText(p99Us)}`] : [])
@@ -31,7 +31,7 @@ export function NodeFigures({ id, line }: { id: string; line: number }): JSX.Ele
   return <Line id={id} line={line} rate={rate > 0 ? rateText(rate) : ''} latencies={latencies} />;
 }
 
-/** What has no room before the next node is left out; the tooltip has it all. */
+/** Omits metrics that do not fit before the next node. The tooltip has all of them. */
 function Line(props: {
   readonly id: string;
   readonly line: number;

@@ -1,4 +1,4 @@
-/** Marks of the debugger at a node: a breakpoint, held messages, pinned output, a replayed step. */
+/** A node's debugger marks: breakpoint, paused messages, pinned output and replayed step. */
 
 import type { JSX } from 'react';
 import type { Entry } from '../../model/entry.js';
@@ -49,7 +49,7 @@ export function NodeMarks({ entry }: { entry: Entry }): JSX.Element {
   );
 }
 
-/** When a followed message came to a node, or what it had received at a moment of a recording. */
+/** Shows when a traced message reached the node, or its input at a recorded step. */
 function Replayed({ id }: { id: string }): JSX.Element | null {
   const { live, ui } = useEditor();
   const moment = useLive(live, store => store.moment(), 'moment');

@@ -1,4 +1,4 @@
-/** Messages on a wire: a flash for each while they are few, a stream when they are many. */
+/** Animates messages on a wire: a flash for each at low rates, a stream at high rates. */
 
 import type { JSX } from 'react';
 import type { WireEnds } from '../../model/entry.js';

@@ -1,4 +1,4 @@
-/** Figures of a run as a person reads them at a glance. */
+/** Formats counts, rates, durations and percentages compactly for the canvas. */
 
 export function countText(count: number): string {
   if (count < 10_000) return String(count);
@@ -23,7 +23,7 @@ export function percentText(share: number): string {
   return share < 0.01 ? '<1%' : `${Math.round(share * 100)}%`;
 }
 
-/** How fast a wire flows: 0 not at all, 1 to 4 by the power of ten of its messages per second. */
+/** The animation level of a wire, from 0 to 4 by the order of magnitude of its rate. */
 export function flowLevel(rate: number): 0 | 1 | 2 | 3 | 4 {
   if (rate < 2) return 0;
   if (rate < 10) return 1;

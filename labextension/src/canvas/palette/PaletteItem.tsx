@@ -1,4 +1,4 @@
-/** One node type of the palette: to drag, to add by double click or Enter, to mark with a star. */
+/** One node type in the palette, which can be dragged, added or marked as a favorite. */
 
 import type { CSSProperties, JSX, KeyboardEvent } from 'react';
 import type { JsonObject } from '../../model/entry.js';
@@ -9,14 +9,14 @@ import { toggleFavourite, usePreferences } from './preferences.js';
 
 /** Marks a drag that carries a node type. */
 export const NODE_TYPE_MIME = 'application/x-vgd-node-type';
-/** Beside it, the values with which the node starts, as JSON. */
+/** The drag data type for the node's initial values, as JSON. */
 export const NODE_FIELDS_MIME = 'application/x-vgd-node-fields';
-/** Beside it while a node is dragged that can go into a wire: until the drop only names are known. */
+/** Marks a node that can be inserted into a wire. Only types are readable before the drop. */
 export const SPLICING_MIME = 'application/x-vgd-splicing';
 
 interface PaletteItemProps {
   readonly type: NodeType;
-  /** Stands before the name of the type in test ids: types stand in several places. */
+  /** A test ID prefix, because a type can appear in several sections. */
   readonly place: string;
   /** Enter in the search adds this one. */
   readonly first: boolean;
@@ -94,7 +94,7 @@ function focusBeside(item: HTMLElement, step: number): void {
   else if (step < 0) panel?.querySelector('input')?.focus();
 }
 
-/** What the type does, and its ports. */
+/** The first sentence of the help, and the ports. */
 function tooltip(type: NodeType): string {
   const outputs =
     typeof type.outputs === 'number'

@@ -1,4 +1,4 @@
-/** Favourite and recently used node types, for all editors of the page; kept in the browser. */
+/** Stores favorite and recently used node types in the browser, shared by all editors. */
 
 import { useSyncExternalStore } from 'react';
 import { rememberedIds, rememberIds } from '../remembered.js';
@@ -42,7 +42,7 @@ export function toggleFavourite(type: string): void {
   write({ favourites: next, recent });
 }
 
-/** A node of a type was added by hand. */
+/** Records that the user added a node of this type. */
 export function noteUsed(type: string): void {
   const { favourites, recent } = current();
   if (recent[0] === type) return;

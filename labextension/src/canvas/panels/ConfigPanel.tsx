@@ -1,4 +1,4 @@
-/** All config nodes: who uses each, which nobody uses; edited by a click, deleted when unused. */
+/** The Config nodes panel, which lists config nodes and their users, and deletes unused ones. */
 
 import { useMemo, useState, type CSSProperties, type JSX } from 'react';
 import { removeEntries } from '../../model/commands.js';
@@ -22,7 +22,7 @@ export function ConfigPanel(): JSX.Element {
     [entries, configs]
   );
   const used = (id: string): number => users.get(id)?.length ?? 0;
-  // one of a kind that the flow has for itself: nobody names it
+  // flow-wide config nodes, which no node refers to
   const needed = (type: string): boolean =>
     ['global-config', 'python environment', 'sandbox'].includes(builtinType(palette, type));
   const unused = configs.filter(({ id, type }) => used(id) === 0 && !needed(type));

@@ -1,4 +1,4 @@
-/** Find and replace over all tabs: names, properties, code. */
+/** The Find panel: find and replace in names, properties and code across all tabs. */
 
 import { useEffect, useMemo, useRef, useState, type JSX } from 'react';
 import { configLabel, isConfig } from '../../model/configs.js';

@@ -1,6 +1,6 @@
 /**
- * The whole flow as a tree, with what is wrong and what runs.
- * Source of the keys: WAI-ARIA Authoring Practices, "Tree View Pattern".
+ * The Outline panel: the flow as a tree, with problems and run status. Its keyboard handling
+ * follows the WAI-ARIA Authoring Practices, "Tree View Pattern".
  */
 
 import {
@@ -40,7 +40,7 @@ export function OutlinePanel({ graph }: { readonly graph: Graph }): JSX.Element 
   const [first = ui.tab] = graph.selected;
   const [active, setActive] = useState(first);
   useEffect(() => {
-    setActive(first); // the canvas leads
+    setActive(first); // follow the canvas selection
   }, [first]);
   const at = rows.findIndex(({ branch }) => branch.id === active);
 
@@ -168,7 +168,7 @@ export function OutlinePanel({ graph }: { readonly graph: Graph }): JSX.Element 
   );
 }
 
-/** The problems at each node, and in each group and tab: how many errors, else how many warnings. */
+/** Counts the errors, or else the warnings, of each node, group and tab. */
 function countWithin(
   problems: readonly ProblemNote[],
   byId: ReadonlyMap<string, Entry>
@@ -196,12 +196,12 @@ function homesOf(node: string, byId: ReadonlyMap<string, Entry>): ReadonlySet<st
   return homes;
 }
 
-// A line of the outline: what it is, what is wrong there, what runs.
+// One row of the outline.
 
-/** As `outline.css` has it. */
+/** Must match `outline.css`. */
 const ROW_HEIGHT = 26;
 
-/** Icons of what no node type describes. */
+/** Icons for entries that have no node type. */
 const ICONS: Readonly<Record<string, string>> = {
   tab: 'file',
   group: 'group',
@@ -209,7 +209,7 @@ const ICONS: Readonly<Record<string, string>> = {
   comment: 'comment'
 };
 
-/** What is wrong at a node or within a tab. */
+/** The problem count of a node, group or tab. */
 interface Trouble {
   readonly severity: 'error' | 'warning';
   readonly count: number;
@@ -222,7 +222,7 @@ function Row(props: {
   readonly selected: boolean;
   readonly problems: Trouble | undefined;
   readonly onFold: () => void;
-  /** `add`: to what is selected already. */
+  /** With `add`, extends the selection. */
   readonly onGo: (add: boolean) => void;
 }): JSX.Element {
   const { row, id, active, selected, problems, onFold, onGo } = props;
@@ -289,7 +289,7 @@ function troubleText({ severity, count }: Trouble): string {
   return `${count} ${word}${count === 1 ? '' : 's'}`;
 }
 
-/** What the run says of a node: its status, its errors, how many messages came or went. */
+/** A node's status, error count and message count. */
 function Running({ id }: { readonly id: string }): JSX.Element {
   const { live } = useEditor();
   const node = useLive(live, store => store.node(id), `node:${id}`);

@@ -1,4 +1,4 @@
-/** What is wrong with the flow: each cause once, with the way to the nodes that feel it. */
+/** The Problems panel, which lists each cause once with links to the affected nodes. */
 
 import { useMemo, type JSX } from 'react';
 import { isConfig, configLabel } from '../../model/configs.js';
@@ -64,7 +64,7 @@ function Row({ cause }: { readonly cause: Cause }): JSX.Element {
   );
 }
 
-/** A node by its name and tab; the flow itself where a problem is of no node. */
+/** A link to a node, or "Flow" for a problem without one. */
 function Place(props: { readonly entry: Entry | undefined; readonly field: string }): JSX.Element {
   const { entry, field } = props;
   const { store, palette, actions } = useEditor();

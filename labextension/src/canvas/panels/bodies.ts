@@ -1,4 +1,4 @@
-/** What is drawn in the panels. Apart from their table, which the commands are made of. */
+/** Maps panel IDs to components. It is separate from the panel table, which commands import. */
 
 import type { ComponentType } from 'react';
 import type { Graph } from '../graph.js';

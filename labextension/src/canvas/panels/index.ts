@@ -1,4 +1,4 @@
-/** The panels of the side bar: each is a title, a command and a body (`bodies.ts`). */
+/** The table of sidebar panels, with their titles and commands. Components are in `bodies.ts`. */
 
 import type { Panel } from '../ui.js';
 
@@ -76,7 +76,7 @@ export const PANELS: PanelSpec[] = [
   }
 ];
 
-/** Whether a panel lists what is in the flow: a form that is opened from it leads back to it. */
+/** Whether a panel lists entries. A form opened from such a panel returns to it. */
 export function isList(panel: Panel): boolean {
   return PANELS.some(({ id, family }) => id === panel && family === 'lists');
 }

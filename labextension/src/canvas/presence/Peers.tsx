@@ -1,4 +1,4 @@
-/** Who else has the flow open, in the toolbar; a click goes where they are. */
+/** Collaborator avatars in the toolbar. A click navigates to that user's location. */
 
 import { useSyncExternalStore, type CSSProperties, type JSX } from 'react';
 import type { Peer, Presence } from '../../model/presence.js';

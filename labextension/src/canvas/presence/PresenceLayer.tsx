@@ -1,4 +1,4 @@
-/** The others on the canvas: where they point, what they have selected and edit. */
+/** Shows collaborators' cursors and selections on the canvas, and publishes the local ones. */
 
 import { useReactFlow, useStore, ViewportPortal, type ReactFlowState } from '@xyflow/react';
 import { useEffect, useSyncExternalStore, type CSSProperties, type JSX } from 'react';
@@ -31,7 +31,7 @@ function Layer({ presence, graph }: { presence: Presence; graph: Graph }): JSX.E
   );
 }
 
-/** Tells the others what this person does. */
+/** Publishes the local user's tab, selection, open form and cursor. */
 function useTelling(presence: Presence, graph: Graph): void {
   const { ui } = useEditor();
   const flow = useReactFlow();
@@ -45,7 +45,7 @@ function useTelling(presence: Presence, graph: Graph): void {
     const over = new AbortController();
     const { signal } = over;
     const onMove = ({ clientX, clientY }: PointerEvent): void => {
-      // a hand that moves the view points at the same place all the time
+      // the cursor's flow position does not change during a pan
       if (stage.closest('[data-moving="pan"]')) return;
       presence.tell({ cursor: flow.screenToFlowPosition({ x: clientX, y: clientY }) });
     };
@@ -64,7 +64,7 @@ function colored(peer: Peer): CSSProperties {
   return { '--vgd-peer': peer.color } as CSSProperties;
 }
 
-/** Frames around the nodes that somebody has selected, with the name at the first. */
+/** Outlines a peer's selected nodes, with the peer's name on the first. */
 function Marks({ peer, graph }: { peer: Peer; graph: Graph }): JSX.Element {
   const ids = new Set(peer.editing ? [...peer.selected, peer.editing] : peer.selected);
   const nodes = ids.size > 0 ? graph.nodes.filter(node => ids.has(node.id)) : [];
@@ -92,7 +92,7 @@ function Marks({ peer, graph }: { peer: Peer; graph: Graph }): JSX.Element {
   );
 }
 
-/** As large at every zoom. */
+/** A peer's cursor, which has the same size at every zoom. */
 function Cursor({ peer }: { peer: Peer }): JSX.Element | null {
   const zoom = useStore(zoomOf);
   if (!peer.cursor) return null;

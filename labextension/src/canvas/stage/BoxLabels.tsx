@@ -1,4 +1,4 @@
-/** What nodes are called, on the boxes that are drawn in their place while the view is zoomed. */
+/** Draws node labels on the placeholder boxes that are shown during a zoom. */
 
 import { useStoreApi } from '@xyflow/react';
 import { useMemo, useSyncExternalStore, type JSX } from 'react';
@@ -11,7 +11,7 @@ import type { Sight } from './sight.js';
 /** A label of 13 px is 6 px high here. */
 export const READABLE_ZOOM = 0.45;
 
-/** Labels are there as far around the view, so that it can widen until they are too small to read. */
+/** The margin of labels around the view, which covers zooming out until they are unreadable. */
 const AHEAD = 0.35;
 
 /** Letters of 13 px in the widest node. */

@@ -1,9 +1,9 @@
 /**
- * The dotted paper that a flow is drawn on.
+ * The dotted background of the canvas.
  *
- * It is opaque, lies in the picture that is moved, and reaches further than any node: so the browser
- * keeps nodes, wires and dots as one picture. Without it each long wire becomes a picture of its own,
- * and all of them are laid over each other again at every step of the view.
+ * It is opaque, inside the transformed viewport and larger than any flow, so the browser keeps
+ * nodes, wires and dots in one layer. Without it, each long wire gets its own layer, and all of
+ * them are composited again on every pan.
  */
 
 import { ViewportPortal } from '@xyflow/react';

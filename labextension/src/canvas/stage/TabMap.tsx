@@ -1,4 +1,4 @@
-/** The map of a tab: all its nodes, and a frame around what is seen. A click or a drag goes there. */
+/** The minimap: a tab's nodes and the visible area. A click or drag pans the view. */
 
 import { useReactFlow, useStoreApi } from '@xyflow/react';
 import {
@@ -88,7 +88,7 @@ function Seen({ sight, left, top, scale }: Place & { readonly sight: Sight }): J
   return <div className="vgd-map-seen" style={place} />;
 }
 
-/** Where the map lies so that all nodes are in its middle. */
+/** The offset and scale that center all nodes in the minimap. */
 function mapOf(nodes: readonly CanvasNode[]): Place {
   const all = nodes
     .map(boxOf)

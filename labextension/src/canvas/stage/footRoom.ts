@@ -1,4 +1,4 @@
-/** How wide the status below a node may be before it runs into a neighbour, or what is below that. */
+/** Computes the width available to a node's status and metrics before they overlap a neighbor. */
 
 import { useStore } from '@xyflow/react';
 import type { CanvasNode } from '../drawn.js';
@@ -42,7 +42,7 @@ export function lineRoom(nodes: readonly CanvasNode[], id: string, line: number)
   return Math.round(room);
 }
 
-/** Every status asks at each step of a pan, when no node has moved. */
+/** Caches the widths, which every status requests on each pan step. */
 const rooms = new WeakMap<object, Map<string, number>>();
 
 /** The room of the status, or of an optional line. */

@@ -1,8 +1,8 @@
 /**
- * What React Flow gets of a large tab: the nodes and wires around the view.
+ * Virtualizes a large tab by passing React Flow only the nodes and wires near the viewport.
  *
- * To draw a node for the first time takes longer than to move a hundred. So they are drawn a little
- * ahead of the view, a few in each picture, and those that are left behind stay until the view rests.
+ * Mounting one node takes longer than moving a hundred. Nodes are therefore mounted slightly ahead
+ * of the view, a few per frame, and are unmounted only after the view stops.
  */
 
 import { useStoreApi, type Viewport } from '@xyflow/react';
@@ -16,15 +16,15 @@ import type { Sight } from './sight.js';
 export const MANY_NODES = 200;
 
 /**
- * How far around the view is drawn, in widths and heights of it. While it moves the least is enough:
- * a picture in which nothing is new costs a tenth.
+ * The overscan as a fraction of the view. It is minimal during a move, because a frame that mounts
+ * nothing costs a tenth as much.
  */
 const AHEAD = { moving: 0.05, resting: 0.1 };
 
-/** What is left behind is kept as far as this, when the view rests. */
+/** At rest, mounted nodes are retained within this fraction of the view. */
 const BEHIND = 0.5;
 
-/** So many nodes and wires that cannot be seen yet are drawn in one picture. */
+/** The number of offscreen nodes and wires mounted per frame. */
 const AT_ONCE = 16;
 
 export type Part = Pick<Graph, 'nodes' | 'wires'>;
@@ -56,14 +56,14 @@ export function useNearby(graph: Graph, sight: Sight, { moving, far, covered }: 
   const [shown, setShown] = useState<Shown>(NOTHING);
   const [plain, setPlain] = useState(far);
   if (plain !== far) {
-    // what was a box is not drawn in full before it is needed
+    // after a change of detail level, mount only the nodes that are needed
     setPlain(far);
     setShown(step(NOTHING));
   }
   const follow = useStable(() => {
     setShown(step);
   });
-  // what is shown brings the next step, until nothing changes; an edit makes other wires
+  // each update triggers the next until nothing changes; an edit changes the wires
   useEffect(() => {
     if (!many || covered) return;
     let frame = requestAnimationFrame(follow);
@@ -77,7 +77,7 @@ export function useNearby(graph: Graph, sight: Sight, { moving, far, covered }: 
     };
   }, [many, covered, moving, sight, follow, shown, wires]);
 
-  // a drag changes the nodes alone: the wires have to stay the same list
+  // a drag changes only nodes, so the wire array must keep its identity
   const near = useMemo(
     () => (many ? wires.filter(({ id }) => shown.has(id)) : wires),
     [many, wires, shown]
@@ -107,7 +107,7 @@ export function around({ left, top, right, bottom }: Area, share: number): Area 
   return { left: left - x, top: top - y, right: right + x, bottom: bottom + y };
 }
 
-/** One step from what is shown to what should be; the same set when that is reached. */
+/** The next set of rendered IDs, or the same set if it is complete. */
 export function nextShown(old: Shown, { nodes, wires }: Part, view: Area, moving: boolean): Shown {
   const ahead = around(view, moving ? AHEAD.moving : AHEAD.resting);
   const behind = around(view, BEHIND);
@@ -158,7 +158,7 @@ export function meet(one: Area, other: Area): boolean {
   );
 }
 
-/** A node that is not drawn, but known: a wire ends there, or it is moved with the selection. */
+/** Hidden nodes that React Flow still needs, as wire ends or as part of the selection. */
 const hidden = new WeakMap<CanvasNode, CanvasNode>();
 
 function hiddenOf(node: CanvasNode): CanvasNode {

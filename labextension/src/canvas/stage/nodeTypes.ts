@@ -1,4 +1,4 @@
-/** What draws each kind of node. */
+/** Maps node and edge kinds to their React Flow components. */
 
 import { FlowNode } from '../FlowNode.js';
 import { GroupNode } from '../group/GroupNode.js';

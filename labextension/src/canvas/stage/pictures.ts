@@ -1,4 +1,4 @@
-/** Where the pictures stand that nodes displayed: below their node, or above it, over nothing else. */
+/** Places each chart preview below or above its node, where it covers nothing. */
 
 import type { Box } from '../../model/groups.js';
 import { isClear, PICTURE } from '../../model/pictures.js';
@@ -6,7 +6,7 @@ import type { CanvasNode } from '../drawn.js';
 
 export interface PlacedPicture {
   readonly node: string;
-  /** `none`: it would cover something, so it is folded until somebody asks for it. */
+  /** `none` means that it would cover something, so it starts collapsed. */
   readonly side: 'below' | 'above' | 'none';
   readonly picture: Box;
   /** The picture and its node. */

@@ -1,6 +1,7 @@
 /**
- * Where the view is. While somebody moves it by hand, only the picture moves: React Flow asks each
- * node and wire at every step of its view, which takes longer than a frame, so it is told at the end.
+ * Tracks the viewport. During a manual pan or zoom, only the CSS transform changes, and React Flow
+ * is updated at the end. It would otherwise visit every node and wire on each step, which takes
+ * longer than a frame.
  */
 
 import { useStoreApi, type Viewport } from '@xyflow/react';
@@ -8,10 +9,10 @@ import { useRef, useState, type RefObject } from 'react';
 import type { CanvasNode, Wire } from '../drawn.js';
 import { useStable } from '../stable.js';
 
-/** React Flow starts here, and then follows what it is told. */
+/** React Flow's initial viewport, which is then updated through its store. */
 const START: Viewport = { x: 0, y: 0, zoom: 1 };
 
-/** The view at this moment, for those who have to follow each step. */
+/** The current viewport, for subscribers that need every step. */
 export class Sight {
   view = START;
   private readonly listeners = new Set<() => void>();
@@ -67,7 +68,7 @@ export function useSight(stage: RefObject<HTMLElement>): Viewing {
     byHand.current = event !== null && !(wheel && event.buttons > 0);
     setMoving(wheel ? 'zoom' : 'pan');
   });
-  // also before anything is pressed: a drag reckons with the view that React Flow knows
+  // also on mouse down, because a drag uses React Flow's viewport
   const settle = useStable(() => {
     if (byHand.current) tell();
     byHand.current = false;

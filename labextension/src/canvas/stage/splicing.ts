@@ -1,4 +1,4 @@
-/** A node without wires that is dropped on a wire goes into it. */
+/** Inserts an unwired node into the wire that it is dropped on. */
 
 import { isLoose } from '../../model/healing.js';
 import { putIntoWire } from '../../model/room.js';
@@ -9,7 +9,7 @@ import { sizing, type CanvasNode } from '../drawn.js';
 import type { Graph } from '../graph.js';
 import { elementsAt } from '../shadowDom.js';
 
-/** The wire at a place of the screen, so that a node dropped there goes into it. */
+/** The wire at a screen position. */
 export function wireUnder(x: number, y: number, graph: Graph): WireEnds | undefined {
   const hit = elementsAt(x, y)
     .map(element => element.closest('.react-flow__edge')?.getAttribute('data-id'))
@@ -17,7 +17,7 @@ export function wireUnder(x: number, y: number, graph: Graph): WireEnds | undefi
   return graph.wires.find(wire => wire.id === hit)?.data?.ends;
 }
 
-/** Offers node types to add where the mouse is: into the wire that is there, if one is. */
+/** Opens the node chooser at the pointer, inserting into the wire there if there is one. */
 export function offerNodes({ actions, graph, ui }: Scope, x: number, y: number): void {
   const into = wireUnder(x, y, graph);
   const at = actions.view.cursor();
@@ -46,7 +46,7 @@ export function splice({ actions, palette }: Scope, wire: WireEnds, node: string
   }, 'move');
 }
 
-/** Marks the wire that would take the node, without drawing the others again. */
+/** Highlights the target wire without re-rendering the others. */
 export function markWire(stage: HTMLElement | null, wire: WireEnds | undefined, id: string): void {
   for (const edge of stage?.querySelectorAll('[data-splice]') ?? []) {
     if (edge.getAttribute('data-id') !== id) edge.removeAttribute('data-splice');

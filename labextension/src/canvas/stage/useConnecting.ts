@@ -1,7 +1,6 @@
 /**
- * Wires under the mouse: drawn, refused, reconnected, let go anywhere on a node or in the void. A new
- * wire asks there what to add; one that was picked up at its end is taken away, as in Node-RED.
- * Escape leaves all as it was.
+ * Handles drawing and reconnecting wires with the mouse. A new wire released on the empty canvas
+ * opens the node chooser, and an existing one is deleted, as in Node-RED. Escape cancels.
  */
 
 import {
@@ -57,7 +56,7 @@ function pointOf(event: MouseEvent | TouchEvent): Point {
   return { x: at?.clientX ?? 0, y: at?.clientY ?? 0 };
 }
 
-// React Flow draws every node again when one of these is another function
+// The handlers must be stable, or React Flow re-renders every node.
 export function useConnecting(): Connecting {
   const { scope, palette, ui, actions } = useEditor();
   const flow = useReactFlow<CanvasNode, Wire>();
@@ -70,7 +69,7 @@ export function useConnecting(): Connecting {
       if (event.key !== 'Escape' || !stage.getState().connection.inProgress) return;
       event.stopPropagation();
       left.current = true;
-      // React Flow ends a wire by nothing else
+      // React Flow has no other way to end a connection
       stage.getState().domNode?.getRootNode().dispatchEvent(new MouseEvent('mouseup'));
       left.current = reconnecting.current = false;
     };

@@ -1,6 +1,6 @@
 /**
- * What a drag of nodes means: a node dropped on a group joins it, one taken off leaves, one dropped on
- * a wire goes into it. A click chooses a group.
+ * Handles node drags and clicks. A drop adds a node to a group, removes it from one or inserts it
+ * into a wire. A click selects a group.
  */
 
 import { useReactFlow } from '@xyflow/react';
@@ -34,7 +34,7 @@ export function useGrouping(stage: RefObject<HTMLElement>): Grouping {
   const flow = useReactFlow<CanvasNode, Wire>();
   const screenOf = (node: CanvasNode) => flow.flowToScreenPosition(node.position);
 
-  /** Marks the group that would take what is dragged, without drawing every node again. */
+  /** Highlights the target group without re-rendering every node. */
   const mark = (id: string): void => {
     stage.current?.querySelectorAll('.vgd-group[data-taking]').forEach(element => {
       if (element.getAttribute('data-testid') !== `group-${id}`)
@@ -47,7 +47,7 @@ export function useGrouping(stage: RefObject<HTMLElement>): Grouping {
     }
   };
 
-  /** Marks the wire that would take the node; looked for only when it is another one. */
+  /** Highlights the target wire if it has changed. */
   const markWireOnce = (wire: WireEnds | undefined): void => {
     const id = wire ? wireId(wire) : '';
     if (id !== taking.current) markWire(stage.current, wire, id);

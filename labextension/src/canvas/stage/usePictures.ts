@@ -1,4 +1,4 @@
-/** The placed pictures of the shown tab, for components. */
+/** A hook that returns the positions of the current tab's chart previews. */
 
 import { useStore } from '@xyflow/react';
 import type { DisplayEvent } from '../../model/frames.js';
@@ -13,7 +13,7 @@ interface Placed {
   readonly pictures: readonly PlacedPicture[];
 }
 
-/** All wires and pictures ask at each step of a drag: the places are found once. */
+/** Caches the positions, which every wire and preview requests on each drag step. */
 const placed = new WeakMap<readonly CanvasNode[], Placed>();
 
 function picturesOf(

@@ -1,4 +1,4 @@
-/** The line of a drag that goes around nodes, or through wires. */
+/** Renders the line and hint of a lasso, cut or junction gesture. */
 
 import type { JSX } from 'react';
 import type { Stroke } from './useStroke.js';

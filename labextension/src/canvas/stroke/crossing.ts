@@ -1,8 +1,8 @@
-/** Lines of a drag across the canvas: which wires they cut, which nodes they go around. */
+/** Geometry for drag gestures: polyline intersection and point-in-polygon tests. */
 
 import type { Point } from '../../model/geometry.js';
 
-/** Where two lines of several pieces meet first; null when they do not. */
+/** The first intersection of two polylines, or null. */
 export function meeting(one: readonly Point[], other: readonly Point[]): Point | null {
   for (let i = 1; i < one.length; i += 1) {
     for (let j = 1; j < other.length; j += 1) {
@@ -23,7 +23,7 @@ function cross(a?: Point, b?: Point, c?: Point, d?: Point): Point | null {
   return t < 0 || t > 1 || u < 0 || u > 1 ? null : { x: a.x + t * rx, y: a.y + t * ry };
 }
 
-/** Whether a point lies within a closed line. */
+/** Whether a point is inside a polygon. */
 export function encloses(line: readonly Point[], { x, y }: Point): boolean {
   let inside = false;
   for (let i = 0, j = line.length - 1; i < line.length; j = i, i += 1) {
@@ -34,7 +34,7 @@ export function encloses(line: readonly Point[], { x, y }: Point): boolean {
   return inside;
 }
 
-/** The curve of a drawn wire as a line of short pieces, in the flow's units. */
+/** Approximates a rendered wire as a polyline in flow coordinates. */
 export function piecesOf(path: SVGPathElement): Point[] {
   const length = path.getTotalLength();
   const count = Math.max(2, Math.min(80, Math.ceil(length / 10)));

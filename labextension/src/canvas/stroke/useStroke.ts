@@ -1,7 +1,7 @@
 /**
- * Drags across the canvas that draw a line: a lasso around nodes (Mod, or the lasso tool), a cut
- * through wires (Alt, or the knife), junctions on wires (Alt+Shift). A click with Mod adds a node there,
- * as in Node-RED.
+ * Handles gestures that draw a line: lasso selection (Mod), cutting wires (Alt) and inserting
+ * junctions (Alt+Shift). The first two are also pointer tools. Mod+click adds a node, as in
+ * Node-RED.
  */
 
 import { useReactFlow } from '@xyflow/react';
@@ -130,7 +130,7 @@ export function useStroke(stage: RefObject<HTMLElement>): [Stroke | null, Stroke
     stroke,
     {
       onPointerDownCapture: useStable(begin),
-      // the view is moved by mouse events; a stroke keeps them from it
+      // stop the mouse event, which would pan the view
       onMouseDownCapture: useStable((event: React.MouseEvent) => {
         if (kindOf(event, ui.tool)) event.stopPropagation();
       }),

@@ -1,4 +1,4 @@
-/** On an instance of a subflow: shows what is inside. */
+/** The button on a subflow instance that opens the subflow. */
 
 import type { JSX } from 'react';
 import { labelOf, type Entry } from '../../model/entry.js';

@@ -1,4 +1,4 @@
-/** A port of the subflow whose inside is shown: where messages come in, go out, or tell status. */
+/** Renders an input, output or status port inside an open subflow. */
 
 import { Handle, Position, type NodeProps } from '@xyflow/react';
 import { memo, type JSX } from 'react';

@@ -1,4 +1,4 @@
-/** Over the inside of a subflow: the way that leads here, and what can be done with its ports. */
+/** The bar above an open subflow, with breadcrumbs and buttons for its ports and settings. */
 
 import type { JSX } from 'react';
 import { labelOf } from '../../model/entry.js';

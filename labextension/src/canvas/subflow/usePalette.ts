@@ -1,4 +1,4 @@
-/** The palette with the subflows of the document; the same object as long as these are the same. */
+/** A hook that adds the flow's subflows to the palette, memoized while they are unchanged. */
 
 import { useMemo, useRef } from 'react';
 import type { Entry } from '../../model/entry.js';

@@ -1,4 +1,4 @@
-/** Follows a message: its way through nodes and workers, with the time that each step took. */
+/** The Trace panel: a message's path through nodes and workers, with the time of each step. */
 
 import { useEffect, useMemo, useState, type JSX } from 'react';
 import { numberOf, objectsOf, textOf, type Json } from '../../model/entry.js';
@@ -29,7 +29,7 @@ export function TracePanel(): JSX.Element {
   );
 }
 
-/** Looks for the trace of the message; while there is none, has new messages traced. */
+/** Polls for the message's trace, and enables tracing of new messages until one is found. */
 function Search({ node, time, isNext }: Followed): JSX.Element {
   const [span, setSpan] = useState<Record<string, unknown>>();
   const search = useAnswer(span ? '' : 'trace.find', { at: node, time }, EVERY_MS);
@@ -54,7 +54,7 @@ function Way(props: { span: Record<string, unknown>; isLater: boolean }): JSX.El
   const { set } = useEditor().ui;
   const trace = textOf(span['trace']);
   const { value } = useAnswer('trace.spans', { trace }, 2 * EVERY_MS);
-  // a busy run forgets old spans, and what was seen stays
+  // a busy run drops old spans, so keep those already fetched
   const [spans, setSpans] = useState<Json>([]);
   if (value !== spans && objectsOf(value).length >= Math.max(1, objectsOf(spans).length)) {
     setSpans(value);

@@ -1,4 +1,4 @@
-/** A DataFrame: column names with their types, and its rows by the page. */
+/** Renders a DataFrame preview, loading more rows on demand. */
 
 import { useState, type JSX } from 'react';
 import {
@@ -11,7 +11,7 @@ import {
 import { useEditor } from '../context.js';
 import { reasonOf } from '../../model/reason.js';
 
-/** Rows that come with one question. */
+/** The number of rows per request. */
 const PAGE = 100;
 
 type Table = Extract<Shown, { kind: 'table' }>;

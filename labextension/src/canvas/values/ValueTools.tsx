@@ -1,4 +1,4 @@
-/** What can be done with a value: copy its path, copy it, pin it. Shown on hover and on focus. */
+/** Buttons that copy a value or its path, or pin it. They appear on hover and focus. */
 
 import type { JSX } from 'react';
 import { isCut, pathText, questionFor, type ValueSource } from '../../model/value.js';

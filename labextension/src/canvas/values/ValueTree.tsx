@@ -1,4 +1,4 @@
-/** A value of a message as a tree that folds; what is not here is asked for when it is unfolded. */
+/** Renders a message value as a collapsible tree, fetching truncated parts on demand. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
 import {
@@ -20,18 +20,18 @@ import { parseFigure, PLOTLY_MIME } from '../../model/figure.js';
 import { Chart } from '../Chart.js';
 import { Figure } from '../Figure.js';
 
-/** Items of a long list that are drawn at once; the next come on demand. */
+/** The number of items rendered per page. */
 const PAGE = 50;
 
 export interface ValueProps {
   readonly value: unknown;
   readonly name?: string | number;
   readonly open?: boolean;
-  /** The item that is unfolded with it. */
+  /** The child that starts expanded. */
   readonly openKey?: string;
-  /** Where the value is kept; absent: all there is of it is here. */
+  /** The handle for fetching more. Absent if the value is complete. */
   readonly source?: ValueSource | undefined;
-  /** How its path begins for a person: `msg`, `payload`. */
+  /** The path shown to the user, such as `msg`, `payload`. */
   readonly path?: readonly (string | number)[];
 }
 
@@ -189,7 +189,7 @@ function hex(bytes: readonly number[], size: number): string {
   return bytes.length < size ? `${text} …` : text;
 }
 
-// A picture that is kept by the run: asked for when it comes into view, then drawn.
+// An image held by the run, which is fetched on mount.
 
 const WIDTH = 280;
 
@@ -269,7 +269,7 @@ export function Bundle({ bundle, width, height, small = false }: BundleProps): J
   return <ValueTree name={mime} value={value} />;
 }
 
-/** Images as data addresses: a picture drawn by `img` runs no code, whatever its SVG holds. */
+/** Returns an image as a data URL. An SVG in an `img` element cannot run scripts. */
 function imageUrl(bundle: Readonly<Record<string, unknown>>): string {
   for (const mime of ['image/png', 'image/jpeg', 'image/gif', 'image/webp']) {
     const data = bundle[mime];

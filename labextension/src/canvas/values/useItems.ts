@@ -1,4 +1,4 @@
-/** The items of a list or an object: those that came with it, and the next ones as they are wanted. */
+/** A hook that returns the items of a list or object, fetching further pages as needed. */
 
 import { useEffect, useState } from 'react';
 import { reasonOf } from '../../model/reason.js';
@@ -9,13 +9,13 @@ export type Item = readonly [string | number, unknown];
 
 interface Items {
   readonly items: readonly Item[];
-  /** More were asked for and are on their way. */
+  /** A request is in flight. */
   readonly waiting: boolean;
-  /** Why no more can be had; empty: they can. */
+  /** The error of the last request, or an empty string. */
   readonly reason: string;
 }
 
-/** @param wanted How many are to be there, as far as the value has them; 0: none are asked for. */
+/** @param limit The number of items to load. With 0, none are requested. */
 export function useItems(
   shown: Extract<Shown, { kind: 'list' | 'object' }>,
   source: ValueSource | undefined,
@@ -30,7 +30,7 @@ export function useItems(
     readonly ref: ValueSource['ref'];
     readonly reason: string;
   }>();
-  // another value may have come in the place of the one that `more` is of: it is shown until then
+  // `more` may belong to a replaced value; it is shown until the new items arrive
   const rest = more && more.ref === source?.ref ? more.items : [];
   const reason = failed && failed.ref === source?.ref ? failed.reason : '';
   const start = shown.items.length + rest.length;

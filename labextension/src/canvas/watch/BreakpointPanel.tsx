@@ -1,4 +1,4 @@
-/** Where messages are held, and what is held: look at it, change it, drop it, let it go on. */
+/** The Breakpoints panel, which manages breakpoints and edits or discards paused messages. */
 
 import { useState, type JSX } from 'react';
 import { isObject, type Json, type JsonObject } from '../../model/entry.js';
@@ -64,7 +64,7 @@ export function BreakpointPanel(): JSX.Element {
   );
 }
 
-/** A place as a button that shows it: `from → to`, or the node. */
+/** A button that reveals a breakpoint's wire (`from → to`) or node. */
 function Place({ place }: { place: DebugPlace }): JSX.Element {
   const { store, palette, actions } = useEditor();
   const { byId } = useSnapshot(store);

@@ -1,4 +1,4 @@
-/** What is in the context stores of the run: of nodes, flows and all; change it, delete it. */
+/** The Context panel, which shows, edits and deletes node, flow and global context values. */
 
 import { useState, type JSX } from 'react';
 import { isObject, textOf, type Json, type JsonObject } from '../../model/entry.js';
@@ -10,10 +10,10 @@ import { askOrSay, useAnswer } from './asking.js';
 import { JsonDraft } from './JsonDraft.js';
 import { useScopes } from './useScopes.js';
 
-/** Values are looked up again so often while the panel follows the run. */
+/** The auto-refresh interval. */
 const EVERY_MS = 1500;
 
-/** So many scopes are unfolded when they have values; of more a person chooses. */
+/** With at most this many scopes, the nonempty ones start expanded. */
 const FEW = 4;
 
 interface Scoped {

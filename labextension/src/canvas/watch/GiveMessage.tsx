@@ -1,4 +1,4 @@
-/** Asks for a message that a node is to get: a payload of a type, or the whole message as JSON. */
+/** The dialog that sends a typed payload or a JSON message to a node. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
 import { isObject, textOf, type Entry, type Json, type JsonObject } from '../../model/entry.js';
@@ -13,7 +13,7 @@ import { reasonOf } from '../../model/reason.js';
 const KINDS = ['text', 'number', 'boolean', 'JSON', 'message'] as const;
 type Kind = (typeof KINDS)[number];
 
-/** How the payload of an inject node is typed; of the others (a time, an expression) none is shown. */
+/** The inject payload types that prefill the dialog. Timestamps and expressions do not. */
 const OWN_KINDS: Readonly<Record<string, Kind>> = {
   str: 'text',
   num: 'number',
@@ -132,7 +132,7 @@ function Dialog({ entry, giving }: { entry: Entry; giving: Giving }): JSX.Elemen
   );
 }
 
-/** The message, or why the text is none. */
+/** Parses the input into a message, or returns an error string. */
 export function readMessage(kind: Kind, text: string): JsonObject | string {
   const trimmed = text.trim();
   switch (kind) {

@@ -1,19 +1,19 @@
-/** A value as JSON that a person changes; Ctrl+Enter saves it, Escape leaves it as it was. */
+/** An inline JSON editor. Ctrl+Enter saves and Escape cancels. */
 
 import { useMemo, useState, type JSX } from 'react';
 import type { Json } from '../../model/entry.js';
 import { reasonOf } from '../../model/reason.js';
 import { CodeText, lineIn } from '../form/CodeText.js';
 
-/** What the code editor itself closes by Escape: completions, the search. */
+/** Popups that the code editor itself closes on Escape. */
 const OPEN_IN_EDITOR = '.cm-tooltip-autocomplete, .cm-search';
 
 export interface JsonDraftProps {
   readonly text: string;
   readonly label: string;
-  /** What can be written, while nothing is wrong with it. */
+  /** Help text, shown while the value is valid. */
   readonly hint?: string;
-  /** Says why a value will not do; empty: it will. */
+  /** Returns an error message, or an empty string for a valid value. */
   readonly check?: (value: Json) => string;
   readonly onSave: (value: Json) => void;
   readonly onCancel: () => void;

@@ -1,4 +1,4 @@
-/** Stands over the canvas while messages are held or the run stands still. */
+/** The banner shown while the flow or any message is paused. */
 
 import type { JSX } from 'react';
 import { keyText } from '../commands/command.js';

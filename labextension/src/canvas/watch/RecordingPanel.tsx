@@ -1,4 +1,4 @@
-/** Records a run, and goes through it step by step, forwards and backwards, on the canvas. */
+/** The Replay panel, which records a run and steps through it on the canvas. */
 
 import { useCallback, useEffect, useRef, useState, type JSX } from 'react';
 import { NO_RECORDING, parseRecording } from '../../model/debugger.js';

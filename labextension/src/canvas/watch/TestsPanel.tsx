@@ -1,4 +1,4 @@
-/** The test cases that the flow carries: play them, see what differs, write and change them. */
+/** The Tests panel, which runs and edits a flow's test cases and shows their failures. */
 
 import { useState, type JSX } from 'react';
 import {
@@ -24,7 +24,7 @@ import { ValueTree } from '../values/ValueTree.js';
 import { JsonDraft } from './JsonDraft.js';
 import { playTests } from './playing.js';
 
-/** A case to begin with, about nodes of the tab that is shown. */
+/** A template test case for the nodes of the current tab. */
 function newTest(nodes: readonly Entry[]): JsonObject {
   const nameOf = (type: string): string => {
     const node = nodes.find(each => each.type === type) ?? nodes[0];
@@ -215,7 +215,7 @@ const HINT =
   'given: input messages by node ID or name; expect: expected messages (mode: subset, exact ' +
   'or contains) or count. Optional: within_s, stub, ignore, errors.';
 
-/** Why a value is no test case; its fields are checked when it is played. */
+/** Checks the shape of a test case. Its fields are validated when it runs. */
 function checkTest(value: Json): string {
   if (!isObject(value)) return 'Enter a JSON object with the keys name, given, and expect.';
   return textOf(value['name']) ? '' : 'Enter a name for the test case.';

@@ -1,4 +1,4 @@
-/** Questions as the panels ask them: an answer that is kept up to date, and errors that are told. */
+/** Request helpers for panels: a polling hook, and requests that show errors as notices. */
 
 import { useCallback, useEffect, useRef, useState } from 'react';
 import { parseDebugger, parseRecording } from '../../model/debugger.js';
@@ -8,7 +8,7 @@ import type { Host } from '../host.js';
 import { useEditor } from '../context.js';
 import { reasonOf } from '../../model/reason.js';
 
-/** Asks, and shows the reason when it is refused; null then. */
+/** Sends a request. On failure, shows the error and returns null. */
 export async function askOrSay(
   host: Host,
   live: LiveStore,
@@ -23,7 +23,7 @@ export async function askOrSay(
   }
 }
 
-/** Does something to the debugger (`debug.set`, …) and shows what it says then. */
+/** Sends a debugger request, such as `debug.set`, and stores the new state. */
 export async function askDebugger(
   host: Host,
   live: LiveStore,
@@ -34,7 +34,7 @@ export async function askDebugger(
   if (state !== null) live.setDebugger(parseDebugger(state));
 }
 
-/** Does something to the recording (`record.start`, …) and shows what it says then. */
+/** Sends a recording request, such as `record.start`, and stores the new state. */
 export async function askRecording(
   host: Host,
   live: LiveStore,
@@ -47,15 +47,15 @@ export async function askRecording(
 
 export interface Answer {
   readonly value: Json;
-  /** Why there is no answer; empty when there is one. */
+  /** The error message, or an empty string. */
   readonly reason: string;
   readonly refresh: () => void;
   readonly take: (value: Json) => void;
 }
 
 /**
- * Asks while the panel is open: at once, every `everyMs` (0: never again), and on demand.
- * `args` are compared by their JSON text.
+ * Sends a request on mount, every `everyMs` (0 disables polling) and on demand. `args` are compared
+ * by their JSON text.
  */
 export function useAnswer(question: string, args: JsonObject, everyMs: number): Answer {
   const { host } = useEditor();

@@ -1,4 +1,4 @@
-/** What several panels show: a node by its name, and a time. */
+/** Components shared by the panels: node names, node links and timestamps. */
 
 import type { JSX } from 'react';
 import type { Entry } from '../../model/entry.js';

@@ -1,4 +1,4 @@
-/** Plays test cases, and goes through a recording. */
+/** Runs test cases, creates one from a recording and shows recorded steps. */
 
 import { parseMoment } from '../../model/debugger.js';
 import { isObject, type Json } from '../../model/entry.js';
@@ -10,7 +10,7 @@ import { askOrSay } from './asking.js';
 
 type Parts = Pick<Editor, 'host' | 'live' | 'ui' | 'store'>;
 
-/** @param names Of the test cases; null: all. */
+/** @param names The test cases to run, or null for all. */
 export function playTests(parts: Parts, names: readonly string[] | null): void {
   afterForms(parts, () => void play(parts, names));
 }
@@ -36,7 +36,7 @@ function verdictsOf(answer: Json): [string, Verdict][] {
   ]);
 }
 
-/** Keeps the recording as a test case of the flow. */
+/** Saves the recording as a test case of the flow. */
 export async function testOfRecording({ host, live, store, ui }: Parts): Promise<void> {
   const name = `recorded at ${new Date().toLocaleString()}`;
   const made = await askOrSay(host, live, 'record.case', { name });
@@ -50,7 +50,7 @@ export async function testOfRecording({ host, live, store, ui }: Parts): Promise
 
 const wanted = new WeakMap<LiveStore, number>();
 
-/** Shows a step of the recording on the canvas; of quick presses only the last is drawn. */
+/** Shows a recorded step on the canvas, ignoring responses to superseded requests. */
 export async function showStep({ host, live, ui }: Parts, step: number): Promise<void> {
   const to = Math.min(Math.max(step, 0), live.recording().steps);
   wanted.set(live, to);

@@ -1,4 +1,4 @@
-/** Scopes of context stores as a person names them. */
+/** A hook that returns display names for context scopes. */
 
 import { nodeLabel } from '../../model/labels.js';
 import { useEditor, useSnapshot } from '../context.js';

@@ -1,4 +1,4 @@
-/** How a node looks on the canvas: its name, its icon, what its ports are called. */
+/** The Appearance tab of a form: label visibility, icon and port labels. */
 
 import type { JSX } from 'react';
 import { textOf, type Entry, type Json } from '../../../model/entry.js';

@@ -1,4 +1,4 @@
-/** What a node, tab or subflow is for, in Markdown; shown in the help panel. */
+/** The Description tab of a form: Markdown notes on a node, tab or subflow. */
 
 import type { JSX } from 'react';
 import { CodeInput } from '../CodeInput.js';

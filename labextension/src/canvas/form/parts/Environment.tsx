@@ -1,4 +1,4 @@
-/** The environment values of a tab or group: nodes inside read them as `${NAME}` or by `env`. */
+/** The Environment tab of a tab's or group's form: variables that the nodes inside can read. */
 
 import type { JSX } from 'react';
 import { EnvInput } from '../EnvInput.js';

@@ -1,4 +1,4 @@
-/** The properties of a group: its name and how it looks. */
+/** The Properties tab of a group's form: its name and style. */
 
 import type { JSX } from 'react';
 import { textOf, type Entry } from '../../../model/entry.js';

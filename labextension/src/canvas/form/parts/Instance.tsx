@@ -1,4 +1,4 @@
-/** The properties of a node of a subflow: what the subflow asks for. */
+/** The Properties tab of a subflow instance: the inputs that its subflow declares. */
 
 import { useId, type JSX } from 'react';
 import { textOf, typedText, type Entry, type Json } from '../../../model/entry.js';

@@ -1,4 +1,4 @@
-/** The properties of a node, from the schema of its type. */
+/** The Properties tab of a node's form, built from the schema of its type. */
 
 import type { JSX } from 'react';
 import type { NodeType } from '../../../model/palette.js';

@@ -1,4 +1,4 @@
-/** The fields of an entry as JSON: for types that are not installed, and where a form is broken. */
+/** Edits an entry's fields as JSON when its type is not installed or its form is invalid. */
 
 import { useState, type JSX } from 'react';
 import { isObject, typedText, type Entry, type Json } from '../../../model/entry.js';
@@ -7,10 +7,10 @@ import { CodeInput } from '../CodeInput.js';
 import { useForm, type Draft, type FormPart, type PartProps } from '../form.js';
 import { reasonOf } from '../../../model/reason.js';
 
-/** What the document says of an entry; the rest belongs to the node. */
+/** Fields that the editor manages. */
 const PLACE = new Set(['id', 'type', 'z', 'g', 'x', 'y', 'w', 'h', 'wires', 'd', 'l', 'vgd']);
 
-/** Where a text stands that cannot be read as fields; no flow file has such a key. */
+/** The draft key for a JSON error. No flow file has this key. */
 const UNREAD = '\u0000unread';
 
 /** @param reason Why there is no form; empty: the type is not installed. */
@@ -102,7 +102,7 @@ function fieldsOf(values: Draft): Record<string, Json> {
   return Object.fromEntries(own) as Record<string, Json>;
 }
 
-/** The change that a text of fields means, with the keys that it leaves out removed. */
+/** The change described by the JSON text. Omitted keys are removed. */
 function changeOf(entry: Entry, text: string): Draft {
   let data: unknown;
   try {

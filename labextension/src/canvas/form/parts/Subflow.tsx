@@ -1,4 +1,4 @@
-/** The properties of a subflow itself: what the palette shows of it. */
+/** The Properties tab of a subflow definition: its name, category and color. */
 
 import type { JSX } from 'react';
 import { textOf } from '../../../model/entry.js';

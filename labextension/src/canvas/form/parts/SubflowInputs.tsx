@@ -1,4 +1,4 @@
-/** What instances of a subflow ask for: environment values, each with its kind of input. */
+/** The Inputs tab of a subflow: the variables that instances set, and their controls. */
 
 import { useState, type JSX } from 'react';
 import { isObject, type Json, type JsonObject } from '../../../model/entry.js';
@@ -143,7 +143,7 @@ function Options(props: {
   readonly onChange: (change: Partial<VariableUi>) => void;
 }): JSX.Element {
   const { ui, testId, onChange } = props;
-  // what is typed is kept while it is typed: an unfinished line is no option yet
+  // keep the raw text, because an unfinished line is not an option yet
   const [text, setText] = useState(() =>
     ui.options
       .map(({ value, label }) => (value === label ? value : `${value}: ${label}`))

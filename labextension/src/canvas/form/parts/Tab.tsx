@@ -1,4 +1,4 @@
-/** The properties of a tab: its name. Its environment and description are parts of their own. */
+/** The Properties tab of a flow tab's form: its name. */
 
 import type { JSX } from 'react';
 import { textOf } from '../../../model/entry.js';

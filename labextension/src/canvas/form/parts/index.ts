@@ -1,4 +1,4 @@
-/** The parts (tabs) of the form of an entry: which there are depends on what the entry is. */
+/** Selects the parts (tabs) of a form for each kind of entry. */
 
 import { isObject, textOf, type Entry } from '../../../model/entry.js';
 import type { FlowSnapshot } from '../../../model/flow.js';
@@ -73,7 +73,7 @@ export function partsOf(entry: Entry, palette: Palette, snapshot: FlowSnapshot):
 
 const cache = new WeakMap<object, { fields: Field[] | null; broken: string }>();
 
-/** The fields of a schema, or why it has none: a node's author may have written what is no schema. */
+/** Parses and caches a schema's fields, or an error if a node's author wrote an invalid one. */
 function readSchema(schema: object): { fields: Field[] | null; broken: string } {
   const known = cache.get(schema);
   if (known) return known;
