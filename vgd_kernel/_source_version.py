@@ -61,7 +61,7 @@ def source_version(root: Path = Path(__file__).parents[1]) -> str:
 
 
 def _git(root: Path, *arguments: str) -> str:
-    """Return what git prints; nothing when the tree is no checkout or git is missing."""
+    """Return git's output, or an empty string outside a checkout or without git."""
     if not (root / ".git").exists():  # git would describe a repository above the tree
         return ""
     try:

@@ -58,7 +58,7 @@ def deployment_services() -> Mapping[type, Any]:
 
 
 def make_services(settings: Settings) -> Mapping[type, Any]:
-    """Return the services of runs whose HTTP nodes listen where the settings say."""
+    """Create the services for runs with the given settings."""
     client = settings.cluster.client_identity or identity_folder(settings)
     named = settings.cluster.tasks
     tasks = ClusterTasks(lambda: named or settings.cluster.scheduler, client, own=bool(named))

@@ -303,7 +303,7 @@ def identity_folder(settings: Settings) -> Path:
 
 
 def user_state_folder() -> Path:
-    """Return the folder below which this user's state is kept by default."""
+    """Return the default root folder for this user's state."""
     return state_home(os.environ) / "visualgriddev"
 
 

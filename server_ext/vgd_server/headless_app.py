@@ -52,7 +52,7 @@ class HeadlessApp(ServerApp):  # type: ignore[misc]  # jupyter_server has no typ
     """Whether its state is deleted when the parent process exits."""
 
     def server_info(self) -> dict[str, Any]:
-        """Return what other processes of this user read when they look for a server."""
+        """Return the server's discovery record, which this user's other processes read."""
         info: dict[str, Any] = super().server_info()
         return {**info, PRIVATE: True} if self.private else info
 

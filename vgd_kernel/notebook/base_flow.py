@@ -408,12 +408,12 @@ class BaseFlow(FlowDocument):
     def _plain_fields(
         self, cls: type[Node] | None, fields: Mapping[str, Any], entry: Mapping[str, Any]
     ) -> dict[str, Any]:
-        """Return fields as a flow file has them. Features extend this for their node types.
+        """Convert field values to their flow file form. Features extend this for their types.
 
         Args:
             cls: The node's type, if known.
-            fields: As they were passed in Python; not changed.
-            entry: What the node is so far.
+            fields: The values as they were passed in Python. They are not modified.
+            entry: The node's current entry.
         """
         return {
             name: os.fspath(value) if isinstance(value, os.PathLike) else _with_ids(value)

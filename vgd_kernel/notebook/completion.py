@@ -334,7 +334,7 @@ _GIVE_NODES = ("add", "configure", "gather", "move", "place", "set")
 
 @dataclass(frozen=True, slots=True)
 class Receiver:
-    """What a method is called on: a flow, or (``is_node``) an output of one of its nodes."""
+    """The object of a method call: a flow, or (``is_node``) an output of one of its nodes."""
 
     registry: Registry
     is_node: bool
@@ -406,7 +406,7 @@ def _of_value(value: Any) -> Receiver | None:
 
 
 def _assigned(name: str, above: str, names: Mapping[str, Any]) -> Receiver | None:
-    """Return what the last assignment to a variable in the cell gives."""
+    """Return the flow or node that the cell last assigns to a variable."""
     pattern = rf"^[ \t]*(?:\w+, *)*{re.escape(name)}(?:, *\w+)* *=(?!=)"
     for match in reversed(list(re.finditer(pattern, above, re.M))):
         lines = above[match.end() :].split("\n")

@@ -129,7 +129,7 @@ class Dependencies:
             real = value.__name__
             self._imports[f"import {real}" if real == name else f"import {real} as {name}"] = None
         elif callable(value) and inspect.unwrap(value) is getattr(builtins, name, None):
-            return  # IPython gives notebooks an `open` of their own around Python's
+            return  # IPython wraps the built-in `open`
         elif line := self._import_of(name, value):
             self._imports[line] = None
         elif isinstance(value, type) or isinstance(inspect.unwrap(value), FunctionType):
@@ -197,7 +197,7 @@ def source_of(value: Any) -> str | None:
         return textwrap.dedent(inspect.getsource(value))
     except (OSError, TypeError):
         pass
-    # Python finds no file for classes of a notebook; the text of its cells is kept, by file
+    # `inspect` finds no file for a notebook's classes, but linecache has each cell's source.
     for file in reversed(linecache.cache) if isinstance(value, type) else ():
         text = "".join(linecache.getlines(file))
         if f"class {value.__name__}" not in text:

@@ -28,7 +28,7 @@ class Freshness:
         self._is_due = False
 
     def results(self, *, reuses: bool, is_part: bool) -> RunResults:
-        """Return the service for the next run; a full run of the whole flow starts from nothing."""
+        """Return the result cache for the next run. A full run starts with an empty one."""
         ids = list(self._flow.by_id())
         if reuses or is_part:  # the nodes of a subflow instance have ids that start with its own
             self._store.keep_only(lambda node: node.startswith(tuple(ids)))

@@ -171,9 +171,9 @@ class NodeRef(_Chain, NodeId):
         return (self,)
 
     def __rshift__(self, other: NodeLike | NodeRef) -> NodeRef:
-        """Draw a wire to another node, added when it is not in the flow, and return that node.
+        """Wire this output to another node, adding it if necessary, and return that node.
 
-        A chain stands for its last node: ``a >> flow.json().debug()`` wires ``a`` to *debug*.
+        A chain evaluates to its last node: ``a >> flow.json().debug()`` wires ``a`` to *debug*.
         """
         target = other if isinstance(other, NodeRef) else self.flow.add(other)
         self.flow.connect(self, target)
@@ -198,7 +198,7 @@ def check_ports(source: NodeRef, target: NodeRef) -> None:
     sending = source.flow.registry.get(source.entry["type"])
     receiving = source.flow.registry.get(target.entry["type"])
     count = sending.spec.count_outputs(source.entry) if sending is not None else source.port + 1
-    count = max(count, len(source.entry.get("wires") or ()))  # a file may say more
+    count = max(count, len(source.entry.get("wires") or ()))  # a file may have more ports
     if not 0 <= source.port < count:
         advice = "Outputs are numbered from 0" if count else "Branch from the node before it"
         raise UnknownNodeError(

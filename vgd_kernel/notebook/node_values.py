@@ -1,6 +1,6 @@
 """The retained inputs and outputs of nodes as Python values: ``run.output`` and ``run.input``.
 
-All calls on the engine's thread. A value is either exactly what was sent, or an error says why not.
+Call these on the engine's thread. They return exactly what was sent, or raise an error.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Collects the test cases of ``*.flow.json`` files: ``pytest -p vgd_kernel.testing.pytest_plugin``.
 
-Every case of a flow file below the test paths becomes a test of its own. Name the plugin in a
-``conftest.py`` as ``pytest_plugins = ["vgd_kernel.testing.pytest_plugin"]`` to have it always.
+Each case in a flow file below the test paths becomes a separate test. To always enable it, add
+``pytest_plugins = ["vgd_kernel.testing.pytest_plugin"]`` to a ``conftest.py``.
 """
 
 from __future__ import annotations

@@ -258,7 +258,7 @@ class _CaseRunner:
             await self._settle(run)
 
     async def _settle(self, run: Run) -> None:
-        """Let the flow do what it can while the clock stands still."""
+        """Let the flow run as far as it can without advancing the clock."""
         await self.clock.settle()
         await run.settled(None if self.clock.next_s is None else GRACE_S)
         await self.clock.settle()
@@ -271,7 +271,7 @@ class _CaseRunner:
         ]
 
     def _errors(self) -> list[str]:
-        """Return what differs between the errors that came and those that are expected."""
+        """Return the differences between the actual and the expected errors."""
         left = list(self.errors)
         failures = []
         for text in self.case.errors:

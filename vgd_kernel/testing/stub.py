@@ -18,10 +18,9 @@ _INHERITED = ("id", "z", "g", "name", "wires")
 
 
 class Stub(Node):
-    """Answers the n-th message with the n-th of its own; the last one serves all that follow.
+    """Responds to the n-th message with its n-th answer, and then repeats the last answer.
 
-    **Output**: the message that came, with the properties of the answer; without answers the
-    message as it came.
+    **Output**: the input message with the answer's properties. Without answers, it is unchanged.
     """
 
     spec = NodeSpec(

@@ -84,7 +84,7 @@ class Catalogue:
                 self._may_run, self._stamp, self._types = True, None, {}
 
     def in_folder(self, folder: Path, *, may_run: bool = False) -> Catalogue:
-        """Return the types for the flows of a folder: these, unless it has nodes of its own."""
+        """Return the catalog for a folder's flows: this one, unless it has local nodes."""
         folder, folders = user_folder_of(folder), self.installation.folders
         if may_run and not self._may_run and folder.resolve() == folders[0].resolve():
             self._allow_running()

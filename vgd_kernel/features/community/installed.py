@@ -25,12 +25,7 @@ if TYPE_CHECKING:
 
 
 def installation(settings: Settings, user_folder: Path | None = None) -> Installation:
-    """Return where Node.js, Node-RED's runtime and the packages are.
-
-    Args:
-        settings: Of the server or the process.
-        user_folder: Node-RED's user directory; its ``node_modules`` comes before the palette's.
-    """
+    """Create the `Installation`. Packages in ``user_folder`` take precedence over the palette's."""
     palette = palette_folder(settings)
 
     def add_package(package: str) -> object:

@@ -55,7 +55,7 @@ class Package:
 
 
 def package_at(folder: Path) -> Package | None:
-    """Return the package in a folder, if it says that it is for Node-RED."""
+    """Return the package in a folder, if its manifest has a ``node-red`` section."""
     file = folder / "package.json"
     try:
         data = file.read_bytes()

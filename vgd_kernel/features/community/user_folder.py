@@ -39,7 +39,7 @@ def user_folder_of(folder: Path) -> Path:
 
 
 def may_have_nodes(folder: Path) -> bool:
-    """Tell quickly whether a folder is worth searching."""
+    """Check cheaply whether a folder is worth searching."""
     return any(modified_ns(folder / name) for name in ("node_modules", "nodes", "settings.js"))
 
 

@@ -46,7 +46,7 @@ class Handover:
         )
 
     def give(self, scope: Any, head: bytes) -> bool:
-        """Give away a connection with the request that was read from it; False if impossible."""
+        """Pass a connection and its request head to Node.js. Returns False if impossible."""
         transport = scope.get("state", {}).get(TRANSPORT)
         if not self._ends or transport is None or scope["scheme"] != "ws":
             return False

@@ -1,9 +1,9 @@
-"""Canvas changes as version 0.2.0 stored them: ``FLOWNAME.canvas.json`` beside the notebook.
+"""Reads the legacy ``FLOWNAME.canvas.json`` files in which version 0.2.0 stored canvas changes.
 
-A file holds the edits of one flow and the name of its notebook; further flows of that name have
-``FLOWNAME-2.canvas.json`` and so on. The notebook's output names the file and holds the flow as
-drawn. These files are only read. Copies of a notebook name the same file, so a file is trusted only
-as far as the output confirms it.
+Each file is next to its notebook, and holds one flow's edits and the notebook's name. More flows of
+that name use ``FLOWNAME-2.canvas.json`` and so on. The notebook's output names the file and holds
+the edited flow. Copies of a notebook name the same file, so a file is trusted only as far as the
+output confirms it.
 """
 
 from __future__ import annotations

@@ -87,7 +87,7 @@ class _Writer:
     # Fields
 
     def change(self, difference: EntryDifference) -> Iterator[Edit]:
-        """Yield the edits that give a node its fields."""
+        """Yield the edits that set a node's changed fields."""
         fields = {each.field: each.after for each in difference.fields if each.field != "wires"}
         if MISSING in fields.values() or "type" in fields:
             raise UnreadableError("a field was removed")
@@ -122,7 +122,7 @@ class _Writer:
             self.lines.append(call_code(f"{self.node(id)}.set", _arguments(fields)))
 
     def _added(self, site: ast.expr, fields: Mapping[str, Any]) -> Iterator[Edit]:
-        """Yield the edits that give a node more fields, laid out as its last ones."""
+        """Yield the edits that add fields to a node, formatted like its last ones."""
         written, (start, end) = _arguments(fields), self.text.span(site)
         if not _is_placing(site):
             yield Edit(start, start, f"{self.reading.variable}.add(")
@@ -153,7 +153,7 @@ class _Writer:
         yield from argument_edits(self.text, site, changed, pieces)
 
     def _name_references(self, call: Call) -> list[str]:
-        """Give the nodes in a call their code, and return it."""
+        """Assign a source expression to each node reference in a call, and return them."""
         for each in call.references():
             each.variable, each.port = self.node(each.id, each.port), 0
         return [each.variable for each in call.references()]

@@ -312,7 +312,7 @@ class _Reader:
     def _computed_arguments(
         self, call: MethodCall, type: str, known: Mapping[str, Any]
     ) -> dict[str, Any]:
-        """Return the arguments that replace computed ones: what the cell's run made of them."""
+        """Return replacements for computed arguments, taken from the flow that the cell built."""
         assert self.reading is not None
         flow, facts = self.reading.flow, None
         if entry := self._made(type):

@@ -23,14 +23,14 @@ class SavedFlow:
     """A flow in the saved output of a cell.
 
     Attributes:
-        position: Index of the cell among the code cells.
-        name: Name of the flow.
-        widget: Id of its widget, which all outputs of one flow share; may be empty.
-        edits: How many nodes were edited on the canvas.
-        file: The ``*.canvas.json`` in which version 0.2.0 stored the edits; else empty.
-        entries: The flow as drawn; None when it was too large.
-        changes: Its record as JSON data; None in an output of version 0.2.0.
-        unclear: In place of a record, the ``question`` that was open and its ``choices``.
+        position: The cell's index among the code cells.
+        name: The flow's name.
+        widget: The widget ID, which all outputs of one flow share. May be empty.
+        edits: The number of nodes that were edited on the canvas.
+        file: The ``*.canvas.json`` in which version 0.2.0 stored the edits, if any.
+        entries: The edited flow, or None if it was too large.
+        changes: Its record as JSON data. None in an output of version 0.2.0.
+        unclear: Instead of a record, the open ``question`` and its ``choices``.
     """
 
     position: int
@@ -51,7 +51,7 @@ class Contents:
         cells: Its code cells.
         outputs: The flows in its outputs.
         canvases: The records in its metadata, as JSON data.
-        has_had_kernel: Whether it was ever saved with a kernel; if not, nobody drew in it.
+        has_had_kernel: Whether it was ever saved with a kernel. If not, it has no canvas changes.
         is_new: Whether it was empty when the page opened it.
     """
 

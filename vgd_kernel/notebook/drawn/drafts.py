@@ -1,4 +1,4 @@
-"""Canvas changes that may not be in the saved notebook yet; they outlive the kernel.
+"""Backs up canvas changes that are not in the saved notebook yet, so they survive the kernel.
 
 Drafts are in the user's state folder, so they never travel with a notebook. A draft is filed under
 the notebook's inode and holds while the file is untouched: it follows a rename, but does not apply
@@ -92,7 +92,7 @@ def _folder(notebook: Notebook) -> Path:
 
 
 def _identity(notebook: Notebook) -> tuple[str, list[int]]:
-    """Return what a notebook's drafts are filed under, and the state of its file."""
+    """Return the key of a notebook's drafts, and its file's modification time and size."""
     if notebook.file is not None:
         with suppress(OSError):
             status = notebook.file.stat()

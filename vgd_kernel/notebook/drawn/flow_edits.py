@@ -56,12 +56,12 @@ class FlowEdits:
             self._tracker.drop()
 
     def use(self, source: str) -> None:
-        """Say which canvas changes belong to this notebook, when that is unclear.
+        """Choose the canvas changes that belong to this notebook, when that is ambiguous.
 
-        Once the notebook has changes of its own, the call leaves them alone.
+        The call has no effect once the notebook stores its own changes.
 
         Args:
-            source: One of those that the error names, such as a ``*.canvas.json`` file.
+            source: One of the sources that the error lists, such as a ``*.canvas.json`` file.
 
         Raises:
             FlowError: There are no changes from this source.

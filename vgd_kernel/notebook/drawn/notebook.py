@@ -127,7 +127,7 @@ def notebook_shell() -> Any:
 
 
 def kernel_id() -> str:
-    """Return what identifies this kernel across restarts: its connection file."""
+    """Return an ID for this kernel that survives restarts: its connection file."""
     application = getattr(getattr(notebook_shell(), "kernel", None), "parent", None)
     return str(getattr(application, "connection_file", "") or os.getpid())
 
@@ -175,9 +175,9 @@ def injected_values() -> list[str]:
 
 
 def this_notebook() -> Notebook | None:
-    """Return the notebook that this kernel executes, None when the process is no kernel.
+    """Return the notebook that this kernel executes, or None outside a kernel.
 
-    A name that does not fit any more (the notebook was renamed since) still tells the folder.
+    If the notebook has been renamed, its old path still identifies the folder.
     """
     shell = notebook_shell()
     if shell is None:

@@ -37,17 +37,17 @@ _APPLICABLE = 0.5
 
 @dataclass(frozen=True, slots=True)
 class Claimant:
-    """A flow that looks for its canvas changes.
+    """A flow whose stored canvas changes are being looked up.
 
     Attributes:
-        name: Name of the flow.
+        name: The flow's name.
         cell: The cell that created it.
-        index: How many flows of this name that cell created before.
-        code: What the code has built so far, without secrets.
-        marks: What these nodes are known by.
-        taken: Keys of the records that other flows of the kernel use.
-        parameters: The values that papermill injected, as text.
-        unsaved: Records of the notebook's flows that its contents may not have yet.
+        index: The number of flows with this name that the cell created earlier.
+        code: The entries that the code has built so far, without secrets.
+        marks: The fingerprints of those entries.
+        taken: The record keys that other flows in the kernel use.
+        parameters: The values that papermill injected, as strings.
+        unsaved: Records of the notebook's flows that may not be in its contents yet.
     """
 
     name: str
@@ -90,14 +90,7 @@ class Ownership:
 
 
 def in_notebook(flow: Claimant, contents: Contents, folder: Path, name: str) -> Ownership:
-    """Return the changes that a notebook has for a flow.
-
-    Args:
-        flow: The flow.
-        contents: Of the notebook.
-        folder: Its folder.
-        name: Its file name; empty when it is unknown.
-    """
+    """Return a notebook's changes for a flow. Its file ``name`` is empty if unknown."""
     anchor = flow.anchor(contents)
     empty = Record.first(anchor, Sheet(flow.name))
     try:
@@ -316,7 +309,7 @@ def _by_output(
 def _asked_again(empty: Record, saved: SavedFlow, files: Sequence[CanvasFile]) -> Ownership:
     """Return the open question that was saved with a notebook."""
     choices = {file.name: file.sheet for file in files if file.sheet.edits}
-    with suppress(KeyError, TypeError, ValueError, AttributeError):  # the question still stands
+    with suppress(KeyError, TypeError, ValueError, AttributeError):  # the question stays open
         stored = saved.unclear["choices"].items()
         choices |= {source: Sheet.from_json(sheet) for source, sheet in stored}
     return Ownership(

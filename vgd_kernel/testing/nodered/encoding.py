@@ -84,7 +84,7 @@ def _encode_object(value: Mapping[str, Any], path: tuple[Any, ...]) -> dict[str,
 
 
 def decode(value: Any) -> Any:
-    """Return the value that a case's encoding stands for."""
+    """Decode a value from a case file."""
     if isinstance(value, list):
         return [decode(item) for item in value]
     if not isinstance(value, dict):

@@ -28,14 +28,10 @@ _OF_NODEJS = """
 def needed_packages(
     entries: Iterable[Mapping[str, Any]], is_installed: Callable[[str], bool]
 ) -> tuple[list[str], list[str]]:
-    """Return the packages that a flow lacks, and the types of which no package is known.
+    """Return a flow's missing packages, and the missing types that no known package provides.
 
-    Node-RED lists the packages of an export under ``modules`` of its ``global-config``; they are
-    taken when the table does not explain every type.
-
-    Args:
-        entries: The flow.
-        is_installed: Tells whether there is a node type.
+    Node-RED lists an export's packages under ``modules`` in its ``global-config``. That list is
+    used if the built-in table does not cover every missing type.
     """
     entries = list(entries)
     owners = {type: name for name, types in PACKAGES.items() for type in types}
