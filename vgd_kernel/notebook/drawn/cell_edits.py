@@ -19,7 +19,7 @@ from vgd_kernel.notebook.drawn.cell_calls import (
     argument_edits,
     changed_parameters,
 )
-from vgd_kernel.notebook.drawn.cell_replay import Reading, UnreadableError
+from vgd_kernel.notebook.drawn.cell_replay import CellReplay, UnreadableError
 from vgd_kernel.notebook.drawn.cell_text import CellText, Edit, keywords
 
 _PLACES = ("x", "y")
@@ -28,7 +28,7 @@ Wire = tuple[str, int, str]
 
 
 def edits_towards(
-    text: CellText, reading: Reading, drawn: Sequence[Entry], taken: Container[str]
+    text: CellText, reading: CellReplay, drawn: Sequence[Entry], taken: Container[str]
 ) -> Iterator[Edit]:
     """Yield source edits after which a cell builds the edited flow, or comes closer to it.
 
@@ -53,7 +53,7 @@ class _Writer:
     def __init__(
         self,
         text: CellText,
-        reading: Reading,
+        reading: CellReplay,
         drawn: Sequence[Entry],
         taken: Container[str],
     ) -> None:

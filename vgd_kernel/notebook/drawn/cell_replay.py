@@ -64,7 +64,7 @@ class Computed:
 
 
 @dataclass(slots=True)
-class Reading:
+class CellReplay:
     """The result of interpreting a cell.
 
     Attributes:
@@ -86,7 +86,7 @@ class Reading:
     variable: str = ""
 
 
-def read_cell(text: CellText, name: str, computed: Computed, new_flow: NewFlow) -> Reading:
+def read_cell(text: CellText, name: str, computed: Computed, new_flow: NewFlow) -> CellReplay:
     """Replay the statements of a cell that build the flow with this name.
 
     Raises:
@@ -108,7 +108,7 @@ class _Reader:
         self.name = name
         self.computed = computed
         self.new_flow = new_flow
-        self.reading: Reading | None = None
+        self.reading: CellReplay | None = None
         self.scope: dict[str, Any] = {}
         self.changes: list[Change] = []
         self.builders = Builders(new_flow(name).registry)
@@ -145,13 +145,13 @@ class _Reader:
         if isinstance(statement, ast.Expr) and _is_wiring(statement.value):
             self._note_wiring(self.reading, statement)
 
-    def _note_names(self, reading: Reading) -> None:
+    def _note_names(self, reading: CellReplay) -> None:
         nodes = {name: it for name, it in self.scope.items() if isinstance(it, NodeRef)}
         reading.variables = {(it.id, it.port): name for name, it in nodes.items()}
         flows = [name for name, it in self.scope.items() if it is reading.flow]
         reading.variable = flows[-1] if flows else ""
 
-    def _note_wiring(self, reading: Reading, statement: ast.stmt) -> None:
+    def _note_wiring(self, reading: CellReplay, statement: ast.stmt) -> None:
         wires = [change for change in self.changes if "wires" in change.after]
         if len(wires) != 1:
             return
@@ -229,7 +229,7 @@ class _Reader:
             raise UnreadableError("the flow begins with entries")
         flow = self.new_flow(self.name)
         flow.observe(self.changes.append)
-        self.reading = Reading(flow)
+        self.reading = CellReplay(flow)
         return flow
 
     def _add(self, like: ast.expr, keywords: Sequence[ast.keyword], written: ast.expr) -> NodeRef:

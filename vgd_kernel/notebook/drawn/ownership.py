@@ -112,7 +112,7 @@ def in_notebook(flow: Claimant, contents: Contents, folder: Path, name: str) -> 
         return Ownership(empty, error="" if saved else broken.error)
     files = [file for file in files if file.sheet.edits]
     if named := [file for file in files if name and file.notebook == name]:
-        file = max(named, key=lambda each: _likeness(each.sheet, flow))
+        file = max(named, key=lambda each: _similarity(each.sheet, flow))
         if saved is not None:
             question = f"{file.name} has changes for {name} that are not in its saved output."
             return Ownership(empty, question, {file.name: file.sheet})
@@ -127,7 +127,7 @@ def in_notebook(flow: Claimant, contents: Contents, folder: Path, name: str) -> 
     orphans = {
         file.name: file.sheet
         for file in files
-        if _likeness(file.sheet, flow) >= _APPLICABLE and not (name and _has_owner(file, folder))
+        if _similarity(file.sheet, flow) >= _APPLICABLE and not (name and _has_owner(file, folder))
     }
     question = (
         f"The notebook that wrote {', '.join(orphans)} was renamed or deleted, and this notebook "
@@ -197,7 +197,7 @@ def own_record(flow: Claimant, contents: Contents, records: Sequence[Record]) ->
             moved.append(record)
     if own:
         return max(own, key=lambda record: record.revision)
-    return max(moved, key=lambda each: (_likeness(each.sheet, flow), each.revision), default=None)
+    return max(moved, key=lambda each: (_similarity(each.sheet, flow), each.revision), default=None)
 
 
 def _under_former_name(flow: Claimant, contents: Contents, empty: Record) -> Ownership | None:
@@ -224,7 +224,7 @@ def _under_former_name(flow: Claimant, contents: Contents, empty: Record) -> Own
         if anchor.source in map(digest, _before_renaming(source, flow.name, former)):
             if is_same_cell or _home(record, contents) is None:
                 return Ownership(replace(record, sheet=sheet, revision=record.revision + 1))
-        elif is_same_cell and _likeness(sheet, flow) >= _APPLICABLE:
+        elif is_same_cell and _similarity(sheet, flow) >= _APPLICABLE:
             is_moved = any(_creates(each, former) for each in sources)
             choices |= {} if is_moved else {former: sheet}
     names = " and ".join(f'"{name}"' for name in choices)
@@ -335,7 +335,7 @@ def _has_owner(file: CanvasFile, folder: Path) -> bool:
     return any(file.name in contents.canvas_files() for contents in notebooks)
 
 
-def _likeness(sheet: Sheet, flow: Claimant) -> float:
+def _similarity(sheet: Sheet, flow: Claimant) -> float:
     """Return the share of nodes that a sheet and a flow have in common."""
     most = max(len(sheet.marks), len(flow.marks))
     return len(follow(sheet.marks, flow.marks)) / most if most else 1.0
