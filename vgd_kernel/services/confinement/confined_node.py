@@ -164,7 +164,7 @@ class ConfinedNode(Supervisor, Pipeline):
             self.show("yellow" if level == "process" else "grey", f"sandboxed: {level}")
         self._is_marked = True
 
-    def _lost(self, error: FlowError, *, was_open: bool, is_told: bool) -> None:
+    def _lost(self, error: FlowError, *, was_open: bool, is_reported: bool) -> None:
         self._turns.end(self)
         for timer in self._timers.values():
             timer.cancel()
@@ -175,7 +175,7 @@ class ConfinedNode(Supervisor, Pipeline):
             return
         if not was_open:
             self._ctx.report_fault(str(error))
-        if not is_told:
+        if not is_reported:
             self._ctx.error(error, {"_msgid": self._ctx.new_id()})
         status = error.seen if isinstance(error, SandboxError) else str(error)
         self._ctx.status("red", "ring", status[:80])

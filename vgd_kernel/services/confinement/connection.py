@@ -69,7 +69,7 @@ class FrameReader:
         used_bytes: Bytes received since the owner last reset this to 0.
     """
 
-    LEAST_BYTES = 256
+    MIN_BYTES = 256
     """The minimum size charged per frame; a small message uses this much memory."""
 
     def __init__(
@@ -118,7 +118,7 @@ class FrameReader:
             if len(unread) < begin + size:
                 break
             start = begin + size
-            self.used_bytes += size if size > self.LEAST_BYTES else self.LEAST_BYTES
+            self.used_bytes += size if size > self.MIN_BYTES else self.MIN_BYTES
             self._on_frame(kind, job, bytes(unread[begin:start]) if size else b"")
         del unread[:start]
         return None

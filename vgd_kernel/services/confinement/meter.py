@@ -17,7 +17,7 @@ IDLE_SHARE = 0.1
 """Share of a core that a worker may use indefinitely while it has no job and sends nothing."""
 
 LOADING_S, LOADING_CPU_S = 60.0, 10.0
-"""What the first job may take at least: it imports libraries and loads models."""
+"""Minimum limits for the first job, which imports libraries and loads models."""
 
 INTERPRETER_MIB = 256
 """Resident memory beyond the limit: libraries, and pages shared with the zygote."""

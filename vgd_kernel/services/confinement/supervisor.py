@@ -97,7 +97,7 @@ class Supervisor:
     def _opened(self) -> None:
         """Handle the success of the first job."""
 
-    def _lost(self, error: FlowError, *, was_open: bool, is_told: bool) -> None:
+    def _lost(self, error: FlowError, *, was_open: bool, is_reported: bool) -> None:
         """Handle a worker's exit; ``is_reported`` means that a job failed with the error."""
 
     def _send(self, msg: Any) -> None:
@@ -183,9 +183,9 @@ class Supervisor:
         if not self._is_closed:
             is_alone = self._was_open and not self._is_concurrent
             failing = min(1, self._under_way) if is_alone else self._at_fault()
-            is_told = bool(self._jobs and failing)
+            is_reported = bool(self._jobs and failing)
             self._fail(failing, error)
-            self._lost(error, was_open=self._was_open, is_told=is_told)
+            self._lost(error, was_open=self._was_open, is_reported=is_reported)
             if self._jobs:
                 self._begin()
 

@@ -108,10 +108,10 @@ class ContextSettings(BaseModel):
         return self
 
 
-def _stores(given: Any) -> Any:
-    if not isinstance(given, str):
-        return given
-    if given.lstrip().startswith("{"):
-        return json.loads(given)
-    pairs = (part.partition("=") for part in given.split(","))
+def _stores(value: Any) -> Any:
+    if not isinstance(value, str):
+        return value
+    if value.lstrip().startswith("{"):
+        return json.loads(value)
+    pairs = (part.partition("=") for part in value.split(","))
     return {name.strip(): module.strip() for name, _, module in pairs}

@@ -367,8 +367,8 @@ async def _labelled(client: Any, labels: Mapping[str, str]) -> list[str]:
                     "those labels, or start another worker: vgd worker"
                 )
             raise PlatformError(
-                f"None of the {len(cards)} workers has {required}. Workers that only dial out run no "
-                "Dask tasks or jobs. Start one that the server can reach: vgd worker "
+                f"None of the {len(cards)} workers has {required}. Workers that only dial out run "
+                "no Dask tasks or jobs. Start one that the server can reach: vgd worker "
                 f"--label {required.replace(', ', ' --label ')}"
             )
         await asyncio.sleep(WORKER_WAIT_S / 10)

@@ -64,9 +64,9 @@ class CorsSettings(BaseModel):
         """Return whether an origin is allowed explicitly, rather than by ``*``."""
         return any(_matches(allowed, origin) for allowed in self.origin if allowed != "*")
 
-    def headers(self, asked: Mapping[str, Any]) -> list[Header]:
+    def headers(self, request: Mapping[str, Any]) -> list[Header]:
         """Return the CORS response headers, given request headers with lowercase names."""
-        headers = self._origin(str(asked.get("origin", "")))
+        headers = self._origin(str(request.get("origin", "")))
         if self.credentials:
             headers.append(("Access-Control-Allow-Credentials", "true"))
         if self.exposed_headers:
@@ -84,14 +84,14 @@ class CorsSettings(BaseModel):
     def _allows(self, origin: str) -> bool:
         return bool(origin) and ("*" in self.origin or self.names(origin))
 
-    def preflight(self, asked: Mapping[str, Any]) -> Answer:
+    def preflight(self, request: Mapping[str, Any]) -> Answer:
         """Return the response to a preflight request."""
-        headers = self.headers(asked)
+        headers = self.headers(request)
         headers.append(("Access-Control-Allow-Methods", ",".join(self.methods)))
         allowed = ",".join(self.allowed_headers)
         if not allowed:
             headers.append(("Vary", "Access-Control-Request-Headers"))
-            allowed = str(asked.get("access-control-request-headers", ""))
+            allowed = str(request.get("access-control-request-headers", ""))
         if allowed:
             headers.append(("Access-Control-Allow-Headers", allowed))
         if self.max_age_s is not None:
@@ -100,11 +100,11 @@ class CorsSettings(BaseModel):
 
     async def layer(self, scope: Any, receive: Receive, send: Send, proceed: AsgiApp) -> None:
         """Answer a preflight, and add the headers to any other response."""
-        asked = read_headers(scope["headers"])
+        request = read_headers(scope["headers"])
         if scope.get("method") == "OPTIONS":
-            await send_answer(send, self.preflight(asked))
+            await send_answer(send, self.preflight(request))
         else:
-            await proceed(scope, receive, adding_headers(send, self.headers(asked)))
+            await proceed(scope, receive, adding_headers(send, self.headers(request)))
 
 
 Cors = Annotated[CorsSettings, BeforeValidator(_as_table)]

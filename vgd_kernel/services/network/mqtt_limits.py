@@ -142,7 +142,7 @@ def reason(code: int, properties: Mapping[str, Any] | None = None) -> str:
 
     Args:
         code: Its reason code.
-        properties: Of its packet; what they say in words stands beside the code.
+        properties: The properties of its packet.
 
     >>> reason(0x87), reason(0x9D, {"serverReference": "b2.example:1883"})
     ('not authorized (0x87)', 'the server has moved (0x9D) to b2.example:1883')

@@ -117,7 +117,7 @@ class VaultApi:
 
     def _log_in(self) -> str:
         settings = self._settings
-        if settings.vault_kubernetes_role:  # the kubelet replaces the token, so it is read anew
+        if settings.vault_kubernetes_role:  # the kubelet replaces the token, so it is reread
             file = settings.vault_kubernetes_token_file or SERVICE_ACCOUNT_FILE
             method = "kubernetes"
             login = {"role": settings.vault_kubernetes_role, "jwt": _token_in(file)}

@@ -22,7 +22,7 @@ TOGETHER_BYTES = 8192
 """Smaller buffers are joined: copying them is cheaper than a frame for each."""
 
 _ARROW, _TEXTS_WITH_NAN = "arrow", "object with NaN"
-"""Stand for the name of a type that only Arrow has, and for texts with NaN where there are none."""
+"""Type names for Arrow-only dtypes, and for strings with NaN as the missing value."""
 
 
 @cache

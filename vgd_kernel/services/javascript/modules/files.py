@@ -70,7 +70,7 @@ def _stat(status: os.stat_result) -> dict[str, Any]:
 
 def _mkdir(path: str, recursive: bool) -> str | None:
     if not recursive:
-        os.mkdir(path)  # noqa: PTH102 - its errors are told
+        os.mkdir(path)  # noqa: PTH102 - its errors are reported
         return None
     missing = [folder for folder in (Path(path), *Path(path).parents) if not folder.exists()]
     os.makedirs(path, exist_ok=True)  # noqa: PTH103 - as above
@@ -106,11 +106,11 @@ def _remove(path: str, recursive: bool, force: bool) -> None:
     if stat.S_ISDIR(os.lstat(path).st_mode) and recursive:
         shutil.rmtree(path)
     else:
-        os.unlink(path)  # noqa: PTH108 - its errors are told
+        os.unlink(path)  # noqa: PTH108 - its errors are reported
 
 
 def _access(path: str, mode: int) -> None:
-    os.stat(path)  # noqa: PTH116 - its errors are told
+    os.stat(path)  # noqa: PTH116 - its errors are reported
     if not os.access(path, mode):
         raise PermissionError(13, "", path)
 
@@ -119,7 +119,7 @@ def _folder(prefix: str) -> str:
     """Make a folder whose name is a prefix and six characters."""
     temporary = tempfile.mkdtemp(dir=str(Path(f"{prefix}x").parent))
     name = prefix + Path(temporary).name[-6:]
-    os.rename(temporary, name)  # noqa: PTH104 - its errors are told
+    os.rename(temporary, name)  # noqa: PTH104 - its errors are reported
     return name
 
 
@@ -145,7 +145,7 @@ _FILES: dict[str, Callable[..., Any]] = {
     "rename": os.rename,
     "rm": _remove,
     "rmdir": os.rmdir,
-    "stat": lambda path: _stat(os.stat(path)),  # noqa: PTH116 - its errors are told
+    "stat": lambda path: _stat(os.stat(path)),  # noqa: PTH116 - its errors are reported
     "symlink": os.symlink,
     "truncate": os.truncate,
     "unlink": os.unlink,
@@ -155,20 +155,22 @@ _FILES: dict[str, Callable[..., Any]] = {
 }
 
 
-def files(name: str, *given: Any) -> dict[str, Any]:
+def files(name: str, *arguments: Any) -> dict[str, Any]:
     """Run an ``fs`` function and return its ``value`` or ``error``."""
     try:
-        return {"value": _FILES[name](*given)}
+        return {"value": _FILES[name](*arguments)}
     except OSError as error:
         code, words = described(error)
         call = _CALLS.get(name, name.removesuffix("_at"))
-        path = given[0] if given and isinstance(given[0], str) else None
+        path = arguments[0] if arguments and isinstance(arguments[0], str) else None
         if code == "EISDIR" and name == "read":
             call, path = "read", None
         if path is None and name == "read" and code == "EBADF":
             call = "fstat"
         target = (
-            given[1] if len(given) > 1 and name in ("copy", "rename", "link", "symlink") else None
+            arguments[1]
+            if len(arguments) > 1 and name in ("copy", "rename", "link", "symlink")
+            else None
         )
         named = f" '{path}'" if path is not None else ""
         named += f" -> '{target}'" if target is not None else ""

@@ -1,6 +1,5 @@
-// The module readline: the lines of what is read.
+// The readline module: reads a stream line by line.
 
-// The module readline: the lines of what is read.
 class Interface extends EventEmitter {
   #rest = '';
   #lines = [];
