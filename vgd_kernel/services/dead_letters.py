@@ -17,7 +17,7 @@ from vgd_kernel.services import exact
 Json = dict[str, Any]
 
 MAX_BYTES = 1_000_000
-"""Of a larger message only a preview is stored."""
+"""Larger messages are stored only as a preview."""
 
 
 def dead_letter(node: str, author: str, error: str | BaseException, msg: Message) -> Json:

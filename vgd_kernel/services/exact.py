@@ -104,7 +104,7 @@ def _write_other(value: Any) -> Any:
         head = value.head(max(MAX_ROWS, MAX_CELLS // max(1, columns)))
         return {MARK: "table", "parts": write(take_apart(head)), "rows": len(value)}
     if home == "numpy":
-        if value.dtype.kind in "OSTU":  # texts, from which secrets are to be left out
+        if value.dtype.kind in "OSTU":  # strings, which need redaction
             items, shape = write(value.ravel().tolist()), list(value.shape)
             return {MARK: "objects", "dtype": str(value.dtype), "shape": shape, "items": items}
         import numpy

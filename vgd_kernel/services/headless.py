@@ -95,10 +95,10 @@ def spawn(
 
 
 class HeadlessServer:
-    """A running server.
+    """A running headless server.
 
     Attributes:
-        place: Where it is.
+        place: Its URL and token.
     """
 
     def __init__(
@@ -194,11 +194,7 @@ class HeadlessServer:
 
 
 async def keep_running(start: Callable[[], HeadlessServer]) -> None:
-    """Keep a headless server running until this call is cancelled.
-
-    Args:
-        start: Starts it; called in a thread, again whenever the server has ended.
-    """
+    """Run a headless server until canceled, calling ``start`` in a thread after each exit."""
     short_lives = 0
     while True:
         began = time.monotonic()

@@ -57,10 +57,10 @@ class Packer:
         ).pack
 
     def pack(self, msg: Message) -> Parcel:
-        """Return a message as a parcel.
+        """Encode a message as a parcel.
 
         Raises:
-            MessageError: A value cannot travel, or the message is too large.
+            MessageError: A value cannot be serialized, or the message is too large.
         """
         payload = msg.get("payload")
         if type(payload) is bytes and len(payload) >= APART_BYTES:
@@ -86,7 +86,7 @@ class Packer:
         return parcel
 
     def _try(self, pack: Callable[[], bytes], msg: Message) -> bytes:
-        """Pack once more, and say what is wrong and where."""
+        """Retry packing, and name the offending property if it fails."""
         try:
             return pack()
         except Exception as error:  # noqa: BLE001 - any type may refuse in any way

@@ -38,15 +38,12 @@ class _Template(Template):
 
 
 def package_files(name: str, known_types: Container[str], year: int) -> dict[str, str]:
-    """Return the files of a package with one node type, by their paths.
+    """Return the files of a new package with one node type, by path.
 
-    Args:
-        name: Of the package. Its module is called ``vgd_…``, its node type as the rest of that.
-        known_types: The node types that exist.
-        year: For the licence.
+    The module is ``vgd_NAME`` and the node type is ``NAME``; ``year`` is for the license.
 
     Raises:
-        FlowError: No package, module or node type can have the name.
+        FlowError: The name is invalid, installed, or among ``known_types``.
     """
     if not re.fullmatch(r"[a-z][a-z0-9]*([-_][a-z0-9]+)*", name) or len(name) > MAX_NAME_LENGTH:
         raise FlowError(

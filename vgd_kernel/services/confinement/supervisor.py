@@ -101,7 +101,7 @@ class Supervisor:
         """Handle a worker's exit; ``is_reported`` means that a job failed with the error."""
 
     def _send(self, msg: Any) -> None:
-        """Take the result of a message."""
+        """Handle the result of a message."""
         raise ValueError("a message from a worker that handles none")
 
     def _ask_connect(self, host: str, port: int) -> Any:

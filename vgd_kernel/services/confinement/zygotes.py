@@ -194,7 +194,7 @@ class Zygote:
 
 
 def _reply(control: socket.socket) -> tuple[int, ...]:
-    data = control.recv(REPLY.size)  # so few bytes come in one piece
+    data = control.recv(REPLY.size)  # so few bytes arrive in one read
     if len(data) < REPLY.size:
         raise ConnectionResetError("the zygote has exited")
     return REPLY.unpack(data)

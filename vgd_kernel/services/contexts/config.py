@@ -37,7 +37,7 @@ class ContextStoreSettings(BaseModel):
     @model_validator(mode="before")
     @classmethod
     def _flatten(cls, data: Any) -> Any:
-        """Take Node-RED's shape too: the module, and the rest under ``config``."""
+        """Also accept Node-RED's format, which has the options under ``config``."""
         if isinstance(data, str):
             return {"module": data}
         if isinstance(data, dict) and isinstance(data.get("config"), dict):
@@ -46,7 +46,7 @@ class ContextStoreSettings(BaseModel):
 
 
 class ContextSettings(BaseModel):
-    """Where the values of node, flow and global contexts are kept."""
+    """The stores for node, flow and global context values."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 

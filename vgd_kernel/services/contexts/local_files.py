@@ -184,10 +184,10 @@ def _free_name(path: Path) -> Path:
 
 
 def write_text(values: Mapping[Any, Any]) -> tuple[str, bool]:
-    """Return the text of a scope, and whether something in it contains itself.
+    """Return a scope's JSON, and whether a circular reference was dropped.
 
     Raises:
-        ValueError: It is nested deeper than JSON texts can be here (200 levels).
+        ValueError: It is nested more than 200 levels deep.
     """
     try:
         return to_json_text(values, 4), False

@@ -69,7 +69,6 @@ class ValueFile:
             )
 
     def close(self) -> None:
-        """Close the file; harmless when it is closed."""
         self._database.close()
 
 

@@ -305,7 +305,7 @@ async def _reaches_workers(client: Any) -> bool:
     if client not in _REACHING:
         workers = (await client.scheduler.identity())["workers"]
         if not workers:
-            return False  # one may come
+            return False  # not cached, since a worker may join
         _REACHING[client] = False
         with contextlib.suppress(OSError, TimeoutError, ValueError):
             async with asyncio.timeout(REACH_LIMIT_S):
@@ -346,10 +346,10 @@ async def _avoiding_reserved(client: Any) -> list[str]:
 
 
 async def _labelled(client: Any, labels: Mapping[str, str]) -> list[str]:
-    """Return the names of the workers with some labels; one that has just started is waited for.
+    """Return the names of the workers with these labels, waiting briefly for one to join.
 
     Raises:
-        PlatformError: There is none.
+        PlatformError: No worker matches.
     """
     from vgd_kernel.services.cluster.card import describe_labels, read_cards
 

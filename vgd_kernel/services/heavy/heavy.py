@@ -33,11 +33,10 @@ class Heavy:
         return self._tasks
 
     def in_cluster(self, find: Callable[[], str], security: Any = None) -> Heavy:
-        """Return the service of a worker process, whose nodes send tasks to its own cluster.
+        """Return the service for a worker whose nodes send tasks to its own cluster.
 
-        Args:
-            find: Returns the address of the scheduler now.
-            security: A `distributed.Security` for it; made of the identity for clients when None.
+        ``find`` returns the scheduler's current address. ``security`` is a `distributed.Security`,
+        and defaults to the client identity.
         """
         return Heavy(self._pool, self._tasks.of(find, security))
 

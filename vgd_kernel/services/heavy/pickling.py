@@ -130,7 +130,7 @@ class Packed:
 
 
 class NoArrowError(Exception):
-    """A value that was packed for a reader with pyarrow came to one without."""
+    """A value was packed with Arrow, but the reader does not have pyarrow."""
 
 
 # Sends pickled parts over a pipe: their count, their sizes, then their contents.

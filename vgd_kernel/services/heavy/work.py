@@ -19,11 +19,7 @@ MAX_CACHED = 64
 
 @lru_cache(MAX_CACHED)
 def load_work(packed: bytes) -> Work:
-    """Return a function that came as bytes.
-
-    Raises:
-        Exception: What it refers to cannot be imported here.
-    """
+    """Unpickle a function; raises if its dependencies cannot be imported here."""
     work: Work = pickle.loads(packed)  # noqa: S301 - it comes from our own process or client
     return work
 
@@ -31,9 +27,7 @@ def load_work(packed: bytes) -> Work:
 def perform(work: Work, value: Any) -> Any:
     """Call a function on a value.
 
-    Raises:
-        Exception: Whatever the work raises. What would end a loop or a thread (``exit()``, a
-            ``StopIteration``) comes as a `RuntimeError`.
+    Errors that would stop a loop or thread (``exit()``, ``StopIteration``) become a `RuntimeError`.
     """
     try:
         return work(value)

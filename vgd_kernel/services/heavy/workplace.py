@@ -61,7 +61,7 @@ class OwnThread:
 
 
 class OwnProcess(OwnThread):
-    """Implements `Workplace` in a process, which starts anew when it has ended."""
+    """Implements `Workplace` in a process, which is restarted if it exits."""
 
     CLOSE_S = 1.0
     """Timeout for closing the object; a run has two seconds to stop."""

@@ -163,11 +163,7 @@ class Native:
     """The bound V8 functions, as attributes."""
 
     def __init__(self, path: str) -> None:
-        """Look all of them up.
-
-        Raises:
-            AttributeError: One is not there.
-        """
+        """Bind all symbols; raises `AttributeError` if one is missing."""
         short, long = ctypes.PyDLL(path), ctypes.CDLL(path)
         for library, table in ((short, _SHORT), (long, _LONG)):
             for name, (symbol, result, arguments) in table.items():

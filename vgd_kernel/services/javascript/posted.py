@@ -1,15 +1,15 @@
 """Calls a V8 isolate through mini-racer's portable C interface.
 
-The isolate has a thread of its own. A call posts two tasks to it: the first runs the code, and the
-second returns the result. Microtasks run between them. Meanwhile the caller waits on a queue,
-answers what scripts ask (so answers come from its thread, as in `direct`), and enforces the limits.
+The isolate has its own thread. A call posts two tasks to it: one runs the code, and one returns the
+result. Microtasks run between them. Meanwhile the caller waits on a queue, answers the scripts'
+requests (on its own thread, as in `direct`), and enforces the limits.
 
 The interface lacks three things that `direct` uses:
 
 * It cannot create realms. ``realms.js`` emulates them.
-* It cancels tasks, but not microtasks. Those are ended by a heap limit of one byte, at the next
-  garbage collection. If they allocate nothing, the isolate has to be given up.
-* It cannot measure buffers. The growth of the process during a call stands in for that.
+* It cancels tasks, but not microtasks. A heap limit of one byte stops those at the next garbage
+  collection. If they allocate nothing, the isolate must be discarded.
+* It cannot measure buffers, so the growth of the process during a call is used instead.
 """
 
 from __future__ import annotations
@@ -72,7 +72,7 @@ def _library() -> tuple[Any, Any]:
 
 
 _callbacks: list[Any] = []
-"""Keeps them alive, also if two threads load the library at once."""
+"""Keeps the callbacks alive, even if two threads load the library concurrently."""
 
 
 def _process_bytes() -> int:
@@ -152,7 +152,7 @@ class PostedV8:
         self._dll.mr_set_hard_memory_limit(self._context, limit_bytes)
 
     def notify(self, event: int, value: Any) -> None:
-        """Take a callback, on the thread of the isolate."""
+        """Handle a callback on the isolate's thread."""
         if event == _RESULT:
             self._events.put(value)
             return

@@ -65,10 +65,10 @@ class V8(Protocol):
     answer: Callable[[bytes], bytes]
 
     def evaluate(self, source: bytes, timeout_s: float) -> bytes:
-        """Evaluate a script; return what `BOOT` says.
+        """Evaluate a script, and return its result in the format of `BOOT`.
 
         Raises:
-            EndedError: It was ended.
+            EndedError: The call was terminated.
         """
 
     def enter(self, text: bytes, timeout_s: float, *, settle: bool) -> bytes:

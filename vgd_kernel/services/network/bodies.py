@@ -16,7 +16,7 @@ LIMIT_BYTES = 5 * 1024 * 1024
 """Largest JSON or form body; Node-RED's ``apiMaxLength`` has the same default."""
 
 UPLOAD_LIMIT_BYTES = 512 * 1024 * 1024
-"""Largest body of another kind: files come in such bodies. Node-RED has no limit for them."""
+"""Maximum size of any other body, such as a file upload. Node-RED has no limit for these."""
 
 _PARSED = ("application/json", "application/x-www-form-urlencoded")
 _GZIP_OR_ZLIB = 47

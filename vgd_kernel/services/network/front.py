@@ -43,7 +43,7 @@ class Front:
     """The ``vgd serve`` side, which forwards matching requests to the gateway."""
 
     def __init__(self, server: FlowHttpServer, reserved: Sequence[Claim]) -> None:
-        """Take the listening server and the routes of its admin API."""
+        """``reserved`` holds the routes of the server's admin API."""
         self._server = server
         self._reserved = reserved
         self._claims: list[Claim] = []

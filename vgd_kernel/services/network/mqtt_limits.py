@@ -1,7 +1,7 @@
-"""The limits that an MQTT broker announces in CONNACK; no I/O.
+"""MQTT broker limits from CONNACK, and descriptions of reason codes; no I/O.
 
-A client that exceeds them is disconnected, and again on each resend. Source: OASIS, "MQTT Version
-5.0", 3.2.2.3. Older versions announce no limits.
+A client that exceeds the limits is disconnected, and again on each resend. Source: OASIS, "MQTT
+Version 5.0", 3.2.2.3. Older versions announce no limits.
 """
 
 from __future__ import annotations

@@ -108,7 +108,7 @@ class Link(asyncio.Protocol):
             self.abort()
 
     def hold_back(self) -> None:
-        """Keep messages until `read`; they can arrive together with the broker's CONNACK."""
+        """Buffer messages until `read`; they can arrive together with the broker's CONNACK."""
         self._reads = False
 
     def read(self, *, on: bool) -> None:

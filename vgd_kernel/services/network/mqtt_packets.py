@@ -51,10 +51,10 @@ class PacketReader:
         self._buffer = bytearray()
 
     def feed(self, data: bytes) -> Iterator[Packet]:
-        """Take bytes and yield the packets that are complete.
+        """Add bytes and yield the complete packets.
 
         Raises:
-            PeerError: A length that no packet may have.
+            PeerError: A packet has an invalid length field.
         """
         buffer = self._buffer
         buffer += data

@@ -115,7 +115,7 @@ class Tunnel:
     """The calling side: a pool of connections to one process."""
 
     def __init__(self, connect: Callable[[], Awaitable[Streams]]) -> None:
-        """Take a function that opens an authenticated connection or raises an `OSError`."""
+        """``connect`` opens an authenticated connection or raises an `OSError`."""
         self._connect = connect
         self._idle: list[Streams] = []
         self._busy: set[asyncio.StreamWriter] = set()

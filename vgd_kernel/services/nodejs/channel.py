@@ -82,7 +82,7 @@ class Channel:
                 self._selector.remove_writer(self.socket)
 
     def receive(self) -> int | None:
-        """Read once; returns how many bytes came, and None at the end."""
+        """Read once, and return the number of bytes or None at EOF."""
         try:
             data = self.socket.recv(_CHUNK_BYTES)
         except BlockingIOError:

@@ -71,12 +71,12 @@ class NodeJs:
 
 
 def find_nodejs(named: str = "", oldest: tuple[int, ...] = OLDEST) -> NodeJs:
-    """Return the Node.js that is named, else that of the wheel, else the one on PATH.
+    """Return the named Node.js, or else the wheel's, or else the one on PATH.
 
-    The wheel's is found without starting it; another one is asked for its version once.
+    The wheel's is found without starting it; any other is run once to get its version.
 
     Raises:
-        NoNodeJsError: There is none, or it is older than ``oldest``.
+        NoNodeJsError: None was found, or it is older than ``oldest``.
     """
     if not named and (bundled := _from_wheel()) is not None:
         return bundled

@@ -65,10 +65,10 @@ def _modes() -> dict[str, Any]:
 
 
 def _algorithm(name: str, key: bytes, iv: bytes | None) -> tuple[Any, str, int]:
-    """Return the algorithm with its key, the mode, and the bytes of a block.
+    """Return the keyed algorithm, the mode and the block size in bytes.
 
     Raises:
-        CipherError: There is none of that name, or key or start vector are too long or short.
+        CipherError: The cipher is unknown, or the key or IV has the wrong length.
     """
     from cryptography.hazmat.decrepit.ciphers.algorithms import TripleDES
     from cryptography.hazmat.primitives.ciphers import algorithms

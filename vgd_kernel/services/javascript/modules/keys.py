@@ -1,4 +1,4 @@
-"""Keys and signatures for the module ``crypto`` of JavaScript functions; keys travel as PEM."""
+"""Keys and signatures for the ``crypto`` module of JavaScript functions, as PEM or JWK."""
 
 from __future__ import annotations
 
@@ -218,7 +218,7 @@ def crypted(
 
 _CURVES = {"secp256r1": "P-256", "secp384r1": "P-384", "secp521r1": "P-521"}
 _RSA_PRIVATE = {"d": "d", "p": "p", "q": "q", "dp": "dmp1", "dq": "dmq1", "qi": "iqmp"}
-"""What `RSAPrivateNumbers` calls them."""
+"""JWK field names to `RSAPrivateNumbers` attributes."""
 
 
 def _bytes(text: str) -> bytes:

@@ -17,7 +17,7 @@ _NEVER_S = 1e6
 
 
 class IsolateHost:
-    """Carries out the calls that come over two sockets."""
+    """Executes the calls that arrive over two sockets."""
 
     def __init__(self, calls: int, answers: int, memory_mib: int) -> None:
         self._calls = socket.socket(fileno=calls).makefile("rb")
