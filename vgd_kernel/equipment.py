@@ -98,7 +98,7 @@ def _snapshots() -> Variables:
 
 def _sidecars(settings: Settings) -> Sidecars:
     """Return the service that starts Node.js for function nodes that import modules."""
-    from vgd_kernel.services.nodejs.functions.companions import FunctionSidecarFactory
+    from vgd_kernel.services.nodejs.functions.factory import FunctionSidecarFactory
 
     flows, nodejs = settings.flows, settings.nodejs
     return FunctionSidecarFactory(

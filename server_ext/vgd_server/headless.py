@@ -1,7 +1,7 @@
 """The headless server of `vgd_kernel.services.headless`: ``python -m vgd_server.headless``.
 
-Reads an order (`vgd_kernel.services.headless.Order`) from the first line of standard input, writes
-``{"url"}`` to standard output when it listens, and ends when standard input does.
+Reads an order (`vgd_kernel.services.headless.HeadlessConfig`) from the first line of standard
+input, writes ``{"url"}`` to standard output when it listens, and ends when standard input does.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import sys
 import tempfile
 
 from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
-from vgd_kernel.services.headless import Order
+from vgd_kernel.services.headless import HeadlessConfig
 from vgd_kernel.system.host import use_utf8_streams
 
 
@@ -26,7 +26,7 @@ def main() -> None:
 
     if not (line := sys.stdin.buffer.readline()):
         return
-    order = Order(**json.loads(line))
+    order = HeadlessConfig(**json.loads(line))
     with contextlib.ExitStack() as until_the_end:
         state = order.state
         if state is None:

@@ -16,7 +16,7 @@ from jupyter_server.log import log_request
 from jupyter_server.serverapp import ServerApp
 from traitlets.config import Config
 
-from vgd_kernel.services.headless import Order
+from vgd_kernel.services.headless import HeadlessConfig
 from vgd_kernel.services.server_discovery import PRIVATE
 from vgd_kernel.services.telemetry.logs import fields_of
 from vgd_kernel.system.http import LOOPBACK
@@ -92,7 +92,7 @@ def log_refusal(handler: Any) -> None:
         log_request(handler, **_WITHOUT_METRICS)
 
 
-def configure(order: Order, state: str) -> Config:
+def configure(order: HeadlessConfig, state: str) -> Config:
     """Return the configuration for an order, with a folder for the state."""
     config = Config()
     config.ServerApp.ip = order.host

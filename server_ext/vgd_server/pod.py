@@ -13,7 +13,7 @@ from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
-from vgd_kernel.services.headless import Order
+from vgd_kernel.services.headless import HeadlessConfig
 from vgd_kernel.settings import identity_folder, read_settings, security_folder, whole_environment
 
 PORT = 1881
@@ -54,7 +54,7 @@ def serve(host: str, folder: Path, *, has_authority: bool) -> None:
                 logging.getLogger(name).handlers = [handler]
                 logging.getLogger(name).propagate = False
 
-    config = configure(Order(str(folder), host=host, port=PORT, token=token), state="")
+    config = configure(HeadlessConfig(str(folder), host=host, port=PORT, token=token), state="")
     config.ServerApp.port_retries = 0
     config.ServerApp.allow_remote_access = True  # clients use the Service's name
     PodApp.launch_instance(argv=[], config=config)

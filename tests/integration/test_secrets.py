@@ -11,7 +11,7 @@ from patience import PATIENCE_S
 from waiting import wait_until
 
 from vgd_kernel.services.client import Client
-from vgd_kernel.services.headless import HeadlessServer, Order
+from vgd_kernel.services.headless import HeadlessConfig, HeadlessServer
 
 pytestmark = pytest.mark.integration
 
@@ -44,7 +44,7 @@ FLOW = [
 def client(tmp_path):
     (tmp_path / "files").mkdir()
     variables = {**os.environ, "VGD_STATE_DIR": str(tmp_path / "state")}
-    server = HeadlessServer(Order(str(tmp_path / "files"), state=""), variables)
+    server = HeadlessServer(HeadlessConfig(str(tmp_path / "files"), state=""), variables)
     with Client(server.place.url, server.place.token) as found:
         yield found
     server.close()

@@ -13,7 +13,7 @@ from websockets.sync.client import connect
 from vgd_kernel.cli.main import main
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.services.client import Client
-from vgd_kernel.services.headless import HeadlessServer, Order
+from vgd_kernel.services.headless import HeadlessConfig, HeadlessServer
 
 pytestmark = pytest.mark.integration
 
@@ -42,7 +42,7 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
 ):
     with always_up(folder) as served, Client(served.api, TOKEN) as standing:
         # 1. a server with the folder, say JupyterLab's, starts later and asks that process
-        lab = HeadlessServer(Order(str(folder), state=""))
+        lab = HeadlessServer(HeadlessConfig(str(folder), state=""))
         with Client(lab.place.url, lab.place.token) as client:
             client.deploy("plant", ECHO)
             assert client.settle("plant", timeout_s=PATIENCE_S)["state"] == "running"

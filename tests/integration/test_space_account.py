@@ -12,7 +12,7 @@ from hub_rights import FLOW
 from vgd_kernel.features.hub.spaces import SpaceSettings, home_of
 from vgd_kernel.features.hub.spaces.home import find_account
 from vgd_kernel.services.client import Client
-from vgd_kernel.services.headless import HeadlessServer, Order
+from vgd_kernel.services.headless import HeadlessConfig, HeadlessServer
 
 VERSION = f"python{sys.version_info.major}.{sys.version_info.minor}"
 
@@ -40,7 +40,7 @@ def test_what_a_person_writes_runs_as_the_account_of_the_spaces(open_folder, mon
         # an interpreter in root's own home is for root alone: the system's, with our packages
         monkeypatch.setattr(sys, "executable", f"/usr/bin/{VERSION}")
         variables["PYTHONPATH"] = os.pathsep.join(filter(None, sys.path))
-    order = Order(str(home.root), state="")
+    order = HeadlessConfig(str(home.root), state="")
     server = HeadlessServer(order, variables, account=home.account.process())
     try:
         with Client(server.place.url, server.place.token) as client:

@@ -18,7 +18,7 @@ from ports import free_port
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import Outcome
 from vgd_kernel.features.jobs.running.runner import Runner
-from vgd_kernel.services.headless import HeadlessServer, Order
+from vgd_kernel.services.headless import HeadlessConfig, HeadlessServer
 from vgd_kernel.settings import whole_environment
 
 NOTEBOOKS = Path(__file__).parents[2] / "notebooks"
@@ -78,7 +78,7 @@ class Guide:
         variables = whole_environment() | server_variables() | {"VGD_WORKERS": "2"}
         self.mailbox = until_the_end.enter_context(mail_server())
         variables["VGD_MAIL_SERVER"] = self.mailbox.url
-        self.server = HeadlessServer(Order(str(self.folder.resolve())), variables)
+        self.server = HeadlessServer(HeadlessConfig(str(self.folder.resolve())), variables)
         until_the_end.callback(self.server.close)
         self._lanes = {is_served: ThreadPoolExecutor(1) for is_served in (True, False)}
         for lane in self._lanes.values():

@@ -15,7 +15,7 @@ import httpx
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.values.well_formed import well_formed
-from vgd_kernel.services.headless import HeadlessServer, Order
+from vgd_kernel.services.headless import HeadlessConfig, HeadlessServer
 from vgd_kernel.services.request_values import request_value
 from vgd_kernel.services.server_discovery import (
     LocalServer,
@@ -125,7 +125,7 @@ class BaseClient:
         Raises:
             ServerError: The server failed to start.
         """
-        server = HeadlessServer(Order(str(Path(root or Path.cwd()).resolve())))
+        server = HeadlessServer(HeadlessConfig(str(Path(root or Path.cwd()).resolve())))
         client = cls(server.place.url, server.place.token)
         client._server = server
         return client

@@ -43,7 +43,7 @@ logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
-class Order:
+class HeadlessConfig:
     """The configuration of a headless server.
 
     Attributes:
@@ -103,7 +103,7 @@ class HeadlessServer:
 
     def __init__(
         self,
-        order: Order,
+        order: HeadlessConfig,
         environment: Mapping[str, str] | None = None,
         *,
         account: Mapping[str, Any] | None = None,

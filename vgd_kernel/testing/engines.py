@@ -27,7 +27,7 @@ def _snapshots() -> Variables:
 
 
 def _sidecars() -> Sidecars:
-    from vgd_kernel.services.nodejs.functions.companions import FunctionSidecarFactory
+    from vgd_kernel.services.nodejs.functions.factory import FunctionSidecarFactory
     from vgd_kernel.settings import whole_environment
 
     return FunctionSidecarFactory(whole_environment().get("VGD_NODE", ""))

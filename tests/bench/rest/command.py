@@ -15,7 +15,7 @@ from engine.command import Measure
 from engine.rows import Row, row
 
 from vgd_kernel.services.client import Client
-from vgd_kernel.services.headless import HeadlessServer, Order
+from vgd_kernel.services.headless import HeadlessConfig, HeadlessServer
 from vgd_kernel.services.server_discovery import ServerPlace
 
 USERS = 50
@@ -28,7 +28,7 @@ def rest_rows(repetitions: int, scale: int) -> Iterator[Row]:
     """Measure answers a second, and the time that one in a hundred is above."""
     with tempfile.TemporaryDirectory(prefix="vgd-bench-") as folder:
         Path(folder, "none.flow.json").write_text('[{"id": "t", "type": "tab"}]', "utf-8")
-        server = HeadlessServer(Order(folder))
+        server = HeadlessServer(HeadlessConfig(folder))
         try:
             with Client(server.place.url, server.place.token) as client:
                 for number in range(20):

@@ -18,7 +18,7 @@ from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.js.sidecar import Sidecars
 from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.nodes.function.function import Function
-from vgd_kernel.services.nodejs.functions.companions import FunctionSidecarFactory
+from vgd_kernel.services.nodejs.functions.factory import FunctionSidecarFactory
 from vgd_kernel.testing.engines import engines
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio]

@@ -23,7 +23,7 @@ from vgd_kernel.features.hub.web_service.relay import Relay
 from vgd_kernel.features.hub.web_service.space_pods import SpacePod, SpacePods
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.services.client import Client
-from vgd_kernel.services.headless import HeadlessServer, Order
+from vgd_kernel.services.headless import HeadlessConfig, HeadlessServer
 from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.settings import Settings
 from vgd_kernel.system.tasks import cancel_and_wait, every
@@ -129,7 +129,9 @@ class RunningSpaces:
             variables |= account.variables()
             self._owners.hand_over(name, account.user, account.group)
         process = None if account is None else account.process()
-        server = HeadlessServer(Order(str(home.root), state=""), variables, account=process)
+        server = HeadlessServer(
+            HeadlessConfig(str(home.root), state=""), variables, account=process
+        )
         logger.info("space %s: its log is %s", name, server.log_file)
         return server
 

@@ -291,10 +291,10 @@ async def _keep_platform(
             install_command("full"),
         )
         return
-    from vgd_kernel.services.headless import HeadlessServer, Order, keep_running
+    from vgd_kernel.services.headless import HeadlessConfig, HeadlessServer, keep_running
 
     port, token = settings.network.http_port, settings[ServeSettings].admin_token
-    order = Order(
+    order = HeadlessConfig(
         str(folder),
         state="",
         host=settings.network.http_host,
