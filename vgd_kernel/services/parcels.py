@@ -44,12 +44,12 @@ Borrow = Callable[[int, HttpRequest], HttpResponse]
 class Packer:
     """Encodes messages as parcels."""
 
-    def __init__(self, lend: Lend, most_bytes: int, *, arrow: bool = False) -> None:
+    def __init__(self, lend: Lend, max_bytes: int, *, arrow: bool = False) -> None:
         """``arrow`` says whether the reader has pyarrow."""
         import msgpack
 
         self._lend = lend
-        self._max_bytes = most_bytes
+        self._max_bytes = max_bytes
         self._arrow = arrow
         self._apart: list[Any] = []
         self._pack: Callable[[Any], bytes] = msgpack.Packer(
