@@ -55,7 +55,7 @@ async def permissions(handler: Any) -> list[str]:
 
 
 async def has_permission(handler: Any, permission: str) -> bool:
-    """Tell whether the user of a request has a permission."""
+    """Return whether the user of a request has a permission."""
     has = permission in person_of(handler).permissions
     return has and await _is_authorized(handler, permission)
 

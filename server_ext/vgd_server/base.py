@@ -195,7 +195,7 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
 
 
 def wants_marked_numbers(handler: Any) -> bool:
-    """Tell whether a request asks for NaN and infinities as marked objects instead of null.
+    """Return whether a request asks for NaN and infinities as marked objects instead of null.
 
     Raises:
         BodyError: The query parameter ``numbers`` has an unknown value.

@@ -108,7 +108,7 @@ def _username(user: Any) -> str:
 
 
 def has_token(provider: Any, handler: Any) -> bool:
-    """Tell whether a request has the server's own token.
+    """Return whether a request has the server's own token.
 
     Args:
         provider: The server's ``jupyter_server.auth.IdentityProvider``.

@@ -158,7 +158,7 @@ def _read(
 
 
 def _yields(function: ast.AST) -> bool:
-    """Tell whether a function is a generator; those that it defines do not count."""
+    """Return whether a function is a generator; those that it defines do not count."""
     return any(
         isinstance(child, ast.Yield | ast.YieldFrom)
         or (not isinstance(child, Def | ast.Lambda) and _yields(child))

@@ -95,7 +95,7 @@ class Dependencies:
                 self._add(name, namespace[name], namespace)
 
     def calls(self, name: str) -> bool:
-        """Tell whether the function or what it needs uses a name."""
+        """Return whether the function or what it needs uses a name."""
         return name in self._used
 
     def text(self) -> str:

@@ -35,7 +35,7 @@ _RUNNER_MODULES = ("vgd_kernel.cli.", "vgd_kernel.features.", "vgd_kernel.servic
 
 
 def is_unattended() -> bool:
-    """Tell whether the calling code runs on behalf of a scheduler, a batch tool or another flow."""
+    """Test whether the calling code runs on behalf of a scheduler, a batch tool or another flow."""
     environment = whole_environment()
     if any(environment.get(name) for name in _JOB_VARIABLES):
         return True
@@ -50,7 +50,7 @@ def is_unattended() -> bool:
 
 
 def _descends_from_runner() -> bool:
-    """Tell whether a flow or a batch notebook started this script, by an exec node or ``!``."""
+    """Return whether a flow or a batch notebook started this script, by an exec node or ``!``."""
     import psutil  # type: ignore[import-untyped]  # it has no types
 
     process = psutil.Process()

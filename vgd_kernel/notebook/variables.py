@@ -119,7 +119,7 @@ class FlowVariables(Snapshots):
         return sorted(values, key=lambda name: (not _is_table(values[name]), name.casefold()))
 
     def has(self, name: str) -> bool:
-        """Tell whether the variable exists and the flow may read it."""
+        """Return whether the variable exists and the flow may read it."""
         return self.peek(name) is not _MISSING
 
     def read(self, name: str, snapshot: str = "") -> Any:

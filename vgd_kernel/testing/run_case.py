@@ -108,7 +108,7 @@ class CaseResults(tuple[CaseResult, ...]):
         return f"{len(self) - len(self.failed)} passed, {len(self.failed)} failed"
 
     def __bool__(self) -> bool:
-        """Tell whether every case passed, so that ``assert flow.test()`` reads as it should."""
+        """Return whether every case passed, so that ``assert flow.test()`` reads as it should."""
         return self.passed
 
     def __repr__(self) -> str:

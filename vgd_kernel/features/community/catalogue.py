@@ -130,7 +130,7 @@ class Catalogue:
         return {name: package.version for name, package in self.packages().items()}
 
     def can_run(self) -> bool:
-        """Tell whether there is a Node.js."""
+        """Return whether there is a Node.js."""
         try:
             self.installation.nodejs()
         except PlatformError:

@@ -84,7 +84,7 @@ class Installation:
         return named
 
     def is_ready(self) -> bool:
-        """Tell whether Node-RED's runtime can start without anything being installed."""
+        """Return whether Node-RED's runtime can start without anything being installed."""
         try:
             return self.runtime() is not None and bool(self.nodejs())
         except PlatformError:

@@ -135,7 +135,7 @@ class Renewals:
 
 
 def _is_token(value: object) -> bool:
-    """Tell whether a credential looks generated, unlike an address or a variable's name."""
+    """Return whether a credential looks generated, unlike an address or a variable's name."""
     if not isinstance(value, str) or len(value) < MIN_TOKEN_LENGTH:
         return False
     return not any(mark in value for mark in ("@", "://", "${", "$("))

@@ -53,7 +53,7 @@ class PackageRules:
         )
 
     def loads(self, name: str, version: str) -> bool:
-        """Tell whether a package may be used; the more specific rule wins.
+        """Return whether a package may be used; the more specific rule wins.
 
         >>> rules = PackageRules(allowed=("node-red-node-*",), denied=("*",))
         >>> rules.loads("node-red-node-ping", "1.0.0"), rules.loads("other", "1.0.0")
@@ -62,7 +62,7 @@ class PackageRules:
         return passes(name, version, self.allowed, self.denied)
 
     def updates(self, name: str, version: str) -> bool:
-        """Tell whether an installed package may be changed to a version."""
+        """Return whether an installed package may be changed to a version."""
         return self.may_update and passes(name, version, self.updatable, self.frozen)
 
 

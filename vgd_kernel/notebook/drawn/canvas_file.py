@@ -75,7 +75,7 @@ def _read(path: Path, flow: str) -> CanvasFile:
 
 
 def is_shown_in(sheet: Sheet, saved: SavedFlow) -> bool:
-    """Tell whether a saved output shows exactly these edits."""
+    """Return whether a saved output shows exactly these edits."""
     if count(sheet.edits) != saved.edits:
         return False
     if saved.entries is None:

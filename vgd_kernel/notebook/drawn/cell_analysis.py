@@ -56,7 +56,7 @@ class Builders:
                         yield node
 
     def _adds_node(self, call: ast.Call) -> bool:
-        """Tell whether a call is a node method, of the flow or at the end of a chain."""
+        """Return whether a call is a node method, of the flow or at the end of a chain."""
         if not isinstance(call.func, ast.Attribute):
             return False
         owner = call.func.value

@@ -242,7 +242,7 @@ def _arguments(fields: Mapping[str, Any]) -> list[str]:
 
 
 def _is_placing(site: ast.expr) -> TypeGuard[ast.Call]:
-    """Tell whether a node was made by `flow.add(…)` or `flow.place(…)`, not by `>> Debug()`."""
+    """Return whether a node was made by `flow.add(…)` or `flow.place(…)`, not by `>> Debug()`."""
     called = site.func if isinstance(site, ast.Call) else None
     return isinstance(called, ast.Attribute) and called.attr in ("add", "place")
 

@@ -354,7 +354,7 @@ def _fields(node: ast.Call) -> dict[str, Any]:
 
 
 def _is_wiring(node: ast.expr) -> bool:
-    """Tell whether an expression is `one >> other`, both of them nodes that are there."""
+    """Return whether an expression is `one >> other`, both of them nodes that are there."""
     return isinstance(node, ast.BinOp) and not any(
         isinstance(each, ast.Call | ast.BinOp) for each in (node.left, node.right)
     )

@@ -79,7 +79,7 @@ def read_drafts(notebook: Notebook, contents: Contents, flow: str | None = None)
 
 
 def _was_saved_without(draft: Draft, contents: Contents) -> bool:
-    """Tell whether a front end had no way to save a draft with its notebook."""
+    """Return whether a front end had no way to save a draft with its notebook."""
     record = draft.record
     if not any(cell.has_stable_id and cell.id == record.anchor.cell for cell in contents.cells):
         return False

@@ -73,7 +73,7 @@ class Cell:
         return bool(self.id) and not self.id.isdigit()
 
     def is_same(self, other: Cell) -> bool:
-        """Tell whether two executions are of one cell."""
+        """Return whether two executions are of one cell."""
         if self.id and other.id:
             return self.id == other.id
         return self.source == other.source and not self.is_unattended

@@ -177,7 +177,7 @@ def in_any_of(
 
 
 def has_moved(record: Record, contents: Contents) -> bool:
-    """Tell whether the cell that created the flow of a record no longer does."""
+    """Return whether the cell that created the flow of a record no longer does."""
     home = _home(record, contents)
     return bool(contents.cells) if home is None else contents.cells[home].id != record.anchor.cell
 
@@ -233,7 +233,7 @@ def _under_former_name(flow: Claimant, contents: Contents, empty: Record) -> Own
 
 
 def _creates(source: str, name: str) -> bool:
-    """Tell whether a cell creates a flow whose name it spells out."""
+    """Return whether a cell creates a flow whose name it spells out."""
     call = rf"""\bFlow\(\s*(name\s*=\s*)?["']{re.escape(name)}["']"""
     unnamed = r"|\bFlow\(\s*\)" if name == "flow" else ""
     return bool(re.search(rf"{call}|^\s*%%flow\s+{re.escape(name)}(?!\S){unnamed}", source))
@@ -328,7 +328,7 @@ def _is_exact(choices: Mapping[str, Sheet], saved: SavedFlow, flow: Claimant) ->
 
 
 def _has_owner(file: CanvasFile, folder: Path) -> bool:
-    """Tell whether a file belongs to a notebook of the folder, by name, output or record."""
+    """Return whether a file belongs to a notebook of the folder, by name, output or record."""
     if file.notebook and (folder / file.notebook).is_file():
         return True
     notebooks = filter(None, map(Contents.read, folder.glob("*.ipynb")))

@@ -220,7 +220,7 @@ class EditStore:
         return draft
 
     def _needs_storing(self, contents: Contents) -> bool:
-        """Tell whether the notebook's metadata lacks the record that was just loaded."""
+        """Return whether the notebook's metadata lacks the record that was just loaded."""
         if self._is_unattended or self.record.to_json() in contents.canvases:
             return False
         # an empty record keeps old files away from a notebook whose outputs are cleared

@@ -26,7 +26,7 @@ def table(value: Any) -> Json:
 
 
 def has_nodes(manifest: Mapping[str, Any]) -> bool:
-    """Tell whether a package is made for Node-RED."""
+    """Return whether a package is made for Node-RED."""
     section = table(manifest.get("node-red"))
     return bool(section.get("nodes") or section.get("plugins"))
 

@@ -4,11 +4,11 @@
 //
 // A node signals completion with `done`. Old nodes lack it, and some never call it. For those, a
 // hop ends when the message is sent on or after a timeout.
-"use strict";
-const blame = require("./blame");
-const core = require("./core");
-const lateWork = require("./late-work");
-const nextTurn = require("./turns");
+'use strict';
+const blame = require('./blame');
+const core = require('./core');
+const lateWork = require('./late-work');
+const nextTurn = require('./turns');
 
 /** How long a node that takes `done` may keep a message before it counts as stored there. */
 const PATIENCE_MS = 30000;
@@ -26,9 +26,8 @@ let openCount = 0;
 function ignoresDone(handler) {
   const source = String(handler);
   const name = /^[\w\s]*\(\s*\w+\s*,\s*\w+\s*,\s*(\w+)\s*\)/.exec(source)?.[1];
-  if (!name || /\b(arguments|eval)\b|\[native code\]/.test(source))
-    return false;
-  return source.match(new RegExp(`\\b${name}\\b`, "g")).length === 1;
+  if (!name || /\b(arguments|eval)\b|\[native code\]/.test(source)) return false;
+  return source.match(new RegExp(`\\b${name}\\b`, 'g')).length === 1;
 }
 
 function sweep() {
@@ -36,8 +35,7 @@ function sweep() {
   for (const tracker of waitedFor) {
     if (core.isDelaying(tracker.node)) continue;
     for (const hop of tracker.open.values()) {
-      if ((hop.untilMs ||= now + hop.limitMs) > now || lateWork.isPending(hop))
-        continue;
+      if ((hop.untilMs ||= now + hop.limitMs) > now || lateWork.isPending(hop)) continue;
       tracker.callsDone ??= false;
       hop.end();
     }
@@ -46,9 +44,8 @@ function sweep() {
   sweeper = waitedFor.size ? sweeper.refresh() : undefined;
 }
 
-const end = (hop) => hop.end();
-const endAfterWork = (hop) =>
-  hop.msg && lateWork.isPending(hop) ? hop.waitFor(1) : hop.end();
+const end = hop => hop.end();
+const endAfterWork = hop => (hop.msg && lateWork.isPending(hop) ? hop.waitFor(1) : hop.end());
 
 /** One message at one node. It also owns the async work that its handler starts (./blame.js). */
 class Hop {
@@ -69,15 +66,12 @@ class Hop {
   }
 
   fail(error) {
-    return (
-      this.msg !== undefined && (this.tracker.node.error(error, this.msg), true)
-    );
+    return this.msg !== undefined && (this.tracker.node.error(error, this.msg), true);
   }
 
   waitFor(ms) {
     const { open } = this.tracker;
-    if (!this.key)
-      open.set((this.key = open.has(this.msg) ? this : this.msg), this);
+    if (!this.key) open.set((this.key = open.has(this.msg) ? this : this.msg), this);
     this.limitMs = ms;
     this.untilMs = 0;
     if (ms === 0) nextTurn(endAfterWork, this);
@@ -92,8 +86,7 @@ class Hop {
     if (this.key) this.tracker.open.delete(this.key);
     this.msg = this.key = undefined;
     openCount--;
-    if (this.delivery && --this.delivery.open === 0)
-      this.delivery.acknowledge();
+    if (this.delivery && --this.delivery.open === 0) this.delivery.acknowledge();
   }
 }
 
@@ -118,16 +111,12 @@ class HopTracker {
   returned(hop) {
     const { node } = this;
     if (hop.key) return; // it is done already, and waits only for late work
-    if (this.isCore)
-      return hop.waitFor(core.patienceMs(node, this.callsDone, PATIENCE_MS));
-    if (!this.#isExamined && ignoresDone(node._inputCallback))
-      this.callsDone = false;
+    if (this.isCore) return hop.waitFor(core.patienceMs(node, this.callsDone, PATIENCE_MS));
+    if (!this.#isExamined && ignoresDone(node._inputCallback)) this.callsDone = false;
     this.#isExamined = true;
     const { expectsDone } = this;
-    if (expectsDone && (this.callsDone || !hop.hasSent))
-      hop.waitFor(PATIENCE_MS);
-    else if (expectsDone || (!hop.hasSent && node._wireCount))
-      hop.waitFor(GRACE_MS);
+    if (expectsDone && (this.callsDone || !hop.hasSent)) hop.waitFor(PATIENCE_MS);
+    else if (expectsDone || (!hop.hasSent && node._wireCount)) hop.waitFor(GRACE_MS);
     else if (lateWork.isOn()) hop.waitFor(0);
     else hop.end();
   }
@@ -135,8 +124,7 @@ class HopTracker {
   /** The parts of a sequence may share an ID, so prefer the same object, then the oldest hop. */
   #find(msg, mayBeNew) {
     const owner = blame.owner();
-    const own =
-      owner.tracker === this && owner.msg !== undefined ? owner : undefined;
+    const own = owner.tracker === this && owner.msg !== undefined ? owner : undefined;
     if (own?.msg === msg) return own;
     const same = this.open.get(msg);
     if (same) return same;
@@ -168,11 +156,7 @@ class HopTracker {
 
   /** `isRepeated`: its successor gets the messages too, so Python must recognize late results. */
   close(isRepeated) {
-    this.open.forEach(
-      isRepeated
-        ? (hop) => hop.waitFor(Math.min(hop.limitMs, PATIENCE_MS))
-        : end,
-    );
+    this.open.forEach(isRepeated ? hop => hop.waitFor(Math.min(hop.limitMs, PATIENCE_MS)) : end);
   }
 }
 

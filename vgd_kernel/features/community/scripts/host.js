@@ -2,35 +2,31 @@
 //
 // Node-RED's own runtime loads, starts, wires and closes their nodes. Errors and statuses go to
 // Python, which knows the catch and status nodes of both sides.
-"use strict";
-const {
-  createRequire,
-  enableCompileCache,
-  flushCompileCache,
-} = require("node:module");
-const path = require("node:path");
-const border = require("../../../services/nodejs/scripts/border");
-const blame = require("./blame");
-const contexts = require("./contexts");
-const core = require("./core");
-const flatFlow = require("./flat-flow");
-const renewals = require("./credentials");
-const wires = require("./wires");
-const web = require("./web");
+'use strict';
+const { createRequire, enableCompileCache, flushCompileCache } = require('node:module');
+const path = require('node:path');
+const border = require('../../../services/nodejs/scripts/border');
+const blame = require('./blame');
+const contexts = require('./contexts');
+const core = require('./core');
+const flatFlow = require('./flat-flow');
+const renewals = require('./credentials');
+const wires = require('./wires');
+const web = require('./web');
 
 const options = JSON.parse(process.argv.pop());
 enableCompileCache(options.compileCache);
 blame.watch(options.marker, wires.report);
 
-const fromRuntime = createRequire(path.join(options.runtime, "package.json"));
-const RED = fromRuntime("@node-red/runtime");
-const registry = fromRuntime("@node-red/registry");
-const { events, i18n, log } = fromRuntime("@node-red/util");
-const packages = require("./packages")(fromRuntime, options.loadS);
+const fromRuntime = createRequire(path.join(options.runtime, 'package.json'));
+const RED = fromRuntime('@node-red/runtime');
+const registry = fromRuntime('@node-red/registry');
+const { events, i18n, log } = fromRuntime('@node-red/util');
+const packages = require('./packages')(fromRuntime, options.loadS);
 const prepareCore = core.loader(fromRuntime, options);
 
-const STAND_IN = "vgd-stand-in";
-const LEVELS = { 10: "error", 20: "error", 30: "warn", 40: "info" };
+const STAND_IN = 'vgd-stand-in';
+const LEVELS = { 10: 'error', 20: 'error', 30: 'warn', 40: 'info' };
 const startErrors = new Map();
 const failedStandIns = new Map();
 const compiling = new Set();
@@ -40,25 +36,16 @@ let isUp = false;
 function onLog({ id, level, msg }) {
   if (!isUp || !LEVELS[level] || (!id && level > 30)) return;
   // a user directory need not have one
-  if (
-    msg?.code === "ENOENT" &&
-    msg.path === path.join(options.userDir, "package.json")
-  )
-    return;
+  if (msg?.code === 'ENOENT' && msg.path === path.join(options.userDir, 'package.json')) return;
   if (id && level <= 20 && (id === blame.starting() || compiling.delete(id)))
     return void startErrors.set(id, msg);
-  border.tell(
-    "log",
-    id ?? blame.owner().node ?? "",
-    LEVELS[level],
-    blame.textOf(msg),
-  );
+  border.tell('log', id ?? blame.owner().node ?? '', LEVELS[level], blame.textOf(msg));
 }
 
 const nothing = async () => ({});
 const none = async () => [];
 const settings = {
-  ...require("./settings").load(options),
+  ...require('./settings').load(options),
   userDir: undefined, // until the runtime is up: it would load every package that lies there
   nodesDir: [],
   credentialSecret: false,
@@ -74,41 +61,39 @@ const settings = {
     saveSettings: nothing,
     getSessions: nothing,
     saveSessions: nothing,
-    getLibraryEntry: none,
+    getLibraryEntry: none
   },
   // Otherwise a deployment would run npm, and the runtime would contact nodered.org.
   externalModules: {
     autoInstall: false,
     modules: { allowInstall: false },
-    palette: { allowInstall: false },
+    palette: { allowInstall: false }
   },
   telemetry: { enabled: false, updateNotification: false },
-  logging: { python: { level: "info", handler: () => onLog } },
+  logging: { python: { level: 'info', handler: () => onLog } }
 };
 
-const flowsStarted = () =>
-  new Promise((resolve) => events.once("flows:started", resolve));
+const flowsStarted = () => new Promise(resolve => events.once('flows:started', resolve));
 
 function listenToNodes() {
-  events.on("node-status", ({ id, status }) => {
+  events.on('node-status', ({ id, status }) => {
     if (!status) return; // a removed node; Python clears its own statuses
     const copy = { ...status };
     wires.status(id, () => [copy, packages.wordsFor(id, copy)]);
   });
-  const { prototype } = fromRuntime("@node-red/runtime/lib/flows/Flow").Flow;
+  const { prototype } = fromRuntime('@node-red/runtime/lib/flows/Flow').Flow;
   const { handleError } = prototype;
   prototype.handleError = function (node, error, msg, reporter = node) {
-    if (this.TYPE !== "flow")
-      return handleError.call(this, node, error, msg, reporter);
-    const code = typeof error.code === "object" ? "" : error.code;
+    if (this.TYPE !== 'flow') return handleError.call(this, node, error, msg, reporter);
+    const code = typeof error.code === 'object' ? '' : error.code;
     const call = [
-      "error",
+      'error',
       reporter.id,
-      node.type === "function" ? String(error) : blame.textOf(error),
-      code,
+      node.type === 'function' ? String(error) : blame.textOf(error),
+      code
     ];
-    const details = Object.hasOwn(error, "cause") ? { cause: error.cause } : {};
-    if (typeof error.stack === "string") details.stack = error.stack;
+    const details = Object.hasOwn(error, 'cause') ? { cause: error.cause } : {};
+    if (typeof error.stack === 'string') details.stack = error.stack;
     try {
       border.tell(...call, wires.outgoing(msg), details);
     } catch {
@@ -121,37 +106,27 @@ function listenToNodes() {
 
 const standInFor = ({ id, type, name, z, x, y, wires }) => ({
   ...{ id, type: STAND_IN, name, z, x, y, wires },
-  _vgd: { type, isRemote: true },
+  _vgd: { type, isRemote: true }
 });
 
 /** A node that fails gets a stand-in too, so that Python makes an error of each message for it. */
 function createNodes() {
-  const flowUtil = fromRuntime("@node-red/runtime/lib/flows/util");
-  const credentials = fromRuntime("@node-red/runtime/lib/nodes/credentials");
+  const flowUtil = fromRuntime('@node-red/runtime/lib/flows/util');
+  const credentials = fromRuntime('@node-red/runtime/lib/nodes/credentials');
   const { createNode } = flowUtil;
-  RED._.nodes.registerType(
-    `${core.PACKAGE}/${STAND_IN}`,
-    STAND_IN,
-    function (entry) {
-      RED._.nodes.createNode(this, entry);
-      this.scope = []; // as a status node, it receives nothing here
-    },
-  );
+  RED._.nodes.registerType(`${core.PACKAGE}/${STAND_IN}`, STAND_IN, function (entry) {
+    RED._.nodes.createNode(this, entry);
+    this.scope = []; // as a status node, it receives nothing here
+  });
   flowUtil.createNode = async (flow, entry) => {
     const { id, type, _alias, _vgd: mark } = entry;
     if (!mark) return createNode(flow, entry);
     flow.path = flow.flow.path ?? flow.path;
     if (_alias) credentials.add(_alias, credentials.get(id) ?? {}); // where Node-RED looks for them
-    if (type === "function") compiling.add(id);
-    let node = await blame.start(id, mark.package, () =>
-      createNode(flow, entry),
-    );
+    if (type === 'function') compiling.add(id);
+    let node = await blame.start(id, mark.package, () => createNode(flow, entry));
     if (!entry.wires) return node;
-    if (!node)
-      failedStandIns.set(
-        id,
-        (node = await createNode(flow, standInFor(entry))),
-      );
+    if (!node) failedStandIns.set(id, (node = await createNode(flow, standInFor(entry))));
     node.type = mark.type ?? type;
     wires.register(node, mark).isRemote ||= failedStandIns.has(id);
     return node;
@@ -163,8 +138,8 @@ function createNodes() {
  * dependency, and gives all of them up as circular when a node is named like its id, or one fails.
  */
 function startConfigsInOrder() {
-  const { prototype } = fromRuntime("@node-red/runtime/lib/flows/Flow").Flow;
-  const flowUtil = fromRuntime("@node-red/runtime/lib/flows/util");
+  const { prototype } = fromRuntime('@node-red/runtime/lib/flows/Flow').Flow;
+  const flowUtil = fromRuntime('@node-red/runtime/lib/flows/util');
   const ownStart = prototype.start;
   prototype.start = async function (diff) {
     const { configs } = this.flow;
@@ -185,11 +160,7 @@ async function start() {
   await i18n.init(settings);
   const server = web.createServer();
   contexts.configure(settings, fromRuntime, options.journal);
-  RED.init(settings, server, {
-    auth: web.auth,
-    adminApp: RED.httpAdmin,
-    server,
-  });
+  RED.init(settings, server, { auth: web.auth, adminApp: RED.httpAdmin, server });
   flatFlow.install(fromRuntime);
   wires.install(fromRuntime);
   renewals.report(fromRuntime);
@@ -209,10 +180,8 @@ async function loadTypes(entries, moduleFolder, failures) {
   const known = [];
   for (const entry of entries) {
     const { id, type, _vgd } = entry;
-    await prepareCore(entry, moduleFolder).catch(
-      (error) => (failures[id] = error.message),
-    );
-    if (type !== "tab" && !registry.get(type))
+    await prepareCore(entry, moduleFolder).catch(error => (failures[id] = error.message));
+    if (type !== 'tab' && !registry.get(type))
       failures[id] ??= packages.whyNot(_vgd.package, _vgd.set, type);
     if (!Object.hasOwn(failures, id)) known.push(entry);
     else if (entry.wires) known.push(standInFor(entry));
@@ -221,48 +190,37 @@ async function loadTypes(entries, moduleFolder, failures) {
 }
 
 /** Run these entries from now on; Node-RED restarts those that differ, and no others. */
-async function deploy(
-  number,
-  entries,
-  credentials,
-  sources,
-  { document, moduleFolder },
-) {
+async function deploy(number, entries, credentials, sources, { document, moduleFolder }) {
   const failures = {};
   flatFlow.update(entries, document);
   await packages.load(sources, entries, settings);
   const known = await loadTypes(entries, moduleFolder, failures);
   flushCompileCache?.();
   startErrors.clear();
-  startOrder = known.map((entry) => entry.id);
+  startOrder = known.map(entry => entry.id);
   await wires.whileDeploying(async () => {
     for (const [id, { _flow }] of failedStandIns) delete _flow.activeNodes[id]; // try them again
     failedStandIns.clear();
     const started = flowsStarted(); // `setFlows` resolves before the nodes run
-    await RED._.flows.setFlows(
-      known,
-      renewals.current(credentials),
-      "nodes",
-      true,
-    );
+    await RED._.flows.setFlows(known, renewals.current(credentials), 'nodes', true);
     await started;
     await new Promise(setImmediate); // functions compile their code after they have started
   });
-  for (const { id, type, _vgd } of known.filter((entry) => entry._vgd)) {
-    const error = startErrors.has(id) ? blame.textOf(startErrors.get(id)) : "";
+  for (const { id, type, _vgd } of known.filter(entry => entry._vgd)) {
+    const error = startErrors.has(id) ? blame.textOf(startErrors.get(id)) : '';
     const node = RED._.flows.get(id);
-    if (node && type === "function" && !node.script) {
+    if (node && type === 'function' && !node.script) {
       failedStandIns.set(id, node);
       wires.register(node, _vgd).isRemote = true;
     }
     if (!node || failedStandIns.has(id))
       failures[id] =
-        `it did not start: ${packages.explain(_vgd.package, error || "no reason given")}`;
-    else if (error) border.tell("log", id, "error", error);
+        `it did not start: ${packages.explain(_vgd.package, error || 'no reason given')}`;
+    else if (error) border.tell('log', id, 'error', error);
   }
   compiling.clear();
   wires.report();
-  border.tell("deployed", number, failures, packages.warnings());
+  border.tell('deployed', number, failures, packages.warnings());
 }
 
 async function stop() {
@@ -288,8 +246,8 @@ const deliverLater = inTurn((number, id, msg) => {
   else waiting.delete(id);
   const node = RED._.flows.get(id);
   if (node) return wires.deliver(number, node, msg);
-  border.tell("error", id, "the node does not run in Node.js", "", msg, {});
-  border.tell("ack", [number]);
+  border.tell('error', id, 'the node does not run in Node.js', '', msg, {});
+  border.tell('ack', [number]);
 });
 
 function input(number, id, msg) {
@@ -305,10 +263,10 @@ border.listen({
   stop: inTurn(stop),
   input,
   idle: wires.tellIdle,
-  awaitLateWork: require("./late-work").watch,
+  awaitLateWork: require('./late-work').watch,
   markAll: blame.markAll,
   recall: contexts.recall,
   remove: contexts.remove,
   watch: wires.watch,
-  respond: web.respond,
+  respond: web.respond
 });

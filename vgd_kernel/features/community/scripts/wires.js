@@ -4,22 +4,22 @@
 // a message for a Python node, which has a *stand-in* here, is sent to Python. For other messages,
 // Python gets counts, and copies if the port is watched. In *step* mode every wire goes through
 // Python, for its breakpoints, hooks, traces and checkpoints.
-"use strict";
-const blame = require("./blame");
-const border = require("../../../services/nodejs/scripts/border");
-const codec = require("../../../services/nodejs/scripts/codec");
-const contexts = require("./contexts");
-const core = require("./core");
-const nextTurn = require("./turns");
-const web = require("./web");
-const { HopTracker, Hop, openCount } = require("./deliveries");
+'use strict';
+const blame = require('./blame');
+const border = require('../../../services/nodejs/scripts/border');
+const codec = require('../../../services/nodejs/scripts/codec');
+const contexts = require('./contexts');
+const core = require('./core');
+const nextTurn = require('./turns');
+const web = require('./web');
+const { HopTracker, Hop, openCount } = require('./deliveries');
 
 /** The detail that Python requests for a port besides counts; see `Interest` in Python. */
 const [SAMPLES, COPIES, STEPS] = [1, 2, 3];
 /** Samples of a port in each report; after these, the last message of each turn. */
 const MAX_SAMPLES = 100;
-const GIVEN_KEY = "__vgd_given__";
-const WIRED = Symbol("wired");
+const GIVEN_KEY = '__vgd_given__';
+const WIRED = Symbol('wired');
 
 const wiredNodes = new Map();
 const uncounted = new Set();
@@ -34,13 +34,12 @@ let cause;
 let inHooks = 0;
 let ownReceive;
 
-const isPythons = (value) => value instanceof codec.PythonObject;
+const isPythons = value => value instanceof codec.PythonObject;
 
 /** A message for Python, whose request is data there. */
 function outgoing(msg) {
   const plain = web.outgoing(msg);
-  if (plain !== msg && plain.res)
-    requests.set(plain.res, { req: msg.req, res: msg.res });
+  if (plain !== msg && plain.res) requests.set(plain.res, { req: msg.req, res: msg.res });
   return plain;
 }
 
@@ -64,9 +63,9 @@ function tellStatuses(tell) {
   for (const [id, describe] of statuses) {
     statuses.delete(id);
     try {
-      tell("status", id, ...describe());
+      tell('status', id, ...describe());
     } catch (error) {
-      tell("log", id, "error", blame.textOf(error));
+      tell('log', id, 'error', blame.textOf(error));
     }
   }
 }
@@ -76,8 +75,8 @@ function report() {
   tellStatuses(border.tellLater);
   if (!uncounted.size) return;
   border.tellLater(
-    "counts",
-    Array.from(uncounted, (port) => port.report()),
+    'counts',
+    Array.from(uncounted, port => port.report())
   );
   uncounted.clear();
 }
@@ -86,7 +85,7 @@ function tellAcknowledged() {
   report();
   if (watching.isDurable) contexts.saveChanged();
   else contexts.writeJournal();
-  border.tell("ack", acknowledged.splice(0));
+  border.tell('ack', acknowledged.splice(0));
 }
 
 function acknowledge() {
@@ -122,7 +121,7 @@ class Port {
   #show(msg) {
     this.#last = undefined;
     try {
-      border.tell("seen", this.id, this.number, this.#count, outgoing(msg));
+      border.tell('seen', this.id, this.number, this.#count, outgoing(msg));
       this.#count = 0;
     } catch {
       // it is only counted
@@ -158,7 +157,7 @@ class WiredNode extends HopTracker {
     const [given = 0, ...levels] = watching.ports[id] ?? [];
     this.given.level = given;
     this.ports = levels.map((level, at) =>
-      Object.assign(this.ports[at] ?? new Port(id, at), { level }),
+      Object.assign(this.ports[at] ?? new Port(id, at), { level })
     );
     this.isHeard = watching.heard.has(id);
   }
@@ -169,35 +168,22 @@ class WiredNode extends HopTracker {
       const caller = Array.isArray(msg._linkSource) && msg._linkSource.at(-1);
       return caller && !this.node._flow.getNode(caller.node)?.returnLinkMessage;
     }
-    return (
-      this.readsPython &&
-      codec.heldCount > 0 &&
-      Object.values(msg).some(isPythons)
-    );
+    return this.readsPython && codec.heldCount > 0 && Object.values(msg).some(isPythons);
   }
 }
 
-const receiveHop = (hop) => ownReceive.call(hop.tracker.node, hop.msg);
+const receiveHop = hop => ownReceive.call(hop.tracker.node, hop.msg);
 
 /** Hand a message to its node; true if the node still works on it. */
 function run(hop) {
   const { tracker: wired, msg, delivery, node: id } = hop;
   if (wired.isRemote || wired.needsPython(msg)) {
-    cross(
-      wired.node,
-      border.tell,
-      wired.isRemote ? ["pass", "", id] : ["handle", id],
-      msg,
-    );
+    cross(wired.node, border.tell, wired.isRemote ? ['pass', '', id] : ['handle', id], msg);
     hop.end();
     return false;
   }
   if (blame.isMarkingAll())
-    blame.as(
-      hop,
-      delivery ? `input ${delivery.number} ${id}` : `node ${id}`,
-      receiveHop,
-    );
+    blame.as(hop, delivery ? `input ${delivery.number} ${id}` : `node ${id}`, receiveHop);
   else (wired.isTrusted ? blame.during : blame.within)(hop, receiveHop);
   const isAtWork = hop.msg !== undefined;
   if (isAtWork) wired.returned(hop);
@@ -207,7 +193,7 @@ function run(hop) {
 /** Take a message from Python. */
 function deliver(number, node, msg) {
   Object.assign(msg, requests.get(msg.res));
-  if (node.type === "inject" && msg[GIVEN_KEY]) {
+  if (node.type === 'inject' && msg[GIVEN_KEY]) {
     const given = msg[GIVEN_KEY];
     const own = node.props.filter(({ p }) => !Object.hasOwn(given, p));
     msg = { _msgid: msg._msgid, ...given, __user_inject_props__: own };
@@ -219,8 +205,7 @@ function deliver(number, node, msg) {
 /** The number of the message from Python that caused the one being sent, or 0. */
 const causeNumber = () => (cause?.msg && cause.delivery?.number) || 0;
 
-const firstRunning = (node, port) =>
-  node.wires[port]?.find((id) => node._flow.getNode(id)?.[WIRED]);
+const firstRunning = (node, port) => node.wires[port]?.find(id => node._flow.getNode(id)?.[WIRED]);
 
 /** The last step of a wire; false leaves it to Node-RED, as inside a subflow module. */
 function carry({ source, destination, msg }) {
@@ -229,15 +214,10 @@ function carry({ source, destination, msg }) {
   if (!wired || !port) return false;
   if (port.level === STEPS) {
     if (destination.id === firstRunning(source.node, source.port))
-      cross(
-        source.node,
-        border.tell,
-        ["send", source.id, source.port, causeNumber()],
-        msg,
-      );
+      cross(source.node, border.tell, ['send', source.id, source.port, causeNumber()], msg);
   } else if (wired.isRemote) {
     const tell = wired.canWait ? border.tellLater : border.tell;
-    cross(source.node, tell, ["pass", source.id, destination.id], msg);
+    cross(source.node, tell, ['pass', source.id, destination.id], msg);
   } else nextTurn(run, new Hop(wired, msg, cause?.msg && cause.delivery));
   return true;
 }
@@ -246,23 +226,18 @@ function interceptHooks(hooks) {
   const { trigger, has } = hooks;
   const finish = (name, event, done, error) => {
     if (error !== undefined) {
-      if (name === "onReceive") release(event.destination.node, event.msg);
-    } else if (name === "preDeliver" && carry(event))
-      return trigger("postDeliver", event, (late) => late && done(late));
+      if (name === 'onReceive') release(event.destination.node, event.msg);
+    } else if (name === 'preDeliver' && carry(event))
+      return trigger('postDeliver', event, late => late && done(late));
     done(error);
   };
   const { add } = hooks;
-  hooks.add = (id, call) => (hooked.add(id.split(".")[0]), add(id, call));
+  hooks.add = (id, call) => (hooked.add(id.split('.')[0]), add(id, call));
   hooks.trigger = (name, event, done) => {
     if (!done) return trigger(name, event);
-    if (!hooked.size || !hooked.has(name) || !has(name))
-      return finish(name, event, done);
+    if (!hooked.size || !hooked.has(name) || !has(name)) return finish(name, event, done);
     inHooks++;
-    trigger(
-      name,
-      event,
-      (error) => (inHooks--, finish(name, event, done, error)),
-    );
+    trigger(name, event, error => (inHooks--, finish(name, event, done, error)));
   };
 }
 
@@ -272,27 +247,21 @@ function interceptNodes({ prototype }, { log, util }) {
 
   function leaves(wired, number, msg, id) {
     const port = wired.ports[number];
-    if (!port || !msg || typeof msg !== "object") return id;
+    if (!port || !msg || typeof msg !== 'object') return id;
     cause ??= wired.causeOf(msg);
     // Python derives ids that a redelivery reproduces
     if (watching.isDurable && causeNumber()) msg._msgid ||= cause.msg._msgid;
     msg._msgid ||= id ?? util.generateId();
     if (port.level !== STEPS) port.note(msg);
     else if (!firstRunning(wired.node, number))
-      cross(
-        wired.node,
-        border.tell,
-        ["send", port.id, number, causeNumber()],
-        msg,
-      );
+      cross(wired.node, border.tell, ['send', port.id, number, causeNumber()], msg);
     return id ?? msg._msgid;
   }
 
   /** One message on one wire that no hook sees needs none of Node-RED's routing. */
   function sendDirectly(node, wired, msg) {
     const port = wired.ports[0];
-    if (!node._wire || !msg?._msgid || !port || port.level === STEPS)
-      return false;
+    if (!node._wire || !msg?._msgid || !port || port.level === STEPS) return false;
     let { receiver } = wired;
     if (!receiver || receiver.isRemote || receiver.id !== node._wire)
       receiver = wired.receiver = wiredNodes.get(node._wire);
@@ -314,11 +283,8 @@ function interceptNodes({ prototype }, { log, util }) {
       if (!Array.isArray(result)) leaves(wired, 0, result);
       else
         for (let number = 0, id; number < result.length; number++)
-          if (!Array.isArray(result[number]))
-            id = leaves(wired, number, result[number], id);
-          else
-            for (const msg of result[number])
-              id = leaves(wired, number, msg, id);
+          if (!Array.isArray(result[number])) id = leaves(wired, number, result[number], id);
+          else for (const msg of result[number]) id = leaves(wired, number, msg, id);
       if (node._wireCount) prototype.send.call(node, result);
       if (cause) wired.sent(cause);
     } finally {
@@ -328,9 +294,8 @@ function interceptNodes({ prototype }, { log, util }) {
 
   /** Node-RED would drop what is sent to a node that it is about to start. */
   function defer(node, wired, result) {
-    const isReady = (id) => node._flow.getNode(id);
-    if (!deferred.senders.has(node) && node.wires.flat().every(isReady))
-      return false;
+    const isReady = id => node._flow.getNode(id);
+    if (!deferred.senders.has(node) && node.wires.flat().every(isReady)) return false;
     const hop = new Hop(wired, {}, wired.causeOf(result)?.delivery);
     deferred.senders.add(node);
     deferred.sends.push(() => {
@@ -343,17 +308,16 @@ function interceptNodes({ prototype }, { log, util }) {
   Object.assign(prototype, {
     updateWires(wires) {
       updateWires.call(this, wires);
-      const mark =
-        this._flow?.TYPE === "flow" && this._flow.flow.nodes?.[this.id]?._vgd;
+      const mark = this._flow?.TYPE === 'flow' && this._flow.flow.nodes?.[this.id]?._vgd;
       if (mark && !this[WIRED]) register(this, mark);
-      if (mark) this.send = (result) => send(this, this[WIRED], result);
+      if (mark) this.send = result => send(this, this[WIRED], result);
     },
     receive(msg) {
       const wired = this[WIRED];
       if (!wired) return ownReceive.call(this, msg);
       (msg ||= {})._msgid ||= util.generateId();
-      if (wired.isRemote || (watching.isStepping && this.type === "link in"))
-        return cross(this, border.tell, ["give", this.id], msg);
+      if (wired.isRemote || (watching.isStepping && this.type === 'link in'))
+        return cross(this, border.tell, ['give', this.id], msg);
       const owner = blame.owner();
       wired.given.note(msg);
       run(new Hop(wired, msg, owner.msg && owner.delivery));
@@ -363,7 +327,7 @@ function interceptNodes({ prototype }, { log, util }) {
       if (!wired || error || hooked.size) _complete.call(this, msg, error);
       if (!wired || error) return;
       wired.callsDone = true;
-      if (wired.isHeard) cross(this, border.tell, ["done", this.id], msg);
+      if (wired.isHeard) cross(this, border.tell, ['done', this.id], msg);
       wired.release(msg);
     },
     close(removed) {
@@ -374,15 +338,14 @@ function interceptNodes({ prototype }, { log, util }) {
       // else the process ends, and the next one gets them again
       if (deferred) wired.close(watching.isDurable);
       return close.call(this, removed);
-    },
+    }
   });
   if (!log.metric()) prototype.metric = () => false; // it would build a record for every message
 }
 
 /** Register a node with the run, unless it is already registered. */
 function register(node, mark) {
-  if (!node[WIRED])
-    Object.defineProperty(node, WIRED, { value: new WiredNode(node, mark) });
+  if (!node[WIRED]) Object.defineProperty(node, WIRED, { value: new WiredNode(node, mark) });
   wiredNodes.set(node.id, node[WIRED]);
   return node[WIRED];
 }
@@ -398,30 +361,24 @@ async function whileDeploying(work) {
 
 /** Report whether no node is processing a message or waiting for a timer. */
 function tellIdle() {
-  const isDue = (each) =>
-    each.isCore && !each.isRemote && core.isDue(each.node);
+  const isDue = each => each.isCore && !each.isRemote && core.isDue(each.node);
   report();
   border.tell(
-    "idle",
-    !(
-      openCount() ||
-      inHooks ||
-      deferred ||
-      [...wiredNodes.values()].some(isDue)
-    ),
+    'idle',
+    !(openCount() || inHooks || deferred || [...wiredNodes.values()].some(isDue))
   );
 }
 
 module.exports = {
   deliver,
   install(fromRuntime) {
-    const tools = fromRuntime("@node-red/util");
+    const tools = fromRuntime('@node-red/util');
     codec.PythonObject.prototype.toJSON = function () {
-      return JSON.parse(border.ask("json", this));
+      return JSON.parse(border.ask('json', this));
     };
-    codec.adopt = require("./python-http");
+    codec.adopt = require('./python-http');
     interceptHooks(tools.hooks);
-    interceptNodes(fromRuntime("@node-red/runtime/lib/nodes/Node"), tools);
+    interceptNodes(fromRuntime('@node-red/runtime/lib/nodes/Node'), tools);
   },
   outgoing,
   release,
@@ -430,15 +387,9 @@ module.exports = {
   report,
   watch(ports, heard, isStepping, isDurable, isStatusHeard, isShown) {
     border.setHurry(isShown);
-    watching = {
-      ports,
-      heard: new Set(heard),
-      isStepping,
-      isDurable,
-      isStatusHeard,
-    };
+    watching = { ports, heard: new Set(heard), isStepping, isDurable, isStatusHeard };
     for (const each of wiredNodes.values()) each.watch();
   },
   tellIdle,
-  whileDeploying,
+  whileDeploying
 };
