@@ -46,7 +46,7 @@ class Queue(Protocol):
             PlatformError: The disk is full; nothing was added.
         """
 
-    def first(self, most: int) -> list[Stored]:
+    def first(self, limit: int) -> list[Stored]:
         """Peek at the oldest items. Fewer are returned if they are large, but at least one."""
 
     def remove(self, numbers: Collection[int]) -> None:

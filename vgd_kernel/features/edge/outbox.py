@@ -85,17 +85,17 @@ class Outbox:
         with self._using_disk():
             _append(self._log, items)
 
-    def first(self, most: int) -> list[Stored]:
+    def first(self, limit: int) -> list[Stored]:
         with self._using_disk():
             while self.count:
                 after = self._log.released
-                records = self._log.read(after, READ_BYTES, most + len(self._removed))
+                records = self._log.read(after, READ_BYTES, limit + len(self._removed))
                 if records and records[0].first == after + 1:
                     return [
                         Stored(number, _TIME.unpack_from(data)[0], data[_TIME.size :])
                         for expected, (number, _, data) in enumerate(records, after + 1)
                         if number == expected and number not in self._removed
-                    ][:most]
+                    ][:limit]
                 upto = records[0].first - 1 if records else self._log.last
                 logger.error("%d items in the outbox %s are corrupt", upto - after, self._path)
                 self.damaged += upto - after

@@ -45,8 +45,7 @@ class Schema:
         """Parse the node's fields. A key column that is not listed has the type text.
 
         >>> Schema.parse("Stock", "count: integer, note", "part")
-        Schema(name='stock', columns={'part': 'text', 'count': 'integer', 'note': 'text'},
-        key=('part',))
+        Schema(name='stock', columns={'part': 'text', 'count': 'integer', 'note': 'text'}, key=('part',))
 
         Raises:
             FlowError: Says what is wrong.

@@ -218,7 +218,7 @@ def log_text(value: Any) -> str:
 
 
 def is_about(status: Any, node: str) -> bool:
-    """Tell whether a status message comes from this debug node itself: showing it would loop.
+    """Return whether a status message comes from this debug node itself: showing it would loop.
 
     Raises:
         ThrownError: The status is null.

@@ -255,7 +255,7 @@ def properties_of(config: Inject) -> list[tuple[str, Any, str]]:
 
 
 def is_plain(config: Inject) -> bool:
-    """Tell whether the properties of an inject node are constants."""
+    """Return whether the properties of an inject node are constants."""
     return {kind for _, _, kind in properties_of(config)} <= PLAIN
 
 

@@ -313,7 +313,7 @@ def load_in_folder(source: str, namespace: dict[str, Any], ctx: Context, *, wher
 
 
 def mentions_files(source: str) -> bool:
-    """Tell whether a source may use relative paths other than through `open`."""
+    """Return whether a source may use relative paths other than through `open`."""
     mentioned = python_paths(source)
     return bool(mentioned.paths) or not {"os", "subprocess", "glob"}.isdisjoint(mentioned.modules)
 

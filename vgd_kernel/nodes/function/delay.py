@@ -272,7 +272,7 @@ class Pause:
         self._waiting[key] = (msg, timer, self._ctx.time() + wait_s)
 
     def receive(self, msg: Message) -> None:
-        """Take a message, or a command to flush or reset."""
+        """Queue a message, or handle ``msg.flush`` and ``msg.reset``."""
         if is_only(msg, "flush"):
             self._ctx.done(msg)  # Node-RED: once as a message, once as a command
         else:
@@ -349,7 +349,7 @@ class QueueRate:
         return {**self._pace(), "held": item[0], "came": item[1]}
 
     def receive(self, msg: Message) -> None:
-        """Take a message, or a command to flush or reset."""
+        """Queue a message, or handle ``msg.flush`` and ``msg.reset``."""
         held = clone(msg)
         held.pop("flush", None)
         if len(held) > 1:
@@ -439,7 +439,7 @@ class DropRate:
         return [{"rate": self._rate_s, "last": self._last_time}]
 
     def receive(self, msg: Message) -> None:
-        """Take a message; ``msg.reset`` lets the next one pass."""
+        """Pass or drop a message. ``msg.reset`` lets the next one pass."""
         ctx = self._ctx
         if "reset" in msg:
             if "flush" not in msg:
@@ -475,7 +475,7 @@ class Burst:
             self._occupy(free_at - ctx.time())
 
     def receive(self, msg: Message) -> None:
-        """Take a message; ``msg.reset`` frees all places."""
+        """Pass or drop a message. ``msg.reset`` frees all slots."""
         if "reset" in msg:
             for timer in self._timers:
                 timer.cancel()
@@ -538,7 +538,7 @@ class TopicQueue:
         return ({**pace, "msg": msg} for msg in self._queue.values())
 
     def receive(self, msg: Message) -> None:
-        """Take a message, or a command to flush or reset."""
+        """Queue a message, or handle ``msg.flush`` and ``msg.reset``."""
         requested = self._config.rate_of(msg)
         if requested is not None and requested != self._rate_s:
             self._rate_s, self._ends = requested, True

@@ -157,16 +157,16 @@ class Function(Node):
         return [each for source in sources for each in python_paths(source).inputs]
 
     def uses_folder(self) -> bool:
-        """Tell whether the code runs in this thread and may open files."""
+        """Return whether the code runs in this thread and may open files."""
         return self.language == "python"
 
     def runs_file_code(self) -> bool:
-        """Tell whether Python code mentions files."""
+        """Return whether Python code mentions files."""
         sources = (self.func, self.initialize, self.finalize)
         return self.uses_folder() and any(map(mentions_files, sources))
 
     def starts_late(self) -> bool:
-        """Tell whether its code does nothing before the first message."""
+        """Return whether its code does nothing before the first message."""
         if self.language != "python":
             return (
                 (translation := simple(self)) is not None

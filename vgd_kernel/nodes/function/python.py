@@ -124,11 +124,11 @@ class Python(Node):
         return True
 
     def runs_file_code(self) -> bool:
-        """Tell whether the code mentions files and shares its process with other flows."""
+        """Return whether the code mentions files and shares its process with other flows."""
         return self.run_in != "process" and mentions_files(self.code)
 
     def starts_late(self) -> bool:
-        """Tell whether it does nothing before the first message."""
+        """Return whether it does nothing before the first message."""
         return is_body(self.code) and self.run_in == "loop"
 
     def makes_parts(self) -> Literal["result", "stream"]:

@@ -181,7 +181,7 @@ class Rbe(Node):
 
 
 def same(left: Any, right: Any) -> bool:
-    """Tell whether two values are deeply equal.
+    """Return whether two values are deeply equal.
 
     Numbers are equal to numbers only. Dates have no keys of their own, so any two are the same,
     as in Node-RED.

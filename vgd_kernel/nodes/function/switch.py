@@ -284,7 +284,7 @@ class Switch(Node):
         return self.starts_late()
 
     def starts_late(self) -> bool:
-        """Tell whether no rule has an expression, and nothing is held."""
+        """Return whether no rule has an expression, and nothing is held."""
         plain = self.propertyType == "msg" and all(rule.is_plain() for rule in self.rules)
         return plain and self.only_reads
 

@@ -135,7 +135,7 @@ class ResponseBuilder:
             self.body = b""
 
     def _is_fresh(self) -> bool:
-        """Tell whether the client has this body already (RFC 9110, 13.1.2)."""
+        """Return whether the client has this body already (RFC 9110, 13.1.2)."""
         headers = self._request.get("headers", {})
         known, tag = headers.get("if-none-match"), self.get("etag")
         successful = 200 <= self.status < 300 or self.status == 304
@@ -156,17 +156,17 @@ class ResponseBuilder:
 
 
 def _attributes(options: Mapping[str, Any]) -> str:
-    given = {"path": "/", **options}
+    settings = {"path": "/", **options}
     parts = []
-    age = given.get("maxAge")
+    age = settings.get("maxAge")
     if isinstance(age, (int, float)) and is_number(age):
         parts.append(f"Max-Age={int(age // 1000)}")
         soon = datetime.datetime.now(datetime.UTC) + datetime.timedelta(milliseconds=age)
-        given["expires"] = soon
+        settings["expires"] = soon
     for key, name in (("domain", "Domain"), ("path", "Path")):
-        if truthy(given.get(key)):
-            parts.append(f"{name}={to_text(given[key])}")
-    expires = given.get("expires")
+        if truthy(settings.get(key)):
+            parts.append(f"{name}={to_text(settings[key])}")
+    expires = settings.get("expires")
     if isinstance(expires, datetime.datetime):
         stamp = email.utils.format_datetime(expires.astimezone(datetime.UTC), usegmt=True)
         parts.append(f"Expires={stamp}")
@@ -175,10 +175,10 @@ def _attributes(options: Mapping[str, Any]) -> str:
         ("secure", "Secure"),
         ("partitioned", "Partitioned"),
     ):
-        if truthy(given.get(key)):
+        if truthy(settings.get(key)):
             parts.append(name)
     for key, name in (("priority", "Priority"), ("sameSite", "SameSite")):
-        value = given.get(key)
+        value = settings.get(key)
         if truthy(value):
             parts.append(f"{name}={'Strict' if value is True else to_text(value).capitalize()}")
     return "".join(f"; {part}" for part in parts)
@@ -270,7 +270,7 @@ class ExpressResponse(ResponseBuilder):
         self._response = response
         self._written = b""
 
-    def call(self, name: str, given: Sequence[Any]) -> Any:
+    def call(self, name: str, arguments: Sequence[Any]) -> Any:
         """Call a method by its Express name.
 
         Raises:
@@ -282,18 +282,18 @@ class ExpressResponse(ResponseBuilder):
             raise ThrownError(text, kind="TypeError")
         if self._response.is_answered and name not in _READS:
             self._response.answer(0, (), b"")  # raises the error
-        return function(self, *given)
+        return function(self, *arguments)
 
     def _end(self) -> None:
         body = b"" if self._request.get("method") == "HEAD" else self.body
         self._response.answer(self.status, self.headers(), body)
 
-    def send(self, *given: Any) -> None:
+    def send(self, *arguments: Any) -> None:
         """Send a string as HTML, bytes unchanged, and anything else as JSON."""
-        body: Any = given[0] if given else UNDEFINED
-        if len(given) > 1:
-            turned = is_number(given[1]) and not is_number(body)
-            self.status, body = (int(given[1]), body) if turned else (int(body), given[1])
+        body: Any = arguments[0] if arguments else UNDEFINED
+        if len(arguments) > 1:
+            turned = is_number(arguments[1]) and not is_number(body)
+            self.status, body = (int(arguments[1]), body) if turned else (int(body), arguments[1])
         elif is_number(body):
             self.status, body = int(body), phrase(body)
             self.kind("txt", only_missing=True)
@@ -342,9 +342,9 @@ class ExpressResponse(ResponseBuilder):
     def head(self, status: int, *headers: Any) -> None:
         """Set status and headers."""
         self.status = int(status)
-        for given in headers:
-            if isinstance(given, Mapping):
-                for name, value in given.items():
+        for mapping in headers:
+            if isinstance(mapping, Mapping):
+                for name, value in mapping.items():
                     self.put(name, value)
 
     def put(self, name: str, value: Any) -> None:
@@ -423,10 +423,10 @@ class ExpressResponse(ResponseBuilder):
             self.kind(chosen)
         return chosen
 
-    def redirect(self, *given: Any) -> None:
-        status, url = 302, given[0]
-        if len(given) > 1:
-            status, url = given[:2] if is_number(given[0]) else (given[1], given[0])
+    def redirect(self, *arguments: Any) -> None:
+        status, url = 302, arguments[0]
+        if len(arguments) > 1:
+            status, url = arguments[:2] if is_number(arguments[0]) else (arguments[1], arguments[0])
         self.location(url)
         self.status = int(status)
         text, kind = f"{phrase(status)}. Redirecting to ", self.choose(["text", "html"])
@@ -445,24 +445,41 @@ class ExpressResponse(ResponseBuilder):
 
 
 _FUNCTIONS: dict[str, Callable[..., Any]] = {
-    "append": ExpressResponse.append, "attachment": ExpressResponse.attachment, "clearCookie": ExpressResponse.forget_cookie,
-    "cookie": ExpressResponse.set_cookie, "end": ExpressResponse.end, "format": ExpressResponse.choose, "get": ExpressResponse.get,
-    "getHeader": ExpressResponse.get, "hasHeader": lambda draft, name: draft.get(name) is not None,
-    "json": ExpressResponse.json, "jsonp": ExpressResponse.jsonp, "links": ExpressResponse.links, "location": ExpressResponse.location,
-    "redirect": ExpressResponse.redirect, "removeHeader": ExpressResponse.remove, "send": ExpressResponse.send,
-    "sendStatus": ExpressResponse.send_status, "set": ExpressResponse.set_all, "setHeader": ExpressResponse.put,
-    "state": ExpressResponse.state, "status": ExpressResponse.set_status, "type": ExpressResponse.kind, "vary": ExpressResponse.vary,
-    "write": ExpressResponse.add, "writeHead": ExpressResponse.head,
-}  # fmt: skip
+    "append": ExpressResponse.append,
+    "attachment": ExpressResponse.attachment,
+    "clearCookie": ExpressResponse.forget_cookie,
+    "cookie": ExpressResponse.set_cookie,
+    "end": ExpressResponse.end,
+    "format": ExpressResponse.choose,
+    "get": ExpressResponse.get,
+    "getHeader": ExpressResponse.get,
+    "hasHeader": lambda draft, name: draft.get(name) is not None,
+    "json": ExpressResponse.json,
+    "jsonp": ExpressResponse.jsonp,
+    "links": ExpressResponse.links,
+    "location": ExpressResponse.location,
+    "redirect": ExpressResponse.redirect,
+    "removeHeader": ExpressResponse.remove,
+    "send": ExpressResponse.send,
+    "sendStatus": ExpressResponse.send_status,
+    "set": ExpressResponse.set_all,
+    "setHeader": ExpressResponse.put,
+    "state": ExpressResponse.state,
+    "status": ExpressResponse.set_status,
+    "type": ExpressResponse.kind,
+    "vary": ExpressResponse.vary,
+    "write": ExpressResponse.add,
+    "writeHead": ExpressResponse.head,
+}
 
 
-def call(response: Any, name: str, given: Sequence[Any], is_wrapped: bool) -> dict[str, Any]:
+def call(response: Any, name: str, arguments: Sequence[Any], is_wrapped: bool) -> dict[str, Any]:
     """Call a method of ``msg.res``, and return its value or the error that it throws.
 
     Args:
         response: The pending response.
         name: The method's name.
-        given: Its arguments.
+        arguments: Its arguments.
         is_wrapped: It was called directly on ``msg.res``, which Node-RED warns about.
     """
     if not isinstance(response, HttpResponse):
@@ -472,6 +489,6 @@ def call(response: Any, name: str, given: Sequence[Any], is_wrapped: bool) -> di
     if response.draft is None:
         response.draft = ExpressResponse(response)
     try:
-        return {"value": response.draft.call(name, given)}
+        return {"value": response.draft.call(name, arguments)}
     except ThrownError as error:
         return {"error": {"message": str(error), "code": error.code}}

@@ -461,7 +461,7 @@ def _is_true(value: Any) -> bool:
 
 
 def is_persistent(values: Mapping[str, Any]) -> bool:
-    """Tell whether the broker keeps the session while the client is away."""
+    """Return whether the broker keeps the session while the client is away."""
     return bool(values.get("clientid")) and values.get("cleansession") in (False, "false")
 
 

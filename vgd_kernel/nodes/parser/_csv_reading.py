@@ -91,7 +91,7 @@ class CsvInput:
     """Converts messages with CSV text into messages with objects.
 
     Attributes:
-        kept: The rows of an unfinished sequence of lines.
+        pending: The rows of an unfinished sequence of lines.
     """
 
     def __init__(self, ctx: Context, options: CsvOptions, reader: Reader, *, one: bool) -> None:
@@ -100,7 +100,7 @@ class CsvInput:
         self._options = options
         self._reader = reader
         self._one = one
-        self.kept: list[dict[str, Any]] = []
+        self.pending: list[dict[str, Any]] = []
 
     def receive(self, msg: Message) -> bool:
         """Parse a message and send its rows. Return False if all of it was skipped."""
@@ -123,14 +123,14 @@ class CsvInput:
             self._send_rows(msg, parsed)
             return True
         if is_line:
-            self.kept += parsed.kept
+            self.pending += parsed.kept
         if is_line and index + 1 != count:
             if isinstance(self._reader, LegacyReader):
                 msg["payload"] = parsed.rows
             return True
         msg["payload"] = parsed.rows
         if is_line:
-            msg["payload"], self.kept = self.kept, []
+            msg["payload"], self.pending = self.pending, []
             del msg["parts"]
         msg["columns"] = parsed.columns
         self._ctx.send(msg)
@@ -170,7 +170,7 @@ def _numbered(msg: Message, parsed: Rows) -> Iterator[Message]:
 
 @dataclass(frozen=True, slots=True)
 class CsvOptions:
-    """How CSV is read and written.
+    """Options for parsing and writing CSV.
 
     Attributes:
         template: Line of column names, separated by commas.

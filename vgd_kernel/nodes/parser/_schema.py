@@ -175,7 +175,7 @@ def pointer(path: Any) -> str:
 
 
 def is_known(schema: Any) -> bool:
-    """Tell whether a schema has only keywords of draft 7 that ajv knows without plug-ins.
+    """Return whether a schema has only keywords of draft 7 that ajv knows without plug-ins.
 
     It refuses others, and with them ``format``, whose checks are plug-ins.
     """

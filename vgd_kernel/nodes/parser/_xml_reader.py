@@ -18,7 +18,7 @@ from vgd_kernel.model.errors import ExpressionError, ThrownError
 _NAME = "#name"
 _CDATA = "#cdata"
 _READ_OTHERWISE = re.compile(r"""\r|=\s*"[^"<]*[\n\t]|=\s*'[^'<]*[\n\t]""")
-"""What expat normalizes: line breaks, and space in attributes."""
+"""Matches what expat would normalize: carriage returns, and whitespace in attributes."""
 
 _DECLARATION = re.compile(r"\A<\?xml.*?\?>", re.DOTALL)
 
@@ -136,7 +136,7 @@ class _Builder:
         name = element[_NAME]
         if not self._ordered:
             del element[_NAME]
-        value = self._value(element, kept=element.pop(_CDATA, False))
+        value = self._value(element, has_cdata=element.pop(_CDATA, False))
         around = self._stack[-1] if self._stack else None
         sorts = self._options["explicitChildren"] and not self._options["mergeAttrs"]
         if sorts and isinstance(value, dict):
@@ -147,10 +147,10 @@ class _Builder:
             self.result = {name: value} if self._options["explicitRoot"] else value
             self.finished = True
 
-    def _value(self, element: dict[str, Any], *, kept: bool) -> Any:
+    def _value(self, element: dict[str, Any], *, has_cdata: bool) -> Any:
         options, key = self._options, self._characters
         text = element[key]
-        if not text.strip() and not kept:
+        if not text.strip() and not has_cdata:
             del element[key]
             if element:
                 return element

@@ -206,9 +206,9 @@ def keep(ctx: Context, source: CsvInput, reader: Reader, writer: Writer) -> None
     first = list(reader.names)
 
     def held() -> list[dict[str, Any]]:
-        record = {"rows": source.kept, "names": reader.names, "sent": writer.header_sent}
-        return [record] if source.kept or writer.header_sent or reader.names != first else []
+        record = {"rows": source.pending, "names": reader.names, "sent": writer.header_sent}
+        return [record] if source.pending or writer.header_sent or reader.names != first else []
 
     for record in ctx.keep(held):
-        source.kept, reader.names = record["rows"], record["names"]
+        source.pending, reader.names = record["rows"], record["names"]
         writer.header_sent = record["sent"]

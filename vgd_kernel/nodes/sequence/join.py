@@ -258,7 +258,7 @@ class Joiner:
         return take
 
     def _receive(self, msg: Message) -> None:
-        """Take a message of a group, or a command."""
+        """Add a message to its group, or handle a control message."""
         ctx = self._ctx
         value = self._value(msg)
         if value is MISSING:

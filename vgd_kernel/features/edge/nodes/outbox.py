@@ -329,7 +329,7 @@ class OutboxForwarder:
         self._writer.changed.set()
 
     def _is_late(self, mark: Mapping[str, Any], delivery: _Delivery) -> bool:
-        """Tell whether a receipt is for an earlier message that had the same id."""
+        """Return whether a receipt is for an earlier message that had the same id."""
         return mark.get("number") != delivery.item.number and mark.get("number") in self._finished
 
     def _status_of(self, receipt: Receipt) -> int:

@@ -38,19 +38,19 @@ def serve_relay(tables: TableFile, request: Mapping[str, Any]) -> Json:
             name: [", ".join(map(": ".join, schema.columns.items())), ", ".join(schema.key)]
             for name, schema in tables.schemas().items()
         }
-    peer, asked = request["peer"], request["asked"]
+    peer, cursors = request["peer"], request["asked"]
     sync.take(tables, peer, request["answered"])
     return {
-        "answered": _page(tables, asked),
-        "asked": sync.cursors_for(tables, peer, asked),
+        "answered": _page(tables, cursors),
+        "asked": sync.cursors_for(tables, peer, cursors),
     }
 
 
-def _page(tables: TableFile, asked: Json) -> Json:
+def _page(tables: TableFile, cursors: Json) -> Json:
     """Return a `sync.answer` with rows from every table, so that a busy one starves no other."""
     page = sync.answer(tables, {})
-    for name, cursor in asked.items():
-        response = sync.answer(tables, {name: cursor}, PAGE_CHARACTERS // len(asked))
+    for name, cursor in cursors.items():
+        response = sync.answer(tables, {name: cursor}, PAGE_CHARACTERS // len(cursors))
         page["keys"] |= response["keys"]
         page["changes"] |= response["changes"]
     return page | {"has_more": any(each["has_more"] for each in page["changes"].values())}
@@ -139,11 +139,11 @@ class TableRelay:
         local: Json = {"changes": {}}
         is_last = False
         while True:
-            asked = await asyncio.to_thread(sync.cursors_for, tables, worker, names)
+            cursors = await asyncio.to_thread(sync.cursors_for, tables, worker, names)
             before_s = tables.clock()
-            reply = await request(peer=peer, asked=asked, answered=local)
+            reply = await request(peer=peer, asked=cursors, answered=local)
             remote = reply["answered"]
-            problems = sync.problems_of(worker, asked, remote, before_s, tables.clock())
+            problems = sync.problems_of(worker, cursors, remote, before_s, tables.clock())
             self._partners[worker].unmerged = set(names) - remote["changes"].keys()
             await asyncio.to_thread(sync.take, tables, worker, remote)
             if is_last:  # what was written meanwhile waits for the next heartbeat

@@ -51,24 +51,24 @@ def cursors_for(tables: TableFile, peer: str, only: Collection[str] | None = Non
         }
 
 
-def answer(tables: TableFile, asked: Mapping[str, Any], most_characters: int = 0) -> Json:
+def answer(tables: TableFile, cursors: Mapping[str, Any], max_characters: int = 0) -> Json:
     """Return the changes that a peer has asked for, up to the first table with any. Blocks."""
     changes: Json = {}
-    keys = {name: schema.key_text for name, schema in tables.schemas().items() if name in asked}
+    keys = {name: schema.key_text for name, schema in tables.schemas().items() if name in cursors}
     has_more = False
-    for name in [name for name, key in keys.items() if key == asked[name][0]]:
+    for name in [name for name, key in keys.items() if key == cursors[name][0]]:
         with tables.replica() as replica:
-            _, file, after = asked[name]
-            changes[name] = replica.changes(name, file, after, most_characters)
+            _, file, after = cursors[name]
+            changes[name] = replica.changes(name, file, after, max_characters)
         if has_more := bool(changes[name]["rows"]):
             break
     return {"keys": keys, "changes": changes, "has_more": has_more, "time_s": tables.clock()}
 
 
-def take(tables: TableFile, peer: str, answered: Mapping[str, Any]) -> None:
+def take(tables: TableFile, peer: str, response: Mapping[str, Any]) -> None:
     """Merge a peer's response. Blocks."""
     with tables.replica() as replica:
-        for name, changes in answered["changes"].items():
+        for name, changes in response["changes"].items():
             replica.merge(name, changes["rows"])
             replica.advance(peer, name, changes["file"], changes["seq"])
 
@@ -129,14 +129,14 @@ class TableSync:
         try:
             has_more = True
             while has_more:
-                asked = await asyncio.to_thread(cursors_for, self._tables, peer)
+                cursors = await asyncio.to_thread(cursors_for, self._tables, peer)
                 before_s = self._tables.clock()
-                answered = await self._ask(peer, asked)
-                problems = problems_of(peer, asked, answered, before_s, self._tables.clock())
-                await asyncio.to_thread(take, self._tables, peer, answered)
-                (self._sharing.add if answered["changes"] else self._sharing.discard)(peer)
+                response = await self._ask(peer, cursors)
+                problems = problems_of(peer, cursors, response, before_s, self._tables.clock())
+                await asyncio.to_thread(take, self._tables, peer, response)
+                (self._sharing.add if response["changes"] else self._sharing.discard)(peer)
                 self._note(peer, problems)
-                has_more = answered["has_more"]
+                has_more = response["has_more"]
         except PeerError as error:
             logger.debug("Cannot fetch the tables of %s: %s", peer, error)
         except (VgdError, sqlite3.Error, ValueError, TypeError, LookupError) as error:
@@ -152,19 +152,19 @@ class TableSync:
 
 
 def problems_of(
-    peer: str, asked: Json, answered: Json, before_s: float, after_s: float
+    peer: str, cursors: Json, response: Json, before_s: float, after_s: float
 ) -> list[str]:
     """Return warnings about a peer's mismatched keys and clock skew."""
     problems = [
         (
-            f"Table {name} has the key ({key}) on {peer} but ({asked[name][0]}) here, so they are "
+            f"Table {name} has the key ({key}) on {peer} but ({cursors[name][0]}) here, so they are "
             "not merged. Rename one of them."
         )
-        for name, key in answered["keys"].items()
-        if key != asked[name][0]
+        for name, key in response["keys"].items()
+        if key != cursors[name][0]
     ]
-    ahead_s = answered["time_s"] - min(max(answered["time_s"], before_s), after_s)
-    if answered["changes"] and abs(ahead_s) > SKEW_LIMIT_S:
+    ahead_s = response["time_s"] - min(max(response["time_s"], before_s), after_s)
+    if response["changes"] and abs(ahead_s) > SKEW_LIMIT_S:
         problems.append(
             f"The clock of {peer} is {abs(ahead_s) / 60:,.0f} min "
             f"{'ahead of' if ahead_s > 0 else 'behind'} this machine's. Tables still converge, "
@@ -188,12 +188,12 @@ class Peers(Protocol):
 def share_tables(tables: TableFile, mesh: Peers | None) -> TableSync:
     """Start serving other workers' requests, and return the loop that polls them."""
 
-    async def reply(_: object, asked: Any) -> Any:
-        return await asyncio.to_thread(answer, tables, asked)
+    async def reply(_: object, cursors: Any) -> Any:
+        return await asyncio.to_thread(answer, tables, cursors)
 
-    async def ask(peer: str, asked: Json) -> Any:
+    async def ask(peer: str, cursors: Json) -> Any:
         assert mesh is not None, "only a mesh has peers"
-        return await mesh.request(peer, TOPIC, asked)
+        return await mesh.request(peer, TOPIC, cursors)
 
     if mesh is None:
         return TableSync(tables, list, ask)

@@ -354,7 +354,7 @@ class Sql(NodeWithCredentials):
         return Reach(read=own + self.data_files())
 
     def writes(self) -> bool:
-        """Tell whether its SQL may change the database."""
+        """Return whether its SQL may change the database."""
         return not self.read_only and bool(_CHANGES.search(self._all_sql()))
 
     def _all_sql(self) -> str:
@@ -368,7 +368,7 @@ class Sql(NodeWithCredentials):
         return [name for name in names if "://" not in name]
 
     def runs_file_code(self) -> bool:
-        """Tell whether the query names a file."""
+        """Return whether the query names a file."""
         return self.engine != "server" and any(quoted_paths(self.query))
 
     def start(self, ctx: Context) -> Receive:

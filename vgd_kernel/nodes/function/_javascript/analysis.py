@@ -107,7 +107,7 @@ class Needs:
                 known |= {key for _, key in self._above if key}
 
     def reads(self, keys: Iterable[tuple[Scope, str]]) -> bool:
-        """Tell whether the code may read one of some values, each named by scope and key."""
+        """Return whether the code may read one of some values, each named by scope and key."""
         scopes = self.scopes
         return any(scope in scopes and key in (scopes[scope] or (key,)) for scope, key in keys)
 

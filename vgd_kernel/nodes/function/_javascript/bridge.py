@@ -82,7 +82,7 @@ class Bridge:
         self.lent: WeakSet[Lent] = WeakSet()
         self.released: list[int] = []
         self.lossy: set[str] = set()
-        self.companion: Bridge | None = None
+        self.sidecar: Bridge | None = None
         self.sidecar_keys: set[tuple[Scope, str]] = set()
         self.met_sidecar = False
         self.isolate: Bridge | None = None
@@ -187,7 +187,7 @@ class Bridge:
             return {"$vgd": "q", "i": id(value), "v": items}
         lent = value.lent if isinstance(value, ObjectValue) else value
         if isinstance(lent, Lent) and lent not in self.lent:
-            self.met_sidecar |= self.companion is not None and lent in self.companion.lent
+            self.met_sidecar |= self.sidecar is not None and lent in self.sidecar.lent
             if lent is value or value.is_whole:
                 return {"$vgd": "x" if callable(value) else "h", "v": self._keep(value)}
         elif isinstance(value, Lent):

@@ -51,7 +51,7 @@ def modules_to_load(libs: Sequence[Library]) -> list[str]:
 
 
 def runs_in_nodejs(libs: Sequence[Library], service: FindService, *, confined: bool) -> bool:
-    """Tell whether a function with these modules runs in Node.js rather than in an isolate.
+    """Return whether a function with these modules runs in Node.js rather than in an isolate.
 
     Raises:
         ExpressionError: There is no Node.js, and the isolate lacks one of the modules.
@@ -109,7 +109,7 @@ _GLOBALS = re.compile(
 
 
 def changes_globals(source: str) -> bool:
-    """Tell whether code, without its comments, may change its globals or look at them."""
+    """Return whether code, without its comments, may change its globals or look at them."""
     return _GLOBALS.search(source) is not None
 
 
@@ -186,10 +186,10 @@ def check_modules(libs: Sequence[Library], ctx: Context) -> None:
     for library in libs:
         if refusal := module_rules(ctx.service).refusal(library.module):
             raise ExpressionError(f"libs: {refusal}")
-    file_modules = _FILE_MODULES.intersection(item.module.removeprefix("node:") for item in libs)
-    if file_modules and not limits_of(ctx.service).code_files:
+    disabled = _FILE_MODULES.intersection(item.module.removeprefix("node:") for item in libs)
+    if disabled and not limits_of(ctx.service).code_files:
         raise ExpressionError(
-            f"libs: The module {min(file_modules)!r} is disabled by the code_files setting. Use file "
+            f"libs: The module {min(disabled)!r} is disabled by the code_files setting. Use file "
             "nodes to read and write files, or change the setting"
         )
 
@@ -204,7 +204,7 @@ _NEVER_CALL_BACK = frozenset({"os", "path", "querystring", "string_decoder", "ur
 
 
 def may_wait(config: Function, *, in_nodejs: bool) -> bool:
-    """Tell whether a message may be unfinished when the code has returned."""
+    """Return whether a message may be unfinished when the code has returned."""
     if any(library.module.endswith("timers/promises") for library in config.libs):
         return True
     modules = modules_to_load(config.libs)

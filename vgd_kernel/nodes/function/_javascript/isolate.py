@@ -617,7 +617,7 @@ class FileFunction(JavaScriptFunction):
 
 
 def _has_variables(source: str, on_start: str) -> bool:
-    """Tell whether code can keep an object between messages, other than by storing it."""
+    """Return whether code can keep an object between messages, other than by storing it."""
     is_on_context = re.search(r"\bcontext(?:\.\w+)+\s*(?:\|\||\?\?)?=(?!=)", source)
     setup = source if "typeof" in source else without_comments(on_start)
     return bool(undeclared_names(setup) or changes_globals(source) or is_on_context)

@@ -88,7 +88,7 @@ class ScopeMirror:
         return value
 
     def is_large(self, key: Any) -> bool:
-        """Tell whether a top-level value is a large container of which an engine has a copy."""
+        """Return whether a top-level value is a large container that an engine has a copy of."""
         if key in self.ahead:
             return True
         is_container = type(self.shared.get(key)) in (dict, list)
@@ -395,7 +395,7 @@ def _keys(path: paths.Path) -> Keys:
 
 
 def _is_patchable(value: Any, keys: paths.Path) -> bool:
-    """Tell whether a path leads only through objects and existing list items."""
+    """Return whether a path leads only through objects and existing list items."""
     for index, key in enumerate(keys):
         if type(value) is list and type(key) is int and 0 <= key < len(value):
             value = value[key]

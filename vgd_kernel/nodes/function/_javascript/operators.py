@@ -112,7 +112,7 @@ def remainder(left: Any, right: Any) -> int | float:
 
 
 def same(left: Any, right: Any) -> bool:
-    """Tell whether ``left === right`` holds."""
+    """Return whether ``left === right`` holds."""
     first, second = left.__class__, right.__class__
     if first is int and second is int and _HALF > left > -_HALF < right < _HALF:
         return left == right  # type: ignore[no-any-return]  # they are ints
@@ -126,7 +126,7 @@ def same(left: Any, right: Any) -> bool:
 
 
 def alike(left: Any, right: Any) -> bool:
-    """Tell whether ``left == right`` holds."""
+    """Return whether ``left == right`` holds."""
     if left is None or left is UNDEFINED:
         return right is None or right is UNDEFINED
     if right is None or right is UNDEFINED:
@@ -142,7 +142,7 @@ def _is_ascii(value: Any) -> bool:
 
 
 def below(left: Any, right: Any) -> bool:
-    """Tell whether ``left < right`` holds."""
+    """Return whether ``left < right`` holds."""
     if left.__class__ is str and right.__class__ is str:
         if _is_ascii(left) and _is_ascii(right):
             return left < right
@@ -151,7 +151,7 @@ def below(left: Any, right: Any) -> bool:
 
 
 def at_most(left: Any, right: Any) -> bool:
-    """Tell whether ``left <= right`` holds."""
+    """Return whether ``left <= right`` holds."""
     if left.__class__ is str and right.__class__ is str:
         return not below(right, left)
     return number(left) <= number(right)

@@ -34,7 +34,7 @@ def fingerprint(value: Any) -> object:
 
 
 def is_mutable(value: Any) -> bool:
-    """Tell whether a change in a value could make an engine's copy of it obsolete."""
+    """Return whether a change in a value could make an engine's copy of it obsolete."""
     return isinstance(value, _CONTAINERS)
 
 
@@ -62,12 +62,12 @@ class Reference:
         self._checks = 0
 
     def take_change(self) -> bool:
-        """Tell whether the content has changed since the last call."""
+        """Return whether the content has changed since the last call."""
         before, self.fingerprint = self.fingerprint, fingerprint(self.value)
         return before != self.fingerprint
 
     def is_held(self, owners: int) -> bool:
-        """Tell whether any code may still reach the container, or one inside it.
+        """Return whether any code may still reach the container, or one inside it.
 
         A wrong True only costs time, so the content is searched less often as the reference ages.
 

@@ -161,7 +161,7 @@ class Replica:
         return cast("str | None", self._request("read", key, path))
 
     def write(self, key: Any, path: Sequence[Any], value: Any, expected: str = "") -> bool:
-        """Set a part, unless it differs from ``expected``; tell whether it was set."""
+        """Set a part, unless it differs from ``expected``; return whether it was set."""
         text = None if value is UNDEFINED else self.engine.text_of(value)
         if text and not expected and not self.engine.is_faithful(value, text):
             return False
@@ -233,7 +233,7 @@ class Replica:
             self.mirror.invalidate(key)
 
     def has_live_values(self) -> bool:
-        """Tell whether closing it would reduce a Map, an instance or a function to plain data."""
+        """Return whether closing it would reduce a Map, an instance or a function to plain data."""
         self.mirror.synchronize()
         return any(key in self.mirror.shared and key not in self.stale for key in self.lossy)
 
@@ -303,7 +303,7 @@ class Replicas:
             self.queue(replica.number, "", "close")
 
     def has_live_values(self) -> bool:
-        """Tell whether the engine has to outlast its nodes; see `Replica.has_live_values`."""
+        """Return whether the engine has to outlast its nodes; see `Replica.has_live_values`."""
         return any(replica.has_live_values() for replica in self._replicas.values())
 
     def close(self) -> None:
@@ -362,7 +362,7 @@ class Replicas:
         return self.bridge.unpack(text.encode())
 
     def is_faithful(self, value: Any, text: str) -> bool:
-        """Tell whether a value would come back from JavaScript as it is."""
+        """Return whether a value would come back from JavaScript as it is."""
         if _ENGINE_OBJECT.search(text):
             return False
         try:
@@ -447,7 +447,7 @@ def _mark(keys: set[Any], key: Any, is_member: bool) -> None:
 
 
 def _has_string_keys(value: Any) -> bool:
-    """Tell whether JavaScript's paths fit a value: it has no tuples, and only strings as keys."""
+    """Return whether JavaScript's paths fit a value: it has no tuples, and only strings as keys."""
     waiting, seen = [value], set()
     while waiting:
         item = waiting.pop()

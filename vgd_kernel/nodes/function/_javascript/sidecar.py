@@ -73,7 +73,7 @@ class SharedSidecar:
         self._new_bridge()
 
     def _new_bridge(self) -> None:
-        self.bridge = self.isolate_bridge.companion = self.bridge_type()
+        self.bridge = self.isolate_bridge.sidecar = self.bridge_type()
         self.bridge.isolate = self.isolate_bridge
 
     def on_effects(self, text: bytes) -> None:
@@ -255,7 +255,7 @@ class SidecarFunction(JavaScriptFunction):
             return None
         del _SHARED[self._ctx.run_id]
         shared.bridge.replicas.close()
-        shared.isolate_bridge.companion = None
+        shared.isolate_bridge.sidecar = None
         shared.isolate_bridge.sidecar_keys.clear()
         return shared.engine.stop()
 

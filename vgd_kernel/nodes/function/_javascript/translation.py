@@ -240,7 +240,7 @@ class _Translator:
             self._change(indent)
 
     def _at_end(self) -> bool:
-        """Tell whether a statement may end here."""
+        """Return whether a statement may end here."""
         token = self._tokens[self._at]
         return token.kind == "end" or token.on_new_line or self._follows(";", "}")
 
