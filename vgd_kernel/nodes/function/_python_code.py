@@ -321,7 +321,7 @@ def mentions_files(source: str) -> bool:
 def router(ctx: Context) -> Callable[[Any, Any], None]:
     """Return a function that sends a result, given the incoming message's ID.
 
-    A new message gets that id, as in Node-RED.
+    A new message gets that ID, as in Node-RED.
     """
     send = ctx.send
 

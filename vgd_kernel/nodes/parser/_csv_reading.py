@@ -173,14 +173,14 @@ class CsvOptions:
     """Options for parsing and writing CSV.
 
     Attributes:
-        template: Line of column names, separated by commas.
-        separator: Between the cells, usually one character.
-        line_end: What ends a written line.
-        skip: Lines to leave out at the start.
-        header_in: The first line holds the column names.
-        numbers: Cells that are numbers become numbers.
-        empty_texts: Keep empty texts.
-        nulls: Keep cells that hold nothing, as null.
+        template: The comma-separated column names.
+        separator: The cell separator, usually one character.
+        line_end: The line terminator for output.
+        skip: The number of lines to skip at the start.
+        header_in: The first line contains the column names.
+        numbers: Convert numeric cells to numbers.
+        empty_texts: Include empty strings.
+        nulls: Include empty unquoted cells as null.
     """
 
     template: str
@@ -376,17 +376,17 @@ class LegacyReader:
 def parse_cells(
     text: str, separator: str, *, start: int = 0, strict: bool = False, one_line: bool = False
 ) -> tuple[list[list[Cell]], int]:
-    """Return the cells of all lines that are not empty, and where reading ended.
+    """Return the cells of all non-empty lines, and the position where parsing stopped.
 
     Args:
-        text: The CSV.
+        text: The CSV text.
         separator: One character.
-        start: Where to begin.
-        strict: Refuse quotes at wrong places.
-        one_line: Stop behind the first line.
+        start: The position to start at.
+        strict: Reject misplaced quotes.
+        one_line: Stop after the first line.
 
     Raises:
-        ExpressionError: A quote stands where it must not (``strict``).
+        ExpressionError: A quote is misplaced, in strict mode.
     """
     if not one_line and len(separator) == 1 and separator not in "\r\n" and _QUOTE not in text:
         return _unquoted_cells(text[start:], separator), len(text)

@@ -1,4 +1,4 @@
-"""Parses XML into objects, with the same mapping as Node-RED; see `xml.READING`.
+"""Converts between XML and objects, with the same mapping as Node-RED; see `xml.READING`.
 
 DTDs are ignored: entities declared there are unknown, and nothing is fetched.
 

@@ -77,7 +77,7 @@ class TableRelay:
         self._has_unknown_holders = False
 
     def problems(self, worker: str, names: Collection[str]) -> list[str]:
-        """Return what keeps some tables of a worker from converging."""
+        """Return the problems that prevent these tables of a worker from converging."""
         partner = self._partners.get(worker)
         return partner.problems if partner and any(n in partner.unmerged for n in names) else []
 

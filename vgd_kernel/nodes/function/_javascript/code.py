@@ -123,7 +123,7 @@ _STANDARD = """
     console decodeURI decodeURIComponent encodeURI encodeURIComponent env escape flow global
     globalThis isFinite isNaN parseFloat parseInt undefined unescape util
 """
-"""Names of globals, which a declaration would hide."""
+"""Standard globals, which an implicit declaration must not shadow."""
 
 
 def check(source: str, isolate: JavaScript) -> None:

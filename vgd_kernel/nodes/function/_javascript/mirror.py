@@ -162,7 +162,7 @@ class ScopeMirror:
                 self.invalidate(key)
 
     def watch(self, key: Any, keys: Keys, value: Any) -> None:
-        """Look for changes in a part that Python code has."""
+        """Watch a part that Python code has received for in-place changes."""
         if not is_mutable(value):
             return
         references = self._references(key)
@@ -253,7 +253,7 @@ class ScopeMirror:
         return text is not None and leader.engine.value_of(text) == reference.value
 
     def _write_held(self, key: Any, path: paths.Path, value: Any) -> None:
-        """Repeat a write to the engine that is ahead in the parts that code holds."""
+        """Repeat a write to the leading engine in the parts that Python code holds."""
         references = self.references.get(key)
         for outer in references.around(tuple(map(str, path[:-1]))) if references else ():
             reference = self.references[key].by_path[outer]
@@ -378,7 +378,7 @@ class ScopeMirror:
         self.store.changed(self.scope, key)
 
     def _detach(self, key: Any, keys: Keys) -> None:
-        """Leave the current version of a part that is about to change to the code that holds it."""
+        """Copy a part before it changes, so that code holding it keeps the old version."""
         references = self.references[key]
         for path in references.around(keys) + references.below(keys):
             if self._is_stored(key, path):

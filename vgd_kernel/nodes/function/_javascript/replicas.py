@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 
 LARGE = 200
-"""Characters of JSON from which sending a value costs more than a call that fetches it."""
+"""JSON length above which sending a value costs more than a call to fetch it."""
 
 MAX_PATCHES = 10_000
 """An engine that has missed more changes of a value gets the whole value again."""
