@@ -1,4 +1,4 @@
-// Exposes sax, configured as in xml2js, to `vgd_kernel/nodes/parser/_xml_reader.py`.
+// Exposes sax, configured as in xml2js, to `vgd_kernel/nodes/parser/_xml.py`.
 import sax from 'sax';
 
 const ROOT_CLOSED = Symbol('root closed');

@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from vgd_kernel.model.js.values import to_number
-from vgd_kernel.nodes.parser._csv_reading import (
+from vgd_kernel.nodes.parser._csv_reader import (
     CsvOptions,
     LegacyNames,
     LegacyReader,

@@ -11,8 +11,7 @@ from hypothesis import strategies as st
 
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.libraries import library
-from vgd_kernel.nodes.parser._xml_reader import read_xml
-from vgd_kernel.nodes.parser._xml_writer import XmlWriter
+from vgd_kernel.nodes.parser._xml import XmlWriter, read_xml
 from vgd_kernel.nodes.parser.xml import READING, WRITING, Xml, merged
 from vgd_kernel.testing import FakeContext, NodeOutcome, run_node
 

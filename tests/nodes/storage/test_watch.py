@@ -16,7 +16,7 @@ import pytest
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.telemetry.events import LogRecord
-from vgd_kernel.nodes.storage.watch import POLL_S, Watch, changes, look
+from vgd_kernel.nodes.storage.watch import POLL_S, Watch, changes, scan
 from vgd_kernel.testing import VirtualClock
 
 
@@ -28,11 +28,11 @@ def test_new_changed_and_removed_files_are_found(tmp_path: Path) -> None:
     (tmp_path / "stays").touch()
     (tmp_path / "grows").touch()
     (tmp_path / "goes").touch()
-    before = look([str(tmp_path)], recursive=False)
+    before = scan([str(tmp_path)], recursive=False)
     (tmp_path / "grows").write_text("x")
     (tmp_path / "goes").unlink()
     (tmp_path / "folder").mkdir()
-    after = look([str(tmp_path)], recursive=False)
+    after = scan([str(tmp_path)], recursive=False)
     assert kinds(before, after) == {
         "goes": ("remove", "none"),
         "grows": ("update", "file"),
@@ -43,15 +43,15 @@ def test_new_changed_and_removed_files_are_found(tmp_path: Path) -> None:
 @pytest.mark.parametrize(("recursive", "found"), [(False, set()), (True, {"deep"})])
 def test_folders_within_count_when_asked(tmp_path: Path, recursive: bool, found: set[str]) -> None:
     (tmp_path / "a" / "b").mkdir(parents=True)
-    before = look([str(tmp_path)], recursive=recursive)
+    before = scan([str(tmp_path)], recursive=recursive)
     (tmp_path / "a" / "b" / "deep").touch()
-    assert set(kinds(before, look([str(tmp_path)], recursive=recursive))) == found
+    assert set(kinds(before, scan([str(tmp_path)], recursive=recursive))) == found
 
 
 @pytest.mark.skipif(not hasattr(os, "mkfifo"), reason="needs named pipes")
 def test_other_kinds_have_their_name_and_no_size(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "pipe")
-    [found] = changes({}, look([str(tmp_path / "pipe")], recursive=False))
+    [found] = changes({}, scan([str(tmp_path / "pipe")], recursive=False))
     assert (found.kind, found.size_bytes) == ("fifo", None)
 
 

@@ -10,7 +10,7 @@ from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.js.values import called_text, ensured_text, own_keys, to_text, type_name
 from vgd_kernel.model.values.paths import read
 from vgd_kernel.model.values.table_values import native_rows
-from vgd_kernel.nodes.parser._csv_reading import (
+from vgd_kernel.nodes.parser._csv_reader import (
     Cell,
     CsvOptions,
     LegacyNames,

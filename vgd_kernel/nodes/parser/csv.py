@@ -13,7 +13,7 @@ from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.values import parse_float, type_name
-from vgd_kernel.nodes.parser._csv_reading import (
+from vgd_kernel.nodes.parser._csv_reader import (
     BAD_TEMPLATE,
     CsvInput,
     CsvOptions,

@@ -13,8 +13,7 @@ from vgd_kernel.model.js.libraries import library
 from vgd_kernel.model.js.values import truthy, type_name
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.values.typed_inputs import compile_input, compile_target
-from vgd_kernel.nodes.parser._xml_reader import read_xml
-from vgd_kernel.nodes.parser._xml_writer import XmlWriter
+from vgd_kernel.nodes.parser._xml import XmlWriter, read_xml
 
 _COMPACT = {"renderOpts": {"pretty": False}}
 

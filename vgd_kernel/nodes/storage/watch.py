@@ -77,7 +77,7 @@ class Watch(Node):
         absent: list[str] | None = None
 
         def compare(before: dict[str, Mark] | None) -> tuple[dict[str, Mark], list[FileChange]]:
-            after = look(list(places.values()), recursive=self.recursive)
+            after = scan(list(places.values()), recursive=self.recursive)
             if guard.is_active:  # hidden files, and links that lead elsewhere
                 after = {path: mark for path, mark in after.items() if guard.allows_path(path)}
             return after, [] if before is None else changes(before, after)
@@ -157,7 +157,7 @@ class FileChange:
     size_bytes: int | None
 
 
-def look(paths: Iterable[str], *, recursive: bool) -> dict[str, Mark]:
+def scan(paths: Iterable[str], *, recursive: bool) -> dict[str, Mark]:
     """Return the signatures of files and of the contents of folders. This blocks."""
     marks: dict[str, Mark] = {}
     for path in map(Path, paths):

@@ -8,7 +8,7 @@ import pytest
 
 from vgd_kernel.features.edge.table_model import Schema
 from vgd_kernel.features.edge.tables import replica
-from vgd_kernel.features.edge.tables.sync import TableSync, answer, cursors_for, take
+from vgd_kernel.features.edge.tables.sync import TableSync, answer, cursors_for, merge_response
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.features.edge.tables.versions import Stamp, Version, merge
 from vgd_kernel.model.errors import PlatformError
@@ -43,7 +43,7 @@ class Machine:
 
     def pull(self, other, *, whole=True):
         answered = answer(other.tables, cursors_for(self.tables, other.name))
-        take(self.tables, other.name, answered)
+        merge_response(self.tables, other.name, answered)
         if whole and answered["has_more"]:
             self.pull(other)
 

@@ -39,7 +39,7 @@ def serve_relay(tables: TableFile, request: Mapping[str, Any]) -> Json:
             for name, schema in tables.schemas().items()
         }
     peer, cursors = request["peer"], request["asked"]
-    sync.take(tables, peer, request["answered"])
+    sync.merge_response(tables, peer, request["answered"])
     return {
         "answered": _page(tables, cursors),
         "asked": sync.cursors_for(tables, peer, cursors),
@@ -145,7 +145,7 @@ class TableRelay:
             remote = reply["answered"]
             problems = sync.problems_of(worker, cursors, remote, before_s, tables.clock())
             self._partners[worker].unmerged = set(names) - remote["changes"].keys()
-            await asyncio.to_thread(sync.take, tables, worker, remote)
+            await asyncio.to_thread(sync.merge_response, tables, worker, remote)
             if is_last:  # what was written meanwhile waits for the next heartbeat
                 return problems
             worker_cursors = {name: reply["asked"][name] for name in names}

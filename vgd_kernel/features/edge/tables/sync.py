@@ -65,7 +65,7 @@ def answer(tables: TableFile, cursors: Mapping[str, Any], max_characters: int = 
     return {"keys": keys, "changes": changes, "has_more": has_more, "time_s": tables.clock()}
 
 
-def take(tables: TableFile, peer: str, response: Mapping[str, Any]) -> None:
+def merge_response(tables: TableFile, peer: str, response: Mapping[str, Any]) -> None:
     """Merge a peer's response. Blocks."""
     with tables.replica() as replica:
         for name, changes in response["changes"].items():
@@ -133,7 +133,7 @@ class TableSync:
                 before_s = self._tables.clock()
                 response = await self._ask(peer, cursors)
                 problems = problems_of(peer, cursors, response, before_s, self._tables.clock())
-                await asyncio.to_thread(take, self._tables, peer, response)
+                await asyncio.to_thread(merge_response, self._tables, peer, response)
                 (self._sharing.add if response["changes"] else self._sharing.discard)(peer)
                 self._note(peer, problems)
                 has_more = response["has_more"]
