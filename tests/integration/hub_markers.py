@@ -37,7 +37,7 @@ from vgd_kernel import Flow
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.assistants import tools
 from vgd_kernel.features.hub.folder import TOKENS
-from vgd_kernel.features.kubernetes.operator.deploying import Deploying
+from vgd_kernel.features.kubernetes.operator.deployer import Deployer
 from vgd_kernel.features.kubernetes.operator.document import deployment_request
 from vgd_kernel.features.kubernetes.operator.platform import Platform
 from vgd_kernel.features.kubernetes.operator.spec import read_spec
@@ -193,7 +193,7 @@ class Day:
         with self.http(self.ada) as own:
             options = {"base_url": own.base_url, "headers": own.headers, "timeout": own.timeout}
         async with httpx.AsyncClient(**options) as http:
-            accepted = await Deploying("pods", Platform(http)).settle(request, None)
+            accepted = await Deployer("pods", Platform(http)).settle(request, None)
         assert accepted.holds, accepted
 
     def in_jupyter(self) -> None:

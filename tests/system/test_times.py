@@ -11,7 +11,7 @@ from vgd_kernel.features.audit.periods import period
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.jobs.model import JobPlan
 from vgd_kernel.features.jobs.notebook.job import trigger_of
-from vgd_kernel.features.mesh.reading import seconds_of
+from vgd_kernel.features.mesh.formatting import seconds_of
 from vgd_kernel.features.monitoring.cli import top
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.units.times import parse_duration

@@ -6,12 +6,12 @@ import random
 
 from msgspec.structs import replace
 
-from vgd_kernel.features.mesh.picture import Connection, Machine, Picture, PlacedPart
+from vgd_kernel.features.mesh.snapshot import Connection, Machine, MeshSnapshot, PlacedPart
 
 SITES = ("berlin", "lyon", "porto", "turku")
 
 
-def plant(workers: int, time: float) -> Picture:
+def plant(workers: int, time: float) -> MeshSnapshot:
     """Return a server with workers: the last is apart, the first two talk through the third."""
     rng = random.Random(workers)
     hub = Machine("server/hub", "hub", "server", leads=True, since=time, version="0.1.0")
@@ -41,4 +41,4 @@ def plant(workers: int, time: float) -> Picture:
             Connection(edge.id, other.id, "probe", latency_s=rng.random() / 100, loss=0.0)
             for other in heard[max(2, index + 1) : index + 4]
         ]
-    return Picture(time, (hub, *heard, apart, peer), tuple(links), has_gossip=True)
+    return MeshSnapshot(time, (hub, *heard, apart, peer), tuple(links), has_gossip=True)

@@ -25,7 +25,7 @@ from waiting import until
 from mesh.members import Cable
 from vgd_kernel.app import Platform
 from vgd_kernel.features.deployments.control import wiring_publisher
-from vgd_kernel.features.mesh.picture import Connection
+from vgd_kernel.features.mesh.snapshot import Connection
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.settings import identity_folder, security_folder
 

@@ -16,15 +16,16 @@ from pathlib import Path
 import pytest
 
 from vgd_kernel.cli.main import main
-from vgd_kernel.features.backup import restoring, sealing
+from vgd_kernel.features.backup import encryption
+from vgd_kernel.features.backup import restore as restoring
 from vgd_kernel.features.backup.cli.archives import places_of
 from vgd_kernel.features.backup.contents import of_folder
 from vgd_kernel.features.backup.manifest import MANIFEST, BackupError
 from vgd_kernel.features.backup.plans import read_plan
-from vgd_kernel.features.backup.reading import open_archive
-from vgd_kernel.features.backup.restoring import restore
+from vgd_kernel.features.backup.reader import open_archive
+from vgd_kernel.features.backup.restore import restore
 from vgd_kernel.features.backup.targets import targets_of
-from vgd_kernel.features.backup.writing import write_backup
+from vgd_kernel.features.backup.writer import write_backup
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.trust import Trust
 from vgd_kernel.features.hub.space_lists import KNOWN, write_names
@@ -81,7 +82,7 @@ def machine(tmp_path, monkeypatch):
 
     for name in ("VGD_STATE_DIR", "VGD_HUB_SERVICE"):
         monkeypatch.delenv(name, raising=False)
-    monkeypatch.setattr(sealing, "WORK", 4)
+    monkeypatch.setattr(encryption, "WORK", 4)
     monkeypatch.chdir(tmp_path)
     go_to("first")
     return go_to

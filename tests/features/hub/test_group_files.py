@@ -40,7 +40,7 @@ def test_a_file_does_not_take_the_place_of_a_folder_nor_lie_in_a_file(files, pat
 
 
 def test_a_file_that_is_too_large_is_refused(files, monkeypatch):
-    monkeypatch.setattr(group_files, "MOST_BYTES", 1)
+    monkeypatch.setattr(group_files, "MAX_BYTES", 1)
     with pytest.raises(FlowError, match="are limited to"):
         files.write("a.csv", b"yy")
     assert files.read("a.csv") == b"x"

@@ -14,10 +14,10 @@ from mesh.pictures import plant
 import vgd_kernel
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.mesh import history
-from vgd_kernel.features.mesh.drawing import Drawing, Report
-from vgd_kernel.features.mesh.history import KEEP_S, History
-from vgd_kernel.features.mesh.picture import Machine, Picture, PlacedPart, changes
-from vgd_kernel.features.mesh.reading import seconds_of
+from vgd_kernel.features.mesh.builder import Report, SnapshotBuilder
+from vgd_kernel.features.mesh.formatting import seconds_of
+from vgd_kernel.features.mesh.history import RETENTION_S, History
+from vgd_kernel.features.mesh.snapshot import Machine, MeshSnapshot, PlacedPart, changes
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.settings import read_settings
 
@@ -26,7 +26,7 @@ A, B = (Machine(f"worker/{name}", name, "worker", gossip="alive", parts=(PART,))
 
 
 def drawn(before, time, *machines, unlinked=(), reports=None):
-    drawing = Drawing(before, time)
+    drawing = SnapshotBuilder(before, time)
     for machine in machines:
         drawing.add(machine)
     for machine in unlinked:
@@ -42,13 +42,13 @@ def drawn(before, time, *machines, unlinked=(), reports=None):
 @pytest.mark.parametrize(
     ("gossip", "text", "stays_s"),
     [
-        ("dead", "b is apart: no member can reach it", KEEP_S),
+        ("dead", "b is apart: no member can reach it", RETENTION_S),
         ("alive", "b is apart: other members can reach it, but the server has no link to it", None),
         ("left", "b left", 300),
     ],
 )
 def test_a_machine_without_a_link_stays_for_a_while_and_the_gossip_says_why(gossip, text, stays_s):
-    before = drawn(Picture(0), 1, A, B)
+    before = drawn(MeshSnapshot(0), 1, A, B)
     member = Machine(B.id, "b", "worker", gossip=gossip)
     after = drawn(before, 2, A, unlinked=[member])
     assert next(changes(before, after))[1] == text
@@ -66,7 +66,7 @@ def test_probes_and_wires_of_both_ways_become_one_link():
         A.id: {"neighbours": [probe], "wires": [{**wire, "key": "key-b", "via": "c"}]},
         B.id: {"wires": [{**wire, "key": "key-a", "via": ""}, {**wire, "key": "gone", "via": ""}]},
     }
-    before = drawn(Picture(0), 1, A, B)
+    before = drawn(MeshSnapshot(0), 1, A, B)
     after = drawn(before, 2, A, B, reports=reports)
     (link,) = after.links
     assert (link.kind, link.via, link.latency_s, link.loss, link.rate) == (
@@ -85,7 +85,7 @@ def test_libp2p_peers_stand_beside_their_worker_and_our_own_are_that_worker():
         A.id: {"libp2p": [{"id": "on-a", "connections": connections}]},
         B.id: {"libp2p": [{"id": "on-b", "connections": [{"peer": "on-a"}]}]},
     }
-    picture = drawn(Picture(0), 1, A, B, reports=reports)
+    picture = drawn(MeshSnapshot(0), 1, A, B, reports=reports)
     assert [machine.id for machine in picture.machines] == [A.id, B.id, "peer/browser"]
     assert sorted(link.latency_s or 0 for link in picture.links) == [0, 0.02]
 
@@ -93,12 +93,12 @@ def test_libp2p_peers_stand_beside_their_worker_and_our_own_are_that_worker():
 def test_the_history_keeps_a_day_and_no_more_than_its_limit(tmp_path, monkeypatch):
     book = History(tmp_path / "mesh.sqlite")
     assert (book.at(1e12), book.timeline()) == (None, {"since": None, "events": []})
-    for time in (10, 20, 15 + KEEP_S):
+    for time in (10, 20, 15 + RETENTION_S):
         book.add(plant(4, time), [("info", f"at {time:.0f}")])
     assert (book.at(19), book.at(21)) == (None, plant(4, 20))
     assert [event["text"] for event in book.timeline()["events"]] == ["at 86415", "at 20"]
-    monkeypatch.setattr(history, "MOST_BYTES", 1000)
-    book.add(plant(4, 16 + KEEP_S), [])
+    monkeypatch.setattr(history, "MAX_BYTES", 1000)
+    book.add(plant(4, 16 + RETENTION_S), [])
     assert book.timeline()["since"] > 20
 
 

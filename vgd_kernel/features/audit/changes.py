@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 import math
+import re
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from typing import Any
+from urllib.parse import unquote
 
 from vgd_kernel.features.audit.chain import Entry, first_break
 from vgd_kernel.features.audit.periods import bounds
-from vgd_kernel.features.audit.subjects import subject_of
 
 FILTERS = ("since", "until", "during", "who", "thing", "space")
 """The filter names, in URL queries and on the command line."""
 
-MOST = 10_000
+MAX_CHANGES = 10_000
 """The maximum number of changes in a response; the newest are returned."""
 
 Change = dict[str, Any]
@@ -25,7 +26,7 @@ Change = dict[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class ChangeQuery:
     """A case-insensitive filter for changes. An empty field matches everything.
 
     Attributes:
@@ -43,7 +44,7 @@ class Question:
     space: str = ""
 
     @classmethod
-    def of(cls, filters: Mapping[str, str], now_s: float) -> Question:
+    def of(cls, filters: Mapping[str, str], now_s: float) -> ChangeQuery:
         """Build a query from `FILTERS`; raise `FlowError` if a time phrase is invalid."""
         since, until, during, *others = (filters.get(name, "") for name in FILTERS)
         return cls(*bounds(now_s, since=since, until=until, during=during), *others)
@@ -58,7 +59,9 @@ class Question:
         )
 
 
-def answer(entries: Iterable[Entry], question: Question, *, most: int = MOST) -> dict[str, Any]:
+def answer(
+    entries: Iterable[Entry], question: ChangeQuery, *, most: int = MAX_CHANGES
+) -> dict[str, Any]:
     """Filter and verify a log in a single pass.
 
     Returns:
@@ -86,18 +89,83 @@ def answer(entries: Iterable[Entry], question: Question, *, most: int = MOST) ->
 def _change_of(entry: Entry, names: dict[tuple[str, str, str], str]) -> Change:
     """Convert an entry to a change, resolving an ID to the name in an earlier entry."""
     subject = subject_of(str(entry["what"]))
-    noted: Mapping[str, Any] = entry.get("change") or {}
-    kind = noted.get("kind", subject.kind)
-    key = entry["space"], kind, noted.get("id", subject.key)
-    if "name" in noted and key[2]:
-        names[key] = noted["name"]
+    details: Mapping[str, Any] = entry.get("change") or {}
+    kind = details.get("kind", subject.kind)
+    key = entry["space"], kind, details.get("id", subject.key)
+    if "name" in details and key[2]:
+        names[key] = details["name"]
     return {
         **{name: entry[name] for name in ("seq", "time", "who", "address", "space")},
-        "action": noted.get("action", subject.action),
+        "action": details.get("action", subject.action),
         "kind": kind,
-        "name": noted.get("name", names.get(key, subject.key)),
-        "before": noted.get("before", {}),
-        "after": noted.get("after", {}),
+        "name": details.get("name", names.get(key, subject.key)),
+        "before": details.get("before", {}),
+        "after": details.get("after", {}),
         "what": entry["what"],
         "result": entry["result"],
     }
+
+
+_KINDS = {
+    "alerts": "alert", "deployments": "deployment", "files": "file", "flow-revisions": "flow",
+    "flows": "flow", "jobs": "job", "limits": "limit", "offers": "deployment", "secrets": "secret",
+    "servers": "server", "shares": "share", "silences": "silence", "workers": "worker",
+    "devices": "device", "upgrades": "upgrade",
+}  # fmt: skip
+
+_NAMED_BY_PATH = frozenset({"file", "flow", "limit"})
+
+_ACTIONS = {
+    "abort": "rollout aborted", "acknowledge": "acknowledged", "apply": "applied",
+    "approval": "approved", "backfills": "backfill requested",
+    "cancel": "run cancelled", "drain": "drained", "finish": "rollout finished",
+    "messages": "sent a message", "pause": "paused", "preview": "previewed",
+    "promotion": "promoted", "questions": "asked", "resume": "resumed", "retry": "retried",
+    "rollback": "rolled back", "forget": "device removed", "restart": "restarted",
+    "runs": "ran", "scale": "scaled", "start": "started", "stop": "stopped", "undo": "undone",
+}  # fmt: skip
+"""Actions by the last path segment."""
+
+_BY_METHOD = {"POST": "added", "PUT": "changed", "PATCH": "changed", "DELETE": "removed"}
+
+
+@dataclass(frozen=True, slots=True)
+class Subject:
+    """A resource and the action performed on it.
+
+    Attributes:
+        kind: ``job``, ``deployment``, ``secret`` …; empty: the entry is no request.
+        key: Its name or id in the path; empty: it has none yet.
+        action: In the past tense.
+    """
+
+    kind: str
+    key: str
+    action: str
+
+
+def subject_of(what: str) -> Subject:
+    """Return what an entry's ``what`` is about.
+
+    >>> subject_of("POST /user/ada/vgd/api/deployments/pump/stop")
+    Subject(kind='deployment', key='pump', action='stopped')
+    """
+    request = re.fullmatch(r"(\S+) \S*?/vgd/api/([^/\s]+)/?(\S*)", what)
+    if request is None:
+        return Subject("", "", what)
+    method, collection, rest = request.groups()
+    kind, action = _KINDS.get(collection, collection), _BY_METHOD.get(method, method)
+    if collection == "flow-revisions":
+        return Subject(kind, "", "renamed" if rest else "revision saved")
+    if collection == "moves":
+        return Subject("flow", "", "renamed")
+    key, _, below = (rest, "", "") if kind in _NAMED_BY_PATH else rest.partition("/")
+    if collection == "offers":
+        action = "called"
+    elif collection == "upgrades":
+        action = "canceled" if below else "started"
+    elif below and method in _BY_METHOD:
+        action = _ACTIONS.get(below.rpartition("/")[2], f"{action} {below.partition('/')[0]}")
+    elif method == "PUT":
+        action = {"deployment": "deployed", "file": "saved", "flow": "saved"}.get(kind, "set")
+    return Subject(kind, unquote(key), _ACTIONS.get(action, action))

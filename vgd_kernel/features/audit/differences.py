@@ -19,11 +19,11 @@ HIDDEN_AND_NEW = "[hidden, new value]"
 NODES = "nodes"
 """The field that holds a flow's entries, which are compared node by node."""
 
-MOST_CHARACTERS = 100
-MOST_BYTES = 3000
+MAX_CHARACTERS = 100
+MAX_BYTES = 3000
 """The limit for one change as JSON, which is sent to the hub's service in a header."""
 
-_SECRETIVE = re.compile(
+_SENSITIVE = re.compile(
     r"passw|passphrase|pwd|secret|token|(api|access|private).?key|credential|authoriz|bearer|"
     r'cookie|"cred"|^(pass|key|pin|auth|dsn)$|_(pass|key|pin)$',
     re.IGNORECASE,
@@ -60,14 +60,14 @@ def difference(
     keys = [key for key in old | new if old.get(key, (0, None))[1] != new.get(key, (0, None))[1]]
     sides: tuple[dict[str, Any], dict[str, Any]] = ({}, {})
     for number, key in enumerate(keys):
-        name = _without(secrets, (new.get(key) or old[key])[0])[:MOST_CHARACTERS]
+        name = _hide_secrets(secrets, (new.get(key) or old[key])[0])[:MAX_CHARACTERS]
         while any(name in side for side in sides):  # nodes may have the same name
             name += "'"
-        was, now = (_shown(key[-1], f[key][1], secrets) if key in f else None for f in (old, new))
+        was, now = (_redact(key[-1], f[key][1], secrets) if key in f else None for f in (old, new))
         if was == now:
             now = HIDDEN_AND_NEW
         pair = _cut(was, now)
-        if len(json.dumps([*sides, name, name, *pair])) > MOST_BYTES:
+        if len(json.dumps([*sides, name, name, *pair])) > MAX_BYTES:
             sides[1]["…"] = f"{len(keys) - number} more fields"
             break
         for side, value in zip(sides, pair, strict=True):
@@ -106,20 +106,20 @@ def _of_nodes(
     return flat
 
 
-def _shown(name: str, value: Any, secrets: Collection[str]) -> Any:
-    if isinstance(value, Hidden) or _SECRETIVE.search(name):
+def _redact(name: str, value: Any, secrets: Collection[str]) -> Any:
+    if isinstance(value, Hidden) or _SENSITIVE.search(name):
         return HIDDEN
     if value is None or isinstance(value, (bool, int, float)):
         return value
     text = value if isinstance(value, str) else json.dumps(value, ensure_ascii=False, default=str)
     # the path of a webhook is its secret
     text = _URL.sub(lambda url: f"{url[1]}{url[2]}{'/…' if url[3].strip('/') else ''}", text)
-    if name not in _NAMING and _SECRETIVE.search(text):
+    if name not in _NAMING and _SENSITIVE.search(text):
         return HIDDEN
-    return _without(secrets, text)
+    return _hide_secrets(secrets, text)
 
 
-def _without(secrets: Collection[str], text: str) -> str:
+def _hide_secrets(secrets: Collection[str], text: str) -> str:
     for secret in sorted(filter(None, secrets), key=len, reverse=True):
         if text == secret or len(secret) > 3:  # shorter ones would match too often
             for form in (secret, json.dumps(secret, ensure_ascii=False)[1:-1]):
@@ -130,13 +130,13 @@ def _without(secrets: Collection[str], text: str) -> str:
 def _cut(was: Any, now: Any) -> tuple[Any, Any]:
     """Truncate long strings around their first difference."""
     are_texts = isinstance(was, str) and isinstance(now, str)
-    is_long = are_texts and max(len(was), len(now)) > MOST_CHARACTERS
+    is_long = are_texts and max(len(was), len(now)) > MAX_CHARACTERS
     start = max(0, len(os.path.commonprefix([was, now])) - 30) if is_long else 0  # noqa: RUF071 - of texts
 
     def cut(value: Any) -> Any:
         if not isinstance(value, str):
             return value
-        end = start + MOST_CHARACTERS
+        end = start + MAX_CHARACTERS
         return f"{'…' * (start > 0)}{value[start:end]}{'…' * (len(value) > end)}"
 
     return cut(was), cut(now)

@@ -23,15 +23,15 @@ from vgd_server.routes import declared
 
 from vgd_kernel.app import secret_store
 from vgd_kernel.feature import FeatureError
+from vgd_kernel.features.audit.changes import Subject, subject_of
 from vgd_kernel.features.audit.differences import Facts, Hidden, difference
 from vgd_kernel.features.audit.log import AuditLog
-from vgd_kernel.features.audit.subjects import Subject, subject_of
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.security.secret_stripping import without_secrets
 from vgd_kernel.settings import state_folder
 
-MOST_NAME = 200
+MAX_NAME_LENGTH = 200
 
 _UNCHANGING = frozenset({"asked", "called", "previewed", "sent a message"})
 """Actions that change no field, and may come many times a second."""
@@ -172,7 +172,7 @@ class Watch:
         """Return the resource's name and changed fields, without secrets."""
         secrets = await asyncio.to_thread(secret_store(installed()).values)
         was, now = difference(self.before, after, secrets)
-        return {"name": self.key[:MOST_NAME], "before": was, "after": now}
+        return {"name": self.key[:MAX_NAME_LENGTH], "before": was, "after": now}
 
 
 class StoredWatch(Watch, ABC):

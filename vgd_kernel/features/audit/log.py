@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 from vgd_kernel.features.audit.chain import Entry, link
-from vgd_kernel.features.audit.changes import Question, answer
+from vgd_kernel.features.audit.changes import ChangeQuery, answer
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.files import BINARY, locked, sync_folder
 
@@ -89,7 +89,7 @@ class AuditLog:
         reading = self._writer.submit(self._read, after, limit)
         return await asyncio.wrap_future(reading)
 
-    async def changes(self, question: Question) -> dict[str, Any]:
+    async def changes(self, question: ChangeQuery) -> dict[str, Any]:
         """Flush the queue, and return the changes that match a query; see `answer`.
 
         Raises:
@@ -162,5 +162,5 @@ def _last(file: BinaryIO) -> Entry | None:
         taken *= 2
     if torn:
         file.truncate(size - len(torn))
-    found: Entry | None = json.loads(last) if last else None
-    return found
+    entry: Entry | None = json.loads(last) if last else None
+    return entry

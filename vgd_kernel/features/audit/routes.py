@@ -10,25 +10,25 @@ from tornado import web
 from vgd_server.access import allowed
 from vgd_server.base import VGDHandler
 
-from vgd_kernel.features.audit.changes import FILTERS, Question
+from vgd_kernel.features.audit.changes import FILTERS, ChangeQuery
 from vgd_kernel.features.audit.differences import NODES, Facts
 from vgd_kernel.features.audit.extension import StoredWatch, node_facts
 from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import FlowDocument
 
-MOST = 10_000
+MAX_ENTRIES = 10_000
 """The maximum number of entries in a response."""
 
 
-def question_of(handler: web.RequestHandler) -> Question:
+def query_of(handler: web.RequestHandler) -> ChangeQuery:
     """Parse a request's filters; raise `FlowError` if a time phrase is invalid."""
-    return Question.of(
+    return ChangeQuery.of(
         {name: handler.get_query_argument(name, "") for name in FILTERS}, time.time()
     )
 
 
-class _Reading(VGDHandler):
+class _AuditLogHandler(VGDHandler):
     async def audit_log(self) -> AuditLog:
         """Return the log, which belongs to the server that runs the platform."""
         await self.platform()
@@ -36,7 +36,7 @@ class _Reading(VGDHandler):
         return log
 
 
-class AuditHandler(_Reading):
+class AuditHandler(_AuditLogHandler):
     """``/audit``."""
 
     @allowed("audit:read")
@@ -44,17 +44,17 @@ class AuditHandler(_Reading):
         """Return the entries after a number, oldest first."""
         log = await self.audit_log()
         after = int(self.query_number("after", 0))
-        limit = int(self.query_number("limit", 1000, most=MOST))
+        limit = int(self.query_number("limit", 1000, most=MAX_ENTRIES))
         self.answer({"entries": await log.entries(after, max(1, limit))})
 
 
-class ChangesHandler(_Reading):
+class ChangesHandler(_AuditLogHandler):
     """``/audit/changes``."""
 
     @allowed("audit:read")
     async def get(self) -> None:
         """Return changes, filtered by time, user and resource."""
-        self.answer(await (await self.audit_log()).changes(question_of(self)))
+        self.answer(await (await self.audit_log()).changes(query_of(self)))
 
 
 class FlowWatch(StoredWatch):

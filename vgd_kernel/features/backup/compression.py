@@ -38,18 +38,18 @@ class Compressor:
         self._block += data
         self._position += len(data)
         if len(self._block) >= BLOCK_BYTES:
-            self._hand_on(keep=2 * THREADS)
+            self._submit_block(keep=2 * THREADS)
 
     def tell(self) -> int:
         return self._position
 
     def finish(self) -> None:
-        self._hand_on(keep=0)
+        self._submit_block(keep=0)
 
     def close(self) -> None:
         self._threads.shutdown(cancel_futures=True)
 
-    def _hand_on(self, *, keep: int) -> None:
+    def _submit_block(self, *, keep: int) -> None:
         self._members.append(self._threads.submit(gzip.compress, self._block, LEVEL, mtime=0))
         self._block = bytearray()
         while len(self._members) > keep:
@@ -72,13 +72,13 @@ class Decompressor:
 
     def read(self, size: int) -> bytes:
         """Return ``size`` bytes, or fewer at the end of the file."""
-        pieces = []
+        chunks = []
         while size > 0 and (self._block or self._take_block()):
-            piece, self._block = self._block[:size], self._block[size:]
-            pieces.append(piece)
-            size -= len(piece)
-            self._position += len(piece)
-        return b"".join(pieces)
+            chunk, self._block = self._block[:size], self._block[size:]
+            chunks.append(chunk)
+            size -= len(chunk)
+            self._position += len(chunk)
+        return b"".join(chunks)
 
     def tell(self) -> int:
         return self._position

@@ -10,7 +10,7 @@ from pathlib import Path
 from vgd_kernel.features.backup.manifest import BackupError, Kind, Part, Role
 from vgd_kernel.features.hub.folder import HubFolder
 from vgd_kernel.features.hub.space_lists import KNOWN, RUNNING, read_names
-from vgd_kernel.features.hub.spaces.home import FIRST_PERSON, Account, find_account
+from vgd_kernel.features.hub.spaces.home import MIN_USER_UID, Account, find_account
 from vgd_kernel.features.hub.spaces.hub_note import HubNote
 from vgd_kernel.features.hub.spaces.locks import SpaceLocks
 from vgd_kernel.services.states.origin import name_of_state
@@ -147,10 +147,10 @@ def _spaces(note: HubNote) -> Iterator[tuple[str, Places]]:
     """Yield the spaces of a hub; the rule is that of `home_of`, but no folder is made."""
     in_folder = {state.parent.name for state in note.spaces.glob("*/state")}
     listed = (read_names(note.spaces / name) for name in (KNOWN, RUNNING))
-    people = _people(note) if is_root() and not note.files else ()
+    people = _usernames(note) if is_root() and not note.files else ()
     for name in sorted(in_folder.union(*listed, people, SpaceLocks(note.spaces).all())):
         own = find_account(name) if is_root() else None
-        if own is not None and own.user >= FIRST_PERSON and own.home.is_dir():
+        if own is not None and own.user >= MIN_USER_UID and own.home.is_dir():
             yield name, places_in_home(own)
         elif name in in_folder:
             state = note.spaces / name / "state"
@@ -158,7 +158,7 @@ def _spaces(note: HubNote) -> Iterator[tuple[str, Places]]:
             yield name, Places(files, state, state)
 
 
-def _people(note: HubNote) -> list[str]:
+def _usernames(note: HubNote) -> list[str]:
     """Return the hub's users, including those who have a home but no space yet."""
     database = HubFolder(note.folder).database
     if not database.is_file():

@@ -38,7 +38,7 @@ hidden entries. ``state``: a state folder, or a folder of them. ``account``: wha
 an account share, such as secrets, identities and models. ``other``: a folder that a setting names.
 """
 
-Tell = Callable[[int, int], None]
+OnProgress = Callable[[int, int], None]
 """A progress callback that receives the completed and the total bytes."""
 
 
@@ -113,5 +113,5 @@ class Summary:
         }
 
 
-def silently(done: int, of: int) -> None:
+def no_progress(done: int, of: int) -> None:
     """Show no progress."""

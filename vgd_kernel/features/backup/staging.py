@@ -15,10 +15,10 @@ from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
+from vgd_kernel.features.backup.file_walk import STAGE
 from vgd_kernel.features.backup.manifest import BackupError
-from vgd_kernel.features.backup.reading import Archive
+from vgd_kernel.features.backup.reader import Archive
 from vgd_kernel.features.backup.targets import Target, moved
-from vgd_kernel.features.backup.walking import STAGE
 from vgd_kernel.features.hub.spaces.home import Account, find_account
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.revisions import RevisionStore
@@ -52,7 +52,7 @@ class Stage:
         for target in targets:
             if not any(target.path.is_relative_to(root) for root in self.roots):
                 self.roots.append(target.path)
-        self.made: list[Path] = []
+        self.created: list[Path] = []
         self.warnings: list[str] = []
         self._targets = targets
         self._is_discarded = False
@@ -79,7 +79,7 @@ class Stage:
                 for folder in reversed((root / STAGE, root, *root.parents)):
                     if not folder.exists():
                         folder.mkdir(mode=0o700 if folder.is_relative_to(root) else 0o777)
-                        self.made.append(folder)
+                        self.created.append(folder)
                 held = None if (root / STAGE).is_symlink() else lock(root / STAGE / "lock")
                 if held is None:
                     raise BackupError(
@@ -91,7 +91,7 @@ class Stage:
                 self.path_of(root).mkdir()
             yield
             if not self._is_discarded:
-                self.made.clear()
+                self.created.clear()
 
     def discard(self) -> None:
         """Remove all new folders when the `opened` block exits."""
@@ -128,11 +128,11 @@ class Stage:
                 )
             else:
                 path.symlink_to(member.linkname)
-                self._give(path, member)
+                self._set_owner(path, member)
         for before, after in renames:
             before.rename(after)
 
-    def shut(self, undo: contextlib.ExitStack) -> None:
+    def restrict_access(self, undo: contextlib.ExitStack) -> None:
         """Restrict the permissions of existing folders to those in the archive."""
         for root in self.roots:
             if top := self._folders.get(self.path_of(root)):
@@ -150,7 +150,7 @@ class Stage:
 
     def _finish(self, path: Path, member: tarfile.TarInfo, mode: int) -> None:
         path.chmod(mode & 0o777)
-        self._give(path, member)
+        self._set_owner(path, member)
         with contextlib.suppress(OverflowError, ValueError):
             os.utime(path, (member.mtime, member.mtime))
 
@@ -159,14 +159,14 @@ class Stage:
             for above in place.parents if place in self._folders else ():
                 if above.parent.name == STAGE or above.name == STAGE or above in self._folders:
                     break
-                self._give(above, self._folders[place])
+                self._set_owner(above, self._folders[place])
         for path, member in self._folders.items():
             self._finish(path, member, member.mode | 0o700)
         for root in self.roots:
-            if root in self.made and (top := self._folders.get(self.path_of(root))):
+            if root in self.created and (top := self._folders.get(self.path_of(root))):
                 self._finish(root, top, top.mode | 0o700)
 
-    def _give(self, path: Path, member: tarfile.TarInfo) -> None:
+    def _set_owner(self, path: Path, member: tarfile.TarInfo) -> None:
         if not is_root():
             return
         if self._owner is not None:
@@ -193,7 +193,7 @@ class Stage:
                     renames += self._move_state(path.parent, moves)
             except PlatformError as error:
                 self.warnings.append(f"the paths in {member.name} were not updated: {error}")
-            self._give(path, member)
+            self._set_owner(path, member)
         return renames
 
     def _move_state(self, state: Path, moves: dict[Path, Path]) -> list[tuple[Path, Path]]:
@@ -210,7 +210,7 @@ class Stage:
         return [(state, state.with_name(origin.name_of_state(after)))]
 
     def _remove_empty(self) -> None:
-        for folder in reversed(self.made):
+        for folder in reversed(self.created):
             with contextlib.suppress(OSError):
                 folder.rmdir()
 

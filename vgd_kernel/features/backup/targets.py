@@ -12,14 +12,14 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from vgd_kernel.features.backup.contents import Places
+from vgd_kernel.features.backup.file_walk import STAGE
 from vgd_kernel.features.backup.manifest import ARCHIVE_NAME, BackupError, Manifest, Part, Role
-from vgd_kernel.features.backup.walking import STAGE
 from vgd_kernel.features.hub.spaces.home import find_account
 from vgd_kernel.features.hub.spaces.hub_note import SERVICE_LOCK
 from vgd_kernel.system.host import is_root
 from vgd_kernel.system.sqlite import lock
 
-MOST_NAMED = 3
+MAX_NAMED = 3
 
 _LOCKS = (
     "lock.sqlite", "seat-lock.sqlite", SERVICE_LOCK, "*/state/lock.sqlite", "servers/*/lock.sqlite",
@@ -76,7 +76,7 @@ def targets_of(
         targets.append(Target(part, (path or Path(part.path)).resolve(), role))
     if unplaced:
         raise BackupError(
-            f"The archive contains folders that were outside {before}: {_some(sorted(unplaced))}. "
+            f"The archive contains folders that were outside {before}: {_abbreviate(sorted(unplaced))}. "
             "Add --same-paths to restore them to their original paths, or --move OLD=NEW, such as "
             "--move /home=/srv/home."
         )
@@ -119,7 +119,7 @@ def refuse_occupied(targets: list[Target], *, replace: bool) -> None:
         if not replace and (occupants := target.occupants()):
             what = "the state folder " if target.part.name == "state" else ""
             raise BackupError(
-                f"{what}{target.path} is not empty ({_some([each.name for each in occupants])}). "
+                f"{what}{target.path} is not empty ({_abbreviate([each.name for each in occupants])}). "
                 "Restore to a new or empty folder, or add --replace to move its contents "
                 "to a sibling folder (--dry-run shows which deployments that would revert). "
                 "Nothing was changed."
@@ -149,6 +149,6 @@ def _has_account(name: str) -> bool:
     return is_root() and find_account(name) is not None
 
 
-def _some(names: list[str]) -> str:
-    more = f" and {len(names) - MOST_NAMED} more" if names[MOST_NAMED:] else ""
-    return ", ".join(names[:MOST_NAMED]) + more
+def _abbreviate(names: list[str]) -> str:
+    more = f" and {len(names) - MAX_NAMED} more" if names[MAX_NAMED:] else ""
+    return ", ".join(names[:MAX_NAMED]) + more

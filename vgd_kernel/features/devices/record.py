@@ -14,9 +14,9 @@ from vgd_kernel.services.cluster.card import WorkerCard
 REPLACED_AFTER_S = 7 * 24 * 3600.0
 """Hardware that has been the only user of an identity for this long becomes the original."""
 
-MOST_CLONES = 200
-MOST_LABELS = 100
-LONGEST_LABEL = 253
+MAX_CLONES = 200
+MAX_LABELS = 100
+MAX_LABEL_LENGTH = 253
 
 REMEDY = (
     "To give the clone its own identity, run `vgd worker reset` on it, and then `vgd worker --join "
@@ -81,8 +81,8 @@ class DeviceRecord:
             if value is not None:
                 _check_label(key, value)
         overrides = {k: v for k, v in {**self.overrides, **labels}.items() if k not in reset}
-        if len(overrides) > MOST_LABELS:
-            raise FlowError(f"At most {MOST_LABELS} labels can be set on a device. Reset some.")
+        if len(overrides) > MAX_LABELS:
+            raise FlowError(f"At most {MAX_LABELS} labels can be set on a device. Reset some.")
         return overrides
 
     def admit(self, card: WorkerCard, source: str, now_s: float) -> None:
@@ -115,7 +115,7 @@ class DeviceRecord:
 
     def add_clone(self, card: WorkerCard, source: str) -> bool:
         """Record a clone, and return whether it is new."""
-        is_new = card.fingerprint not in self.clones and len(self.clones) < MOST_CLONES
+        is_new = card.fingerprint not in self.clones and len(self.clones) < MAX_CLONES
         if is_new:
             self.clones[card.fingerprint] = source
         return is_new
@@ -158,8 +158,8 @@ def shares_identity(one: WorkerCard, other: WorkerCard) -> bool:
 def _check_label(key: str, value: str) -> None:
     text = f"{key}={value}"
     is_pair = re.fullmatch(r"[^=,\s]+", key) and "," not in value and value == value.strip()
-    if not (is_pair and value and text.isprintable() and len(text) <= LONGEST_LABEL):
+    if not (is_pair and value and text.isprintable() and len(text) <= MAX_LABEL_LENGTH):
         raise FlowError(
-            f"Invalid label {text[:80]!r}. Use KEY=VALUE with at most {LONGEST_LABEL} characters, "
+            f"Invalid label {text[:80]!r}. Use KEY=VALUE with at most {MAX_LABEL_LENGTH} characters, "
             "no commas and no spaces in the key, such as site=plant-1."
         )

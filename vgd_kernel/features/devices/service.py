@@ -20,14 +20,15 @@ from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.uplink.pace import PACES, STANDARD
 from vgd_kernel.features.devices import clones
 from vgd_kernel.features.devices.record import DeviceRecord, is_standalone, shares_identity
-from vgd_kernel.features.devices.store import DeviceTable
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.services.cluster.card import RESTART, WORKER_LOG, WorkerCard
 from vgd_kernel.services.telemetry.snapshot import Snapshot
+from vgd_kernel.system.sqlite import Database
 from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.authority import Authority
+
 
 Json = dict[str, Any]
 
@@ -41,6 +42,28 @@ _DISK, _DISK_LIMIT = "vgd_worker_disk_bytes", "vgd_worker_disk_limit_bytes"
 _OUTBOX = "vgd_worker_outbox_messages"
 
 logger = logging.getLogger(__name__)
+
+
+class DeviceTable:
+    """The table of devices, with one JSON document for each."""
+
+    def __init__(self, database: Database) -> None:
+        """Use an open database."""
+        self._database = database
+
+    def all(self) -> dict[str, DeviceRecord]:
+        """Return the devices by name."""
+        rows = self._database.read("SELECT name, body FROM device")
+        return {name: DeviceRecord.from_text(body) for name, body in rows}
+
+    def write(self, bodies: Mapping[str, str | None]) -> None:
+        """Replace documents in one transaction; None deletes one."""
+        with self._database.transaction() as connection:
+            for name, body in bodies.items():
+                if body is None:
+                    connection.execute("DELETE FROM device WHERE name = ?", (name,))
+                else:
+                    connection.execute("REPLACE INTO device VALUES (?, ?)", (name, body))
 
 
 class Devices:

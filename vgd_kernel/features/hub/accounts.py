@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 from vgd_kernel.features.hub.folder import new_password
-from vgd_kernel.features.hub.spaces.home import FIRST_PERSON, Account, find_account
+from vgd_kernel.features.hub.spaces.home import MIN_USER_UID, Account, find_account
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.process import run
 
@@ -29,17 +29,17 @@ def spaces_account(name: str) -> Account:
     return account
 
 
-def give_account(name: str) -> str:
+def ensure_account(name: str) -> str:
     """Ensure that a user has an account; return its password if it is new, or else "".
 
     Raises:
         PlatformError: The name belongs to a system account, or creation fails.
     """
     if (account := find_account(name)) is not None:
-        if account.user < FIRST_PERSON or not account.home.is_dir():
+        if account.user < MIN_USER_UID or not account.home.is_dir():
             raise PlatformError(
                 f"The account {name!r} (UID {account.user}, home directory {account.home}) is not "
-                f"a regular user account, which needs a UID of {FIRST_PERSON} or higher and an "
+                f"a regular user account, which needs a UID of {MIN_USER_UID} or higher and an "
                 "existing home directory. Choose another name, or create the home directory."
             )
         return ""
@@ -50,7 +50,7 @@ def give_account(name: str) -> str:
     return password
 
 
-def check_reach(account: Account, folder: Path) -> None:
+def check_access(account: Account, folder: Path) -> None:
     """Raise `PlatformError` unless an account can run this Python and enter the folder."""
     program = "import os, sys, vgd_server; sys.exit(0 if os.access(sys.argv[1], os.X_OK) else 3)"
     try:

@@ -61,16 +61,16 @@ class HubCalls(JobCalls):
         if "job" in kinds or "report" in kinds:
             name = self.find_job(name)["id"]
         shares = [s for s in self.shares() if s["kind"] in kinds and s["name"] == name]
-        meant = [share for share in shares if to in ("", share["to"])]
-        if not meant:
+        matches = [share for share in shares if to in ("", share["to"])]
+        if not matches:
             receivers = ", ".join(share["to"] for share in shares) or "no one"
             raise FlowError(
                 f"This {kinds[0]} is not shared with {to or 'anyone'} (shared with: {receivers}). "
                 "See `vgd share list`."
             )
-        for share in meant:
+        for share in matches:
             self.unshare(share["id"])
-        return meant
+        return matches
 
     def files(self, folder: str = "") -> list[Json]:
         """Return the first 1,000 entries of a folder: ``{path, is_folder, size, modified}``."""
@@ -122,8 +122,8 @@ class HubCalls(JobCalls):
         from vgd_kernel.services.secrets.secret_store import flow_in
 
         entries = flow_in(content, file)
-        given = with_own_secrets(self, entries)
-        return content if given == entries else FlowDocument(given).to_json().encode()
+        resolved = with_own_secrets(self, entries)
+        return content if resolved == entries else FlowDocument(resolved).to_json().encode()
 
     def usage(self, during: str = "30 days") -> Json:
         """Return current and past resource usage: ``{first, last, rows, days}``."""

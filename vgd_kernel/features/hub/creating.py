@@ -12,7 +12,7 @@ from string import Template
 from typing import Literal
 from urllib.parse import urlsplit
 
-from vgd_kernel.features.hub.accounts import check_reach, spaces_account
+from vgd_kernel.features.hub.accounts import check_access, spaces_account
 from vgd_kernel.features.hub.folder import TOKENS, HubFolder
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.guide import guide_files, guide_folder
@@ -54,7 +54,7 @@ def create_hub(
         folder.path.mkdir(parents=True, exist_ok=True)
         if accounts == "system":
             folder.path.chmod(0o755)
-            check_reach(spaces_account(account_of_spaces), folder.path)
+            check_access(spaces_account(account_of_spaces), folder.path)
             spaces = f'spaces_account = "{account_of_spaces}"  # runs the spaces of groups'
         else:
             folder.path.chmod(0o700)

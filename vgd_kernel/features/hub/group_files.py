@@ -8,10 +8,10 @@ from typing import Any
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.files import write_atomic
 
-MOST_BYTES = 25_000_000
+MAX_BYTES = 25_000_000
 """The file size limit. A file is sent as JSON, which each proxy holds in memory."""
 
-MOST_LISTED = 1000
+MAX_LISTED = 1000
 """The limit for a folder listing; the runs folder has hundreds of entries."""
 
 SETTINGS = "vgd.toml"
@@ -26,10 +26,10 @@ class UnknownFileError(FlowError):
 
 def check_size(name: str, size_bytes: int) -> None:
     """Raise `FlowError` if a file is too large."""
-    if size_bytes > MOST_BYTES:
+    if size_bytes > MAX_BYTES:
         raise FlowError(
             f"{name} is {size_bytes / 1000000.0:.1f} MB, but files copied to or from a group's "
-            f"space are limited to {MOST_BYTES // 10**6} MB. Keep large data where the job can "
+            f"space are limited to {MAX_BYTES // 10**6} MB. Keep large data where the job can "
             "read it: in a database, a bucket or a folder on the machine."
         )
 
@@ -51,7 +51,7 @@ class GroupFiles:
             raise UnknownFileError(f"The space has no folder {folder!r}. Check the path.")
         entries = [each for each in place.iterdir() if self._is_open(each) and each.exists()]
         entries.sort(key=lambda each: (not each.is_dir(), each.name.casefold()))
-        files = [self._described(each) for each in entries[:MOST_LISTED]]
+        files = [self._described(each) for each in entries[:MAX_LISTED]]
         return {"files": files, "left_out": len(entries) - len(files)}
 
     def read(self, path: str) -> bytes:

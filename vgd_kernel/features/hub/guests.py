@@ -86,14 +86,14 @@ def overreach(job: Mapping[str, Any], fields: Mapping[str, Any]) -> str:
     """Return the field by which a job edit would reach unshared items, or ""."""
     if fields.get("target", job["target"]) != job["target"]:
         return "target"
-    if _told_flows(fields.get("notify")) - _told_flows(job["notify"]):
+    if _notified_flows(fields.get("notify")) - _notified_flows(job["notify"]):
         return "notification"
     trigger = fields.get("trigger", job["trigger"])
     reveals = isinstance(trigger, Mapping) and trigger.get("kind") in _REVEALING
     return "trigger" if reveals and trigger != job["trigger"] else ""
 
 
-def _told_flows(notify: Any) -> set[str]:
+def _notified_flows(notify: Any) -> set[str]:
     """Return the deployment nodes that a job's notifications are sent to."""
     rows = (row for row in notify if isinstance(row, Mapping)) if isinstance(notify, list) else ()
     return {to for row in rows if (to := str(row.get("to"))).startswith("flow:")}

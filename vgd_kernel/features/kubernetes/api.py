@@ -34,13 +34,13 @@ KINDS = {
 
 RETRIES = 5
 
-LONGEST_PAUSE_S = 60.0
+MAX_PAUSE_S = 60.0
 TIMEOUT_S = 30.0
 
-AT_ONCE = 8
+MAX_CONCURRENT = 8
 """Requests in flight; a hundred flows that wake together do not crowd out other clients."""
 
-_PASSING = frozenset({401, 429, 502, 503, 504})
+_TRANSIENT = frozenset({401, 429, 502, 503, 504})
 
 
 class KubernetesError(PeerError):
@@ -110,7 +110,7 @@ class KubernetesApi:
         first = access()
         self.namespace = namespace or first.namespace
         self._headers = first.headers
-        self._turns = asyncio.Semaphore(AT_ONCE)
+        self._turns = asyncio.Semaphore(MAX_CONCURRENT)
         self._http = httpx.AsyncClient(
             base_url=first.url, verify=first.tls, timeout=TIMEOUT_S, trust_env=False
         )
@@ -183,16 +183,20 @@ class KubernetesApi:
                         method, path, content=content, headers=headers
                     )
                 except httpx.TransportError as error:
-                    status, cause, asked_s = 0, str(error) or type(error).__name__, 0.0
+                    status, cause, retry_after_s = 0, str(error) or type(error).__name__, 0.0
                 else:
                     if answer.is_success:
                         return dict(answer.json())
-                    status, cause, asked_s = answer.status_code, _cause(answer), _asked_s(answer)
+                    status, cause, retry_after_s = (
+                        answer.status_code,
+                        _cause(answer),
+                        _retry_after_s(answer),
+                    )
                 pause_s = next(pauses_s, None)
-                if pause_s is None or (status and status not in _PASSING):
+                if pause_s is None or (status and status not in _TRANSIENT):
                     what = f"{method} {path.partition('?')[0]}"
                     raise KubernetesError(f"the API server failed {what}: {cause}", status)
-                await asyncio.sleep(max(pause_s, asked_s))
+                await asyncio.sleep(max(pause_s, retry_after_s))
                 if status == httpx.codes.UNAUTHORIZED:  # the kubelet replaces tokens every hour
                     self._headers = (await asyncio.to_thread(self.access)).headers
 
@@ -204,9 +208,9 @@ def _cause(answer: httpx.Response) -> str:
         return f"{answer.status_code} {answer.reason_phrase}"
 
 
-def _asked_s(answer: httpx.Response) -> float:
-    asked_s = parse_retry_after(answer.headers.get("Retry-After", ""), time.time())
-    return min(asked_s or 0.0, LONGEST_PAUSE_S)
+def _retry_after_s(answer: httpx.Response) -> float:
+    delay_s = parse_retry_after(answer.headers.get("Retry-After", ""), time.time())
+    return min(delay_s or 0.0, MAX_PAUSE_S)
 
 
 def manifest(kind: str, name: str, labels: Mapping[str, str], **fields: Any) -> Json:

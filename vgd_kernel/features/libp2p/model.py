@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol
 
-MOST_BYTES = 1024 * 1024
+MAX_BYTES = 1024 * 1024
 """Largest message; the pubsub specification suggests it, and go-libp2p enforces it."""
 
 Framing = Literal["whole", "length", "lines", "none"]

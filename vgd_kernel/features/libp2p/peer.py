@@ -11,7 +11,7 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from vgd_kernel.features.libp2p.identity import Identity
-from vgd_kernel.features.libp2p.model import MOST_BYTES, Arrival, PeerOptions
+from vgd_kernel.features.libp2p.model import MAX_BYTES, Arrival, PeerOptions
 from vgd_kernel.model.errors import PeerError, VgdError
 from vgd_kernel.services.libp2p_peers import update_peer
 from vgd_kernel.services.nodejs.process import Launch, NodeProcess
@@ -20,7 +20,7 @@ from vgd_kernel.system.rpc import PendingRequests
 
 logger = logging.getLogger(__name__)
 
-LOOK_AGAIN_S = 2.0
+RETRY_S = 2.0
 """The retry delay while js-libp2p is not installed or the identity is in use."""
 
 STEADY_S = 60.0
@@ -107,7 +107,7 @@ class RunningPeer:
         restarts = Restarts(STEADY_S)
         while not self._leaving.is_set():
             restarts.started()
-            delay_s = LOOK_AGAIN_S
+            delay_s = RETRY_S
             try:
                 launch, identity = await asyncio.to_thread(self._prepare, self._options.identity)
             except (VgdError, OSError, sqlite3.Error) as error:
@@ -133,7 +133,7 @@ class RunningPeer:
         }
         process = self._process = NodeProcess(launch, handlers, _log_output)
         secrets = {**identity.secrets, "key": self._options.key or identity.secrets["key"]}
-        process.tell("start", {**asdict(self._options), **secrets, "mostBytes": MOST_BYTES})
+        process.tell("start", {**asdict(self._options), **secrets, "mostBytes": MAX_BYTES})
         for route in self.routes.values():
             process.tell("route", route.number, route.what)
         try:

@@ -9,16 +9,16 @@ from typing import Any
 
 import msgspec
 
-from vgd_kernel.features.mesh.picture import Level, Picture
+from vgd_kernel.features.mesh.snapshot import Level, MeshSnapshot
 from vgd_kernel.system.sqlite import opened
 
-KEEP_S = 24 * 3600.0
+RETENTION_S = 24 * 3600.0
 """The retention period."""
 
-MOST_BYTES = 200_000_000
+MAX_BYTES = 200_000_000
 """The total size limit. A snapshot of 200 machines is 15 kB, and a quiet day has 1,440."""
 
-MOST_EVENTS = 1000
+MAX_EVENTS = 1000
 """The number of recent changes to list."""
 
 SCHEMA = """
@@ -38,7 +38,7 @@ class History:
         """Name the file."""
         self._path = path
 
-    def add(self, picture: Picture, events: Iterable[tuple[Level, str]]) -> None:
+    def add(self, picture: MeshSnapshot, events: Iterable[tuple[Level, str]]) -> None:
         """Store a snapshot with its change events, and delete expired ones."""
         data, time = zlib.compress(msgspec.json.encode(picture)), picture.time
         with opened(self._path, SCHEMA) as connection:
@@ -47,12 +47,12 @@ class History:
             connection.executemany(
                 "INSERT INTO events VALUES (?, ?, ?)", ((time, *event) for event in events)
             )
-            execute("DELETE FROM pictures WHERE time < ?", (time - KEEP_S,))
-            while execute("SELECT total(size) FROM pictures").fetchone()[0] > MOST_BYTES:
+            execute("DELETE FROM pictures WHERE time < ?", (time - RETENTION_S,))
+            while execute("SELECT total(size) FROM pictures").fetchone()[0] > MAX_BYTES:
                 execute("DELETE FROM pictures WHERE time = (SELECT min(time) FROM pictures)")
             execute("DELETE FROM events WHERE time < (SELECT min(time) FROM pictures)")
 
-    def at(self, time: float) -> Picture | None:
+    def at(self, time: float) -> MeshSnapshot | None:
         """Return the last snapshot at or before a time, or None."""
         if not self._path.exists():
             return None
@@ -60,7 +60,9 @@ class History:
             row = connection.execute(
                 "SELECT data FROM pictures WHERE time <= ? ORDER BY time DESC LIMIT 1", (time,)
             ).fetchone()
-        return None if row is None else msgspec.json.decode(zlib.decompress(row[0]), type=Picture)
+        return (
+            None if row is None else msgspec.json.decode(zlib.decompress(row[0]), type=MeshSnapshot)
+        )
 
     def timeline(self) -> dict[str, Any]:
         """Return the first snapshot's time and the changes since, newest first, as JSON."""
@@ -70,7 +72,7 @@ class History:
             since = connection.execute("SELECT min(time) FROM pictures").fetchone()[0]
             rows = connection.execute(
                 "SELECT time, level, text FROM events ORDER BY time DESC, rowid LIMIT ?",
-                (MOST_EVENTS,),
+                (MAX_EVENTS,),
             ).fetchall()
         keys = ("time", "level", "text")
         return {"since": since, "events": [dict(zip(keys, row, strict=True)) for row in rows]}

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from vgd_kernel.features.mesh import reading
-from vgd_kernel.features.mesh.picture import Connection, Machine, Picture
+from vgd_kernel.features.mesh import formatting
+from vgd_kernel.features.mesh.snapshot import Connection, Machine, MeshSnapshot
 from vgd_kernel.notebook.cards import CLEAR, card
 from vgd_kernel.notebook.server import connect
 
@@ -32,7 +32,7 @@ LINES: Mapping[str, Mapping[str, Any]] = {
     "down": {"color": "#c62828", "width": 2, "dash": "dot"},
 }
 
-MOST_NAMES = 24
+MAX_LABELS = 24
 """With more machines, only servers and unhealthy ones are labeled, inside a ring of others."""
 
 Place = tuple[float, float]
@@ -48,33 +48,33 @@ class MeshView:
         problems: Descriptions of any other problems.
     """
 
-    def __init__(self, picture: Picture) -> None:
+    def __init__(self, snapshot: MeshSnapshot) -> None:
         """Wrap a snapshot; see `mesh`."""
-        self.time = datetime.fromtimestamp(picture.time).astimezone()
-        self.machines = picture.machines
-        self.links = picture.links
-        self.problems = picture.problems
-        self._picture = picture
+        self.time = datetime.fromtimestamp(snapshot.time).astimezone()
+        self.machines = snapshot.machines
+        self.links = snapshot.links
+        self.problems = snapshot.problems
+        self._snapshot = snapshot
 
     def __repr__(self) -> str:
-        return f"<mesh at {self.time:%H:%M:%S}: {reading.summary(self._picture)}>"
+        return f"<mesh at {self.time:%H:%M:%S}: {formatting.summary(self._snapshot)}>"
 
     def _repr_html_(self) -> str:
         return card(
             f"Mesh at {self.time:%H:%M:%S}",
-            about=". ".join((reading.summary(self._picture), *self.problems)),
-            columns=reading.MACHINE_COLUMNS,
-            rows=(list(reading.machine_row(machine).values()) for machine in self.machines),
+            about=". ".join((formatting.summary(self._snapshot), *self.problems)),
+            columns=formatting.MACHINE_COLUMNS,
+            rows=(list(formatting.machine_row(machine).values()) for machine in self.machines),
         )
 
     def figure(self) -> go.Figure:
         """Return a network diagram of the machines and links, with metrics on hover."""
         import plotly.graph_objects as go
 
-        named = _named(self._picture)
+        named = _named(self._snapshot)
         others = [machine for machine in self.machines if machine not in named]
         places = _ring(named, 0.55 if others else 1.0) | _ring(others, 1.2)
-        links = reading.notable_links(self._picture)
+        links = formatting.notable_links(self._snapshot)
         figure = go.Figure()
         for style, line in LINES.items():
             ends = [(places[e.source], places[e.target]) for e in links if _style(e) == style]
@@ -86,7 +86,7 @@ class MeshView:
         axis = {"visible": False, "range": [-1.35, 1.35]}
         figure.update_layout(
             title={"text": escape(repr(self)[1:-1]), "font": {"size": 14}, "x": 0.01},
-            height=460 if len(self.machines) <= MOST_NAMES else 720,
+            height=460 if len(self.machines) <= MAX_LABELS else 720,
             margin={"l": 10, "r": 10, "t": 40, "b": 10},
             xaxis={**axis, "range": [-1.6, 1.6]},
             yaxis=axis,
@@ -99,14 +99,14 @@ class MeshView:
         return figure
 
 
-def _named(picture: Picture) -> list[Machine]:
-    if len(picture.machines) <= MOST_NAMES:
-        return list(picture.machines)
-    ends = {id for e in picture.links if e.state != "up" for id in (e.source, e.target)}
+def _named(snapshot: MeshSnapshot) -> list[Machine]:
+    if len(snapshot.machines) <= MAX_LABELS:
+        return list(snapshot.machines)
+    ends = {id for e in snapshot.links if e.state != "up" for id in (e.source, e.target)}
     notable = (
-        m for m in picture.machines if m.role == "server" or m.state != "alive" or m.id in ends
+        m for m in snapshot.machines if m.role == "server" or m.state != "alive" or m.id in ends
     )
-    return list(notable)[:MOST_NAMES]
+    return list(notable)[:MAX_LABELS]
 
 
 def _ring(machines: list[Machine], radius: float) -> dict[str, Place]:
@@ -132,7 +132,7 @@ def _link_labels(
 ) -> dict[str, Any]:
     # off the middle, where the diagonals of the ring meet
     x, y = ([0.6 * places[e.source][i] + 0.4 * places[e.target][i] for e in links] for i in (0, 1))
-    rows = [reading.link_row(link) for link in links]
+    rows = [formatting.link_row(link) for link in links]
     figures = (
         (row["latency"], row["rate"], row["path"] if link.state != "up" else "")
         for link, row in zip(links, rows, strict=True)
@@ -180,13 +180,13 @@ def _marks(
         },
         "text": [label(machine) for machine in machines],
         "textposition": [outward(*places[machine.id]) for machine in machines],
-        "hovertext": [_hover(reading.machine_row(machine)) for machine in machines],
+        "hovertext": [_hover(formatting.machine_row(machine)) for machine in machines],
         "hoverinfo": "text",
         "showlegend": False,
     }
 
 
-def mesh(at: reading.Moment | None = None) -> MeshView:
+def mesh(at: formatting.Moment | None = None) -> MeshView:
     """Return the machines of the server's cluster and their links.
 
     Args:
@@ -197,5 +197,5 @@ def mesh(at: reading.Moment | None = None) -> MeshView:
         FlowError: The time cannot be parsed.
         ServerError: The server has no snapshot that old.
     """
-    at_s = None if at is None else reading.seconds_of(at, time.time())
-    return MeshView(msgspec.convert(connect().mesh(at_s), Picture))
+    at_s = None if at is None else formatting.seconds_of(at, time.time())
+    return MeshView(msgspec.convert(connect().mesh(at_s), MeshSnapshot))

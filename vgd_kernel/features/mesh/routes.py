@@ -19,8 +19,8 @@ class MeshHandler(VGDHandler):
         at_s = self.query_number("at", -1.0)
         platform = await self.platform()
         platform[Deployments].ensure_cluster()
-        picture = await (platform[Survey].now() if at_s < 0 else platform[Survey].at(at_s))
-        self.answer(msgspec.to_builtins(picture))
+        snapshot = await (platform[Survey].now() if at_s < 0 else platform[Survey].at(at_s))
+        self.answer(msgspec.to_builtins(snapshot))
 
 
 class MeshHistoryHandler(VGDHandler):

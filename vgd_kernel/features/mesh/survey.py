@@ -19,9 +19,9 @@ from msgspec.structs import replace
 
 from vgd_kernel.features.deployments.replicas import deployment_of
 from vgd_kernel.features.deployments.uplink.pace import STANDARD
-from vgd_kernel.features.mesh.drawing import Drawing, Report
+from vgd_kernel.features.mesh.builder import Report, SnapshotBuilder
 from vgd_kernel.features.mesh.history import History
-from vgd_kernel.features.mesh.picture import Connection, Machine, Picture, PlacedPart, changes
+from vgd_kernel.features.mesh.snapshot import Connection, Machine, MeshSnapshot, PlacedPart, changes
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
 from vgd_kernel.system.tasks import TaskSet, every
 
@@ -38,7 +38,7 @@ EVERY_S = 5.0
 FRESH_S = 1.0
 """The maximum age of the snapshot that a request gets."""
 
-KEEP_EVERY_S = 60.0
+STORE_EVERY_S = 60.0
 """How often to store a snapshot in which only metrics have changed."""
 
 REPORT_LIMIT_S = 1.0
@@ -59,15 +59,15 @@ class Survey:
         clock: Callable[[], float] = time.time,
     ) -> None:
         """``folder`` is the state folder; ``servers`` lists the server group, if there is one."""
-        self.picture = Picture(0.0)
+        self.snapshot = MeshSnapshot(0.0)
         self._deployments = deployments
         self._history = History(folder / FILE)
         self._servers = servers
         self._clock = clock
         self._version = ""
         self._reports: dict[str, tuple[float, Report, dict[str, float]]] = {}  # by address
-        self._ids: dict[str, str] = {}  # see `Drawing.add_report`
-        self._taken_s = self._kept_s = -math.inf
+        self._ids: dict[str, str] = {}  # see `SnapshotBuilder.add_report`
+        self._taken_s = self._stored_s = -math.inf
         self._taking = asyncio.Lock()
         self._tasks = TaskSet("survey")
 
@@ -84,30 +84,30 @@ class Survey:
         if self._deployments.cluster.scheduler:
             await self.now()
 
-    async def now(self) -> Picture:
+    async def now(self) -> MeshSnapshot:
         """Return a current snapshot."""
         async with self._taking:
             if time.monotonic() - self._taken_s >= FRESH_S:
                 await self._take()
                 self._taken_s = time.monotonic()
-            return self.picture
+            return self.snapshot
 
-    async def at(self, time_s: float) -> Picture:
+    async def at(self, time_s: float) -> MeshSnapshot:
         """Return the last stored snapshot at or before a wall-clock time.
 
         Raises:
             FlowError: There is none so old.
             PlatformError: The history cannot be read.
         """
-        picture: Picture | None = await self._read(lambda: self._history.at(time_s))
-        if picture is None:
+        snapshot: MeshSnapshot | None = await self._read(lambda: self._history.at(time_s))
+        if snapshot is None:
             since = (await self.timeline())["since"]
             first = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(since or self._clock()))
             raise FlowError(
                 f"There is no mesh snapshot that old. Choose a time after {first}. Snapshots are "
                 "retained for a day."
             )
-        return picture
+        return snapshot
 
     async def timeline(self) -> dict[str, Any]:
         """Return the start of the history and the changes since, as JSON.
@@ -130,16 +130,18 @@ class Survey:
         if not self._version:  # first run: recall the machines from before the restart
             self._version = await asyncio.to_thread(version, "visualgriddev")
             with contextlib.suppress(PlatformError):
-                self.picture = await self._read(lambda: self._history.at(math.inf)) or self.picture
+                self.snapshot = (
+                    await self._read(lambda: self._history.at(math.inf)) or self.snapshot
+                )
         links = dict(self._deployments.controller.links)
         await asyncio.gather(*map(self._ask, links.values()))
         self._reports = {at: report for at, report in self._reports.items() if at in links}
-        before, self.picture = self.picture, self._draw()
-        events = list(changes(before, self.picture))
-        if events or time.monotonic() - self._kept_s >= KEEP_EVERY_S:
-            self._kept_s = time.monotonic()
+        before, self.snapshot = self.snapshot, self._build()
+        events = list(changes(before, self.snapshot))
+        if events or time.monotonic() - self._stored_s >= STORE_EVERY_S:
+            self._stored_s = time.monotonic()
             try:
-                await asyncio.to_thread(self._history.add, self.picture, events)
+                await asyncio.to_thread(self._history.add, self.snapshot, events)
             except sqlite3.Error as error:
                 logger.warning("Cannot save the mesh snapshot in %s: %s", FILE, error)
 
@@ -161,37 +163,37 @@ class Survey:
         }
         self._reports[link.card.address] = now_s, report, rates
 
-    def _draw(self) -> Picture:
+    def _build(self) -> MeshSnapshot:
         controller, cluster = self._deployments.controller, self._deployments.cluster
         mesh: Mesh | None = getattr(cluster, "mesh", None)
         members = {} if mesh is None else _members(mesh)
-        drawing = Drawing(self.picture, self._clock())
-        own = self._draw_servers(drawing, mesh)
+        builder = SnapshotBuilder(self.snapshot, self._clock())
+        own = self._add_servers(builder, mesh)
         for link in controller.links.values():
             member = members.get(f"worker/{link.card.name}")
-            self._draw_worker(drawing, own, link, member.gossip if member else "")
+            self._add_worker(builder, own, link, member.gossip if member else "")
         for name, rejected in controller.machine.rejected.items():
             id, card = f"worker/{name}", rejected.card
             refused = Machine(id, name, "worker", "refused", rejected.why)
-            drawing.add(replace(refused, address=card.address, version=card.version))
+            builder.add(replace(refused, address=card.address, version=card.version))
         for member in members.values():
-            drawing.add_unlinked(member)
-        drawing.add_missing()
+            builder.add_unlinked(member)
+        builder.add_missing()
         reports = {}
         for address, (_, report, rates) in self._reports.items():
             if address in controller.links:
                 id = f"worker/{controller.links[address].card.name}"
                 reports[id] = report
-                drawing.add_report(id, report, self._ids, rates)
-        drawing.add_peers(reports)
+                builder.add_report(id, report, self._ids, rates)
+        builder.add_peers(reports)
         problems = [cluster.problem] if cluster.problem else []
         if mesh is not None:
             report = msgspec.convert({"neighbours": mesh.scout.measurements()}, Report)
-            drawing.add_report(own, report, {}, {})
+            builder.add_report(own, report, {}, {})
             problems += mesh.scout.strangers.values()
-        return drawing.finish(problems, has_gossip=mesh is not None)
+        return builder.finish(problems, has_gossip=mesh is not None)
 
-    def _draw_servers(self, drawing: Drawing, mesh: Mesh | None) -> str:
+    def _add_servers(self, builder: SnapshotBuilder, mesh: Mesh | None) -> str:
         """Add this server and those that share its state; return its id."""
         trust = self._deployments.controller.trust
         certified = trust.identity.name if trust else socket.gethostname()
@@ -202,18 +204,18 @@ class Survey:
         self._ids[f"server/{certified}"] = f"server/{name}"
         address, gossip = (mesh.greeting.address, "alive") if mesh else ("", "")
         own = Machine(f"server/{name}", name, "server", leads=leads, version=self._version)
-        drawing.add(replace(own, address=address, gossip=gossip))
+        builder.add(replace(own, address=address, gossip=gossip))
         for server in servers:
             if server["name"] == name:
                 continue
             id, is_away = f"server/{server['name']}", server["role"] == "away"
             reason = server["problem"] or ("it is not responding" if is_away else "")
             other = Machine(id, server["name"], "server", "apart" if is_away else "alive", reason)
-            drawing.add(replace(other, address=server["host"], version=server["version"]))
-            drawing.link(Connection(own.id, id, "control", "down" if is_away else "up"))
+            builder.add(replace(other, address=server["host"], version=server["version"]))
+            builder.link(Connection(own.id, id, "control", "down" if is_away else "up"))
         return own.id
 
-    def _draw_worker(self, drawing: Drawing, server: str, link: Link, gossip: str) -> None:
+    def _add_worker(self, builder: SnapshotBuilder, server: str, link: Link, gossip: str) -> None:
         controller, card = self._deployments.controller, link.card
         id, vitals = f"worker/{card.name}", controller.vitals[card.address]
         self._ids[card.wires_key] = id
@@ -237,8 +239,8 @@ class Survey:
             is_own=card.embedded,
             parts=tuple(sorted(parts, key=lambda part: part.copy)),
         )
-        drawing.add(machine)
-        drawing.link(Connection(server, id, "control", latency_s=vitals.latency_s or None))
+        builder.add(machine)
+        builder.link(Connection(server, id, "control", latency_s=vitals.latency_s or None))
 
 
 def _members(mesh: Mesh) -> dict[str, Machine]:

@@ -3,7 +3,7 @@
 import httpx
 
 from vgd_kernel.features.deployments.trust import Trust
-from vgd_kernel.features.kubernetes.operator.deploying import Deploying
+from vgd_kernel.features.kubernetes.operator.deployer import Deployer
 from vgd_kernel.features.kubernetes.operator.document import deployment_request
 from vgd_kernel.features.kubernetes.operator.platform import Platform
 from vgd_kernel.features.kubernetes.operator.spec import read_spec
@@ -57,7 +57,7 @@ async def test_a_flow_is_deployed_once_restored_after_drift_and_left_rolled_back
                 {"spec": {"nodes": [{"type": each, "config": config} for each in types]}}
             )
             request = deployment_request(name, spec, None, limit_bytes=10_000)
-            accepted = await Deploying(name, platform).settle(
+            accepted = await Deployer(name, platform).settle(
                 request, await platform.deployment(name)
             )
             return accepted.reason, (await platform.deployment(name))["revision"]

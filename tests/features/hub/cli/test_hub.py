@@ -18,7 +18,7 @@ from vgd_kernel.cli.main import main
 from vgd_kernel.features.hub import creating
 from vgd_kernel.features.hub.api import HubApi
 from vgd_kernel.features.hub.folder import ADMIN_SERVICE, SERVICE, TOKENS, HubFolder
-from vgd_kernel.features.hub.renewing import rotate_tokens
+from vgd_kernel.features.hub.rotation import rotate_tokens
 from vgd_kernel.model.errors import PlatformError, ServerError
 from vgd_kernel.services.client import Client
 from vgd_kernel.settings import read_settings

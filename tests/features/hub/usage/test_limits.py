@@ -4,11 +4,11 @@ import pytest
 
 from vgd_kernel.features.hub.space_lists import KNOWN, write_names
 from vgd_kernel.features.hub.usage import views
+from vgd_kernel.features.hub.usage.hub_usage import HubUsage, SpaceReport
 from vgd_kernel.features.hub.usage.ledger import Ledger, new_day, report
-from vgd_kernel.features.hub.usage.limits import LimitError, LimitFile, Limits, in_force
-from vgd_kernel.features.hub.usage.of_hub import HubUsage, SpaceReport
-from vgd_kernel.features.hub.usage.rulings import BUSY_S, SETTLING_S, Judge, Use
-from vgd_kernel.features.hub.usage.throttle import LONGEST_PAUSE_S, TICK_S, Budget
+from vgd_kernel.features.hub.usage.limits import LimitError, LimitFile, Limits, effective_limits
+from vgd_kernel.features.hub.usage.policy import BUSY_S, SETTLING_S, LimitPolicy, Use
+from vgd_kernel.features.hub.usage.throttle import MAX_PAUSE_S, TICK_S, Budget
 
 GB = 1e9
 
@@ -19,9 +19,12 @@ def test_in_a_hub_the_nearer_name_wins_and_a_space_can_only_ask_for_less():
         "*/*": Limits(workers=2), "@plant/pump": Limits(workers=4),
     }  # fmt: skip
     own = {"*": Limits(memory="16GB", cpu=0.5)}
-    assert in_force({}, hub, "ada") == Limits(memory="1GB", cpu=1)
-    assert in_force(own, hub, "@plant") == Limits(memory="8GB", cpu=0.5)
-    assert [in_force(own, hub, "@plant", flow).workers for flow in ("pump", "fan")] == [4, 2]
+    assert effective_limits({}, hub, "ada") == Limits(memory="1GB", cpu=1)
+    assert effective_limits(own, hub, "@plant") == Limits(memory="8GB", cpu=0.5)
+    assert [effective_limits(own, hub, "@plant", flow).workers for flow in ("pump", "fan")] == [
+        4,
+        2,
+    ]
 
 
 @pytest.mark.parametrize(
@@ -48,7 +51,7 @@ def test_a_space_over_its_memory_loses_its_largest_flow_and_gets_time_to_recover
     space = Use("space", "ada", Limits(memory="1GB"), memory=1.5 * GB)
     small = Use("deployment", "pump", memory=0.2 * GB, is_active=True)
     large = Use("job", "train", memory=1.3 * GB, is_active=True)
-    judge = Judge()
+    judge = LimitPolicy()
     (ruling,) = judge.look(space, [small, large], 0)
     assert ruling.flow is large
     assert "the space ada uses 1.5 GB of memory, and its limit is 1 GB" in ruling.text
@@ -60,14 +63,14 @@ def test_a_space_over_its_memory_loses_its_largest_flow_and_gets_time_to_recover
 def test_a_full_disk_ends_runs_at_once_and_deployments_only_well_over_it():
     flows = [Use("job", "train", is_active=True), Use("deployment", "pump", is_active=True)]
     ended = [
-        [ruling.flow.name for ruling in Judge().look(space, flows, 0)]
+        [ruling.flow.name for ruling in LimitPolicy().look(space, flows, 0)]
         for space in (Use("space", "", Limits(disk="1GB"), disk=n * GB) for n in (1, 1.1, 1.3))
     ]
     assert ended == [[], ["train"], ["train", "pump"]]
 
 
 def test_a_deployment_that_cannot_be_slowed_is_stopped_only_when_it_stays_too_busy():
-    judge = Judge()
+    judge = LimitPolicy()
 
     def look(cpu, now_s):
         pump = Use("deployment", "pump", Limits(cpu=0.5), cpu=cpu, is_active=True)
@@ -84,7 +87,7 @@ def test_a_budget_holds_busy_processes_to_their_cores_by_short_pauses(cores, bus
         is_paused = budget.is_to_pause(cores, cpu_s, tick * TICK_S)
         cpu_s += 0 if is_paused else busy * TICK_S
         paused_ticks = (paused_ticks + 1) * is_paused
-        assert paused_ticks * TICK_S <= LONGEST_PAUSE_S + TICK_S
+        assert paused_ticks * TICK_S <= MAX_PAUSE_S + TICK_S
     assert cpu_s / (ticks * TICK_S) == pytest.approx(min(cores, busy), rel=0.02)
 
 

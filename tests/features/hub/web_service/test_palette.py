@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.features.hub.web_service.palette import palette_variables
+from vgd_kernel.features.hub.web_service.running_spaces import palette_variables
 from vgd_kernel.settings import Settings
 
 

@@ -17,9 +17,9 @@ from websockets.exceptions import ConnectionClosed
 import vgd_kernel as vgd
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.audit.log import AuditLog
-from vgd_kernel.features.hub.web_service.asking import FromHub
+from vgd_kernel.features.hub.web_service.auth import HubHandler
 from vgd_kernel.features.hub.web_service.gateway import WITHDRAWN, routes
-from vgd_kernel.features.hub.web_service.sharing import Sharing
+from vgd_kernel.features.hub.web_service.sharing import ShareManager
 from vgd_kernel.features.jobs.model import JobRun
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.notebook import server as notebook_server
@@ -54,7 +54,7 @@ class Service:
         self.url = f"http://127.0.0.1:{port}/services/vgd/"
         self.audit = AuditLog(folder)
         self.names = {*PEOPLE, "@plant", "@office"}
-        self.sharing = Sharing(folder, self, self.audit)
+        self.sharing = ShareManager(folder, self, self.audit)
         self.http = httpx.AsyncClient(base_url=self.url, trust_env=False, timeout=60)
 
     async def place(self, _):
@@ -86,7 +86,7 @@ def serving(jp_serverapp, jp_fetch, jp_http_port, jp_base_url, keeper, tmp_path,
     hub = Hub(
         api_token="x", access_scopes={ACCESS}, oauth_client_id="vgd", base_url="/services/vgd/"
     )
-    monkeypatch.setattr(FromHub, "_hub_auth", hub)
+    monkeypatch.setattr(HubHandler, "_hub_auth", hub)
     url = f"http://127.0.0.1:{jp_http_port}{jp_base_url}"
     socket, port = bind_unused_port()
     service = Service(tmp_path, ServerPlace(url, jp_serverapp.identity_provider.token), port)
@@ -245,8 +245,8 @@ async def test_a_job_its_report_and_a_flow_are_shared_each_by_itself(
     await service.share("job", job, "ben", who="eve", space="@plant", expect=403)
     # 6. Who leaves loses all; the rest is there after a restart.
     service.names.remove("ben")
-    await service.sharing.forget_who_left()
-    assert [s.to for s in Sharing(service.folder, service, service.audit).all()] == ["@office"]
+    await service.sharing.revoke_removed_users()
+    assert [s.to for s in ShareManager(service.folder, service, service.audit).all()] == ["@office"]
 
 
 async def test_commands_and_python_work_in_a_groups_space_with_what_the_hub_sets(
@@ -346,7 +346,7 @@ async def test_a_share_follows_its_flow_and_opens_nothing_else(
         await ask("ben", request, expect=403)
     (share,) = (await ask("ada", "GET shares"))["shares"]
     fits("#/components/schemas/Share", share)
-    assert Sharing(tmp_path, service, service.audit).all() == service.sharing.all()
+    assert ShareManager(tmp_path, service, service.audit).all() == service.sharing.all()
 
     new.unlink()
     new.parent.rmdir()

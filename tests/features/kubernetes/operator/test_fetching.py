@@ -13,8 +13,8 @@ import pytest_asyncio
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
-from vgd_kernel.features.kubernetes.operator import fetching
-from vgd_kernel.features.kubernetes.operator.fetching import Fetcher
+from vgd_kernel.features.kubernetes.operator import fetcher
+from vgd_kernel.features.kubernetes.operator.fetcher import Fetcher
 from vgd_kernel.features.kubernetes.operator.spec import GitFile, ResourceError
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
@@ -51,7 +51,7 @@ def deadlines(monkeypatch):
         return begun[-1]
 
     clocked = SimpleNamespace(**{**vars(asyncio), "timeout": timeout})
-    monkeypatch.setattr(fetching, "asyncio", clocked)
+    monkeypatch.setattr(fetcher, "asyncio", clocked)
     return begun
 
 

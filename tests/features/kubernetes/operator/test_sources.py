@@ -5,7 +5,7 @@ import base64
 
 import pytest
 
-from vgd_kernel.features.kubernetes.operator.fetching import Fetcher
+from vgd_kernel.features.kubernetes.operator.fetcher import Fetcher
 from vgd_kernel.features.kubernetes.operator.manifests import PART_OF
 from vgd_kernel.features.kubernetes.operator.objects import Objects
 from vgd_kernel.features.kubernetes.operator.sources import Sources

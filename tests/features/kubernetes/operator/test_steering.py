@@ -1,6 +1,6 @@
 """What the server is asked so that each pod runs one copy."""
 
-from vgd_kernel.features.kubernetes.operator.steering import Step, own_workers, pods_for, steps_for
+from vgd_kernel.features.kubernetes.operator.scaling import Step, own_workers, pods_for, steps_for
 
 
 def deployment(*hosts, **fields):

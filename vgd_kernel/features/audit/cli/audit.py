@@ -15,7 +15,7 @@ from vgd_kernel.cli.hub_option import add_hub, client_of, local_spaces
 from vgd_kernel.cli.remote import print_rows
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.audit.chain import Entry, first_break
-from vgd_kernel.features.audit.changes import FILTERS, Change, Question, answer
+from vgd_kernel.features.audit.changes import FILTERS, Change, ChangeQuery, answer
 from vgd_kernel.features.audit.log import FILE, read_entries
 from vgd_kernel.model.errors import FlowSyntaxError, PlatformError
 from vgd_kernel.model.units.times import local_time
@@ -72,7 +72,7 @@ def run(arguments: argparse.Namespace) -> int:
     filters = {name: value for name in FILTERS if (value := getattr(arguments, name))}
     if not (arguments.hub or arguments.file):
         filters.pop("space", None)  # it selects the log instead
-    question = Question.of(filters, time.time())
+    question = ChangeQuery.of(filters, time.time())
     is_export = arguments.json and not filters
     rows, broken = _export(arguments) if is_export else _changes(arguments, filters, question)
     rows = [row for row in rows if row["seq"] > arguments.after]
@@ -95,7 +95,7 @@ def _export(arguments: argparse.Namespace) -> tuple[list[Any], int | None]:
 
 
 def _changes(
-    arguments: argparse.Namespace, filters: dict[str, str], question: Question
+    arguments: argparse.Namespace, filters: dict[str, str], question: ChangeQuery
 ) -> tuple[list[Any], int | None]:
     if (entries := _in_a_file(arguments)) is not None:
         outcome = answer(entries, question, most=len(entries))
@@ -132,7 +132,7 @@ def _in_a_file(arguments: argparse.Namespace) -> list[Entry] | None:
         ) from None
 
 
-def _print_table(changes: list[Change], question: Question, *, of_hub: bool) -> None:
+def _print_table(changes: list[Change], question: ChangeQuery, *, of_hub: bool) -> None:
     if not changes:
         limits = (("since", question.begin), ("before", question.end))
         span = " and ".join(f"{word} {local_time(at)}" for word, at in limits if math.isfinite(at))

@@ -21,7 +21,7 @@ from vgd_kernel.system.signals import treat_termination_as_interrupt
 
 if TYPE_CHECKING:
     from vgd_kernel.features.backup.contents import Places
-    from vgd_kernel.features.backup.manifest import Summary, Tell
+    from vgd_kernel.features.backup.manifest import OnProgress, Summary
     from vgd_kernel.features.hub.spaces.hub_note import HubNote
 
 
@@ -50,7 +50,7 @@ def places_of(folder: Path, settings: Settings, state: Path | None = None) -> Pl
     return Places(*own, is_home=folder == Path.home().resolve(), others=tuple(outside))
 
 
-def needed_hub(folder: Path) -> HubNote:
+def require_hub(folder: Path) -> HubNote:
     """Return the hub in a folder; raise `PlatformError` if there is none."""
     if (note := hub_in(folder)) is None:
         raise PlatformError(
@@ -75,7 +75,7 @@ def typed_passphrase(prompt: str = "Passphrase: ") -> str:
 
 
 @contextlib.contextmanager
-def working(text: str, arguments: argparse.Namespace) -> Iterator[Tell]:
+def show_progress(text: str, arguments: argparse.Namespace) -> Iterator[OnProgress]:
     """Show progress, and treat SIGTERM like Ctrl+C so that the operation cleans up."""
     if arguments.own_process:
         treat_termination_as_interrupt()

@@ -89,14 +89,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Back up or schedule; 1 when files were left out."""
     folder = (arguments.folder or Path()).resolve()
-    hub = archives.needed_hub(folder) if arguments.hub else hub_in(folder)
+    hub = archives.require_hub(folder) if arguments.hub else hub_in(folder)
     # in a user's terminal, the state is with the service
     is_in_a_hub = arguments.folder is None and "VGD_HUB_SERVICE" in whole_environment()
     if hub is not None and arguments.schedule is not None:
         return _plan(hub, arguments)
     if hub is None and (arguments.schedule is not None or arguments.space or is_in_a_hub):
         return _by_job(folder, arguments)
-    return _now(_contents(folder, hub, arguments), arguments)
+    return _back_up_now(_contents(folder, hub, arguments), arguments)
 
 
 def _count(text: str) -> int:
@@ -118,9 +118,9 @@ def _contents(folder: Path, hub: HubNote | None, arguments: argparse.Namespace) 
     return contents.of_folder(places, state_dir=str(in_file or ""))
 
 
-def _now(contents: Contents, arguments: argparse.Namespace) -> int:
-    from vgd_kernel.features.backup.sealing import read_passphrase
-    from vgd_kernel.features.backup.writing import write_backup
+def _back_up_now(contents: Contents, arguments: argparse.Namespace) -> int:
+    from vgd_kernel.features.backup.encryption import read_passphrase
+    from vgd_kernel.features.backup.writer import write_backup
 
     passphrase = None
     if arguments.passphrase_file:
@@ -131,7 +131,7 @@ def _now(contents: Contents, arguments: argparse.Namespace) -> int:
             raise PlatformError("The passphrases do not match. Try again.")
     # not in the space's folder, which belongs to its owner
     to = Path(arguments.to or (arguments.folder or Path()) / "backups").expanduser().resolve()
-    with archives.working("backup", arguments) as tell:
+    with archives.show_progress("backup", arguments) as tell:
         summary = write_backup(
             contents, to, keep=arguments.keep or None, passphrase=passphrase,
             exclude=arguments.exclude, tell=tell,
@@ -147,7 +147,7 @@ def _now(contents: Contents, arguments: argparse.Namespace) -> int:
 
 def _order(seen: Callable[[Path], str] | None, arguments: argparse.Namespace) -> BackupOrder:
     """Return options for another process; ``seen`` maps paths to that process's view."""
-    from vgd_kernel.features.backup.sealing import check_passphrase, read_passphrase
+    from vgd_kernel.features.backup.encryption import check_passphrase, read_passphrase
 
     if arguments.passphrase or arguments.state:
         raise FlowError(
@@ -190,7 +190,7 @@ def _plan(hub: HubNote, arguments: argparse.Namespace) -> int:
         )
     due = None if plan is None else plan.due()
     write_plan(hub.spaces, plan)
-    return _say_when(due, "The service backs up the hub", arguments)
+    return _print_schedule(due, "The service backs up the hub", arguments)
 
 
 def _by_job(folder: Path, arguments: argparse.Namespace) -> int:
@@ -211,13 +211,13 @@ def _by_job(folder: Path, arguments: argparse.Namespace) -> int:
         if arguments.schedule == OFF:
             if (job := _job_of(client)) is not None:
                 client.remove_job(job["id"])
-            return _say_when(None, "", arguments)
+            return _print_schedule(None, "", arguments)
         order = _order(None if arguments.space else seen, arguments)
         if arguments.schedule is None:
             return _run_job(client, order, arguments)
         trigger = with_zone({"kind": "cron", "cron": arguments.schedule})
         job = _put_job(client, order, trigger=trigger, paused=False)
-        return _say_when(job["next_run"], f"The job {job['name']!r} runs", arguments)
+        return _print_schedule(job["next_run"], f"The job {job['name']!r} runs", arguments)
 
 
 def _job_of(client: Client) -> dict[str, Any] | None:
@@ -281,7 +281,7 @@ def _run_job(client: Client, order: BackupOrder, arguments: argparse.Namespace) 
     return 1 if summary["warnings"] else 0
 
 
-def _say_when(due: float | None, subject: str, arguments: argparse.Namespace) -> int:
+def _print_schedule(due: float | None, subject: str, arguments: argparse.Namespace) -> int:
     if arguments.json:
         print(json.dumps({"schedule": arguments.schedule, "next": due}))
     elif due is None:

@@ -17,7 +17,7 @@ from vgd_kernel.settings import Settings, whole_environment
 if TYPE_CHECKING:
     from vgd_kernel.features.backup.contents import Places
     from vgd_kernel.features.backup.manifest import Manifest, Summary
-    from vgd_kernel.features.backup.reading import Archive
+    from vgd_kernel.features.backup.reader import Archive
     from vgd_kernel.features.backup.targets import Target
     from vgd_kernel.features.hub.spaces.home import Account
 
@@ -84,8 +84,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Restore or check the archive."""
-    from vgd_kernel.features.backup.reading import check_archive, open_archive
-    from vgd_kernel.features.backup.sealing import read_passphrase
+    from vgd_kernel.features.backup.encryption import read_passphrase
+    from vgd_kernel.features.backup.reader import check_archive, open_archive
 
     if (arguments.folder is None) != arguments.check:
         raise FlowError("Specify either a FOLDER to restore to or --check.")
@@ -100,7 +100,7 @@ def run(arguments: argparse.Namespace) -> int:
         return read_passphrase(file) if file else archives.typed_passphrase()
 
     with (
-        archives.working("check" if arguments.check else "restore", arguments) as tell,
+        archives.show_progress("check" if arguments.check else "restore", arguments) as tell,
         open_archive(arguments.archive, passphrase, tell) as archive,
     ):
         summary = check_archive(archive) if arguments.check else _restore(archive, arguments)
@@ -124,14 +124,14 @@ def _move(text: str) -> tuple[Path, Path]:
     return Path(before), Path(after).expanduser().resolve()
 
 
-def _put_back(
+def _restore_targets(
     archive: Archive,
     targets: list[Target],
     arguments: argparse.Namespace,
     owner: Account | None = None,
 ) -> Summary:
     """Report the effect on deployments (as warnings with ``--json``), and restore."""
-    from vgd_kernel.features.backup.restoring import restore
+    from vgd_kernel.features.backup.restore import restore
 
     notes: list[str] = []
     summary = restore(
@@ -158,7 +158,7 @@ def _restore(archive: Archive, arguments: argparse.Namespace) -> Summary:
             Path(p.path): places.account for p in manifest.parts if p.name == "account"
         } | moves
     targets = targets_of(manifest, places, moves=moves, same_paths=arguments.same_paths)
-    summary = _put_back(archive, targets, arguments)
+    summary = _restore_targets(archive, targets, arguments)
     if arguments.dry_run:
         return summary
     if manifest.kind == "hub":
@@ -232,7 +232,7 @@ def _as_space(archive: Archive, folder: Path, arguments: argparse.Namespace) -> 
             f"{archive.path} contains a whole hub, but --space requires a backup of a space or "
             "folder. Restore the hub to another folder, back up the space there, and restore that."
         )
-    hub = archives.needed_hub(folder)
+    hub = archives.require_hub(folder)
     home = home_of(arguments.space, hub.settings(), hub.spaces)
     if not home.state and home.account is not None:
         places = places_in_home(home.account)
@@ -240,7 +240,7 @@ def _as_space(archive: Archive, folder: Path, arguments: argparse.Namespace) -> 
         places = Places(home.root, Path(home.state), Path(home.state))
     moves = dict(arguments.move)
     targets = targets_of(archive.manifest, places, moves=moves, same_paths=arguments.same_paths)
-    summary = _put_back(archive, targets, arguments, home.account)
+    summary = _restore_targets(archive, targets, arguments, home.account)
     if arguments.dry_run:
         return summary
     for name in (KNOWN, RUNNING):  # so that its jobs start with the hub

@@ -6,7 +6,7 @@ import asyncio
 from typing import Any
 
 from vgd_kernel.features.audit.differences import Facts, Hidden
-from vgd_kernel.features.audit.extension import MOST_NAME, StoredWatch
+from vgd_kernel.features.audit.extension import MAX_NAME_LENGTH, StoredWatch
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 
 
@@ -23,7 +23,7 @@ class SecretWatch(StoredWatch):
         change = await super().change(after)
         table = (await self.handler.platform()).store[DeploymentTable]
         name = await asyncio.to_thread(_name_of_node, table, self.key)
-        return change | {"name": name[:MOST_NAME]}
+        return change | {"name": name[:MAX_NAME_LENGTH]}
 
 
 def _name_of_node(table: DeploymentTable, id: str) -> str:

@@ -72,8 +72,8 @@ def run(arguments: argparse.Namespace) -> int:
     with server() as client:
         match arguments.verb:
             case "list":
-                wanted = read_pairs(arguments.label).items()
-                devices = [each for each in client.devices() if wanted <= each["labels"].items()]
+                selector = read_pairs(arguments.label).items()
+                devices = [each for each in client.devices() if selector <= each["labels"].items()]
                 _print([d for d in devices if not (arguments.offline and d["online"])], as_json)
             case "label":
                 labels = read_pairs(arguments.labels)

@@ -112,7 +112,7 @@ def run(arguments: argparse.Namespace) -> int:
         if hub
         else "The hub is stopped."
     )
-    _tell(arguments, {"running": hub is not None, "address": hub and hub.address}, text)
+    _print_result(arguments, {"running": hub is not None, "address": hub and hub.address}, text)
     return int(arguments.verb == "status" and hub is None)
 
 
@@ -139,7 +139,7 @@ def _init(arguments: argparse.Namespace) -> int:
         f"Next:\n  cd {shlex.quote(str(folder.path))}\n  vgd hub start\n  vgd hub user add NAME "
         "--role admin"
     )
-    _tell(arguments, {"folder": str(folder.path), "accounts": accounts}, text)
+    _print_result(arguments, {"folder": str(folder.path), "accounts": accounts}, text)
     return 0
 
 
@@ -148,7 +148,7 @@ def _restart(
 ) -> None:
     from vgd_kernel.features.hub.address import bind_url
     from vgd_kernel.features.hub.process import read_configuration
-    from vgd_kernel.features.hub.renewing import rotate_tokens
+    from vgd_kernel.features.hub.rotation import rotate_tokens
 
     has_new_password = arguments.verb == "rotate" and arguments.password
     if has_new_password and settings[HubSettings].hub_accounts == "system":
@@ -170,7 +170,7 @@ def _restart(
     if has_new_password:
         folder.renew("password")
         password = folder.key("password")
-        _tell(arguments, {"password": password}, f"The shared password is now {password}")
+        _print_result(arguments, {"password": password}, f"The shared password is now {password}")
     _start(folder, settings, process, old, arguments)
 
 
@@ -182,7 +182,7 @@ def _start(
     arguments: argparse.Namespace,
 ) -> None:
     """Start the hub, wait for spaces that accept remote workers, and replace old workers."""
-    from vgd_kernel.features.hub.renewing import await_joining, renew_workers
+    from vgd_kernel.features.hub.rotation import await_joining, renew_workers
     from vgd_kernel.services.client import Client
     from vgd_kernel.settings import read_settings
 
@@ -202,11 +202,13 @@ def _start(
     for name, workers in old.items():
         with Client(f"{spaces}/{name}/", folder.key("admin-token")) as space:
             for worker in renew_workers(space, workers):
-                _tell(arguments, {"space": name, "worker": worker}, f"{name}: replaced {worker}")
+                _print_result(
+                    arguments, {"space": name, "worker": worker}, f"{name}: replaced {worker}"
+                )
 
 
 def _workers_by_space(settings: Settings) -> dict[str, list[psutil.Process]]:
-    from vgd_kernel.features.hub.renewing import workers_in
+    from vgd_kernel.features.hub.rotation import workers_in
     from vgd_kernel.features.hub.space_lists import RUNNING, read_names
     from vgd_kernel.features.hub.spaces import home_of
     from vgd_kernel.features.hub.spaces.folder import spaces_folder
@@ -243,6 +245,6 @@ def _run_as_space(name: str, words: list[str], settings: Settings) -> int:
         raise PlatformError(f"Cannot run {words[0]} as {name}: {error.strerror}.") from None
 
 
-def _tell(arguments: argparse.Namespace, data: dict[str, Any], text: str) -> None:
+def _print_result(arguments: argparse.Namespace, data: dict[str, Any], text: str) -> None:
     for line in [json.dumps(data)] if arguments.json else text.splitlines():
         say(line)

@@ -30,11 +30,11 @@ _NAME = re.compile(r"(?!vgd(-|$))(?!.*\.(json|jsonl|lock)$)\w[\w.+@-]{0,127}")
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    deeds = parser.add_subparsers(dest="deed", required=True, metavar="VERB")
-    deeds.add_parser("list", help="list users with their roles and groups")
-    add = deeds.add_parser("add", help="add a user; as root, also create their system account")
-    change = deeds.add_parser("set", help="replace a user's roles or groups")
-    remove = deeds.add_parser("rm", help="delete a user; their space is stopped and locked")
+    verbs = parser.add_subparsers(dest="deed", required=True, metavar="VERB")
+    verbs.add_parser("list", help="list users with their roles and groups")
+    add = verbs.add_parser("add", help="add a user; as root, also create their system account")
+    change = verbs.add_parser("set", help="replace a user's roles or groups")
+    remove = verbs.add_parser("rm", help="delete a user; their space is stopped and locked")
     for each in (add, change, remove):
         each.add_argument("name", metavar="NAME", help="login name")
     for each in (add, change):
@@ -46,7 +46,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
             "--group", action="append", metavar="GROUP",
             help=f"group whose space they share; can be repeated; {NONE} for no group",
         )  # fmt: skip
-    take_json(deeds.choices.values())
+    take_json(verbs.choices.values())
 
 
 def run(
@@ -89,7 +89,7 @@ def _change(
     address: str,
 ) -> dict[str, str]:
     """Add, change or remove a user, and return a message for the administrator."""
-    from vgd_kernel.features.hub.accounts import give_account
+    from vgd_kernel.features.hub.accounts import ensure_account
     from vgd_kernel.features.hub.process import wait_for
     from vgd_kernel.features.hub.space_lists import KNOWN, read_names
     from vgd_kernel.features.hub.spaces.folder import spaces_folder
@@ -131,7 +131,7 @@ def _change(
             f"The space of a previous {name!r} is locked. Run `vgd space unlock {name}` to give "
             f"it to the new one, or `vgd space rm {name}` to delete it."
         )
-    password = give_account(name) if has_accounts else folder.key("password")
+    password = ensure_account(name) if has_accounts else folder.key("password")
     api.assign(api.add(name), roles, groups)
     how = f"the password {password}" if password else "their system password"
     text = f"{name} can log in at {address} with {how}"

@@ -24,8 +24,8 @@ PERMISSION = {
     "received": "spaces:read",
 }
 
-_GIVEN = ("kind", "title", "to", "may", "by")
-_RECEIVED = ("kind", "title", "space", "may", "by")
+_SHARED_COLUMNS = ("kind", "title", "to", "may", "by")
+_RECEIVED_COLUMNS = ("kind", "title", "space", "may", "by")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -72,7 +72,9 @@ def run(arguments: argparse.Namespace) -> int:
             case _:
                 shares = client.shared_with_me()
     print_rows(
-        shares, _RECEIVED if arguments.verb == "received" else _GIVEN, as_json=arguments.json
+        shares,
+        _RECEIVED_COLUMNS if arguments.verb == "received" else _SHARED_COLUMNS,
+        as_json=arguments.json,
     )
     return 0
 

@@ -33,7 +33,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Print the usage table, followed by the actions that limits caused."""
     from vgd_kernel.features.hub.usage import views
-    from vgd_kernel.features.hub.usage.of_hub import HubUsage
+    from vgd_kernel.features.hub.usage.hub_usage import HubUsage
 
     span = bounds(time.time(), during=arguments.during or "30 days")
     if arguments.figure and arguments.figure.suffix.lower() not in (".html", ".htm"):

@@ -18,7 +18,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system import posix
 from vgd_kernel.system.host import is_root
 
-FIRST_PERSON = 1000
+MIN_USER_UID = 1000
 """The lowest UID of regular users. A hub user is never mapped to a lower, system UID."""
 
 _NAME = re.compile(r"(?!.*\.(json|jsonl|lock)$)@?\w[\w .:+@-]*")
@@ -73,7 +73,7 @@ def home_of(name: str, settings: SpaceSettings, folder: Path) -> SpaceHome:
     account = None
     if is_root():
         own = find_account(name)
-        if own is not None and own.user >= FIRST_PERSON and own.home.is_dir():
+        if own is not None and own.user >= MIN_USER_UID and own.home.is_dir():
             return SpaceHome(own.home, "", own)
         account = find_account(settings.spaces_account)
         if account is None:
@@ -84,11 +84,11 @@ def home_of(name: str, settings: SpaceSettings, folder: Path) -> SpaceHome:
     place = folder / name
     files = settings.spaces_files.format(name=name)
     root = Path(files) if files else place / "files"
-    for made in (place, place / "state", root):
-        if not made.exists():
-            made.mkdir(parents=True, mode=0o700)
+    for directory in (place, place / "state", root):
+        if not directory.exists():
+            directory.mkdir(parents=True, mode=0o700)
             if account is not None:
-                shutil.chown(made, account.user, account.group)
+                shutil.chown(directory, account.user, account.group)
     if account is not None:  # shared by many, and often without a home
         account = replace(account, home=place)
     return SpaceHome(root, str(place / "state"), account)
@@ -97,7 +97,7 @@ def home_of(name: str, settings: SpaceSettings, folder: Path) -> SpaceHome:
 def find_account(name: str) -> Account | None:
     """Return an account of this machine, None when there is none of that name."""
     try:
-        found = posix.getpwnam(name)
+        entry = posix.getpwnam(name)
     except (KeyError, AttributeError):  # Windows has no such accounts
         return None
-    return Account(name, found.pw_uid, found.pw_gid, Path(found.pw_dir))
+    return Account(name, entry.pw_uid, entry.pw_gid, Path(entry.pw_dir))

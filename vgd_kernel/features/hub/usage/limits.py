@@ -23,8 +23,8 @@ FILE = "limits.json"
 
 ALL = "*"
 
-MOST_NAMES = 5000
-MOST_NAME = 200
+MAX_NAMES = 5000
+MAX_NAME_LENGTH = 200
 
 _EXPECTED = {
     "workers": "an integer from 1 to 1000",
@@ -83,7 +83,7 @@ def amount_text(resource: str, amount: float) -> str:
     return size_text(amount) if resource in ("memory", "disk") else f"{round(amount, 2):g}"
 
 
-def in_force(own: Table, of_hub: Table, space: str, flow: str | None = None) -> Limits:
+def effective_limits(own: Table, of_hub: Table, space: str, flow: str | None = None) -> Limits:
     """Return the limits of a flow, or without one those of the whole space."""
     names = [ALL, space]
     if flow is not None:
@@ -122,16 +122,16 @@ class LimitFile:
         Raises:
             LimitError: The name or a value cannot be used.
         """
-        if not all(name.split("/", 1)) or len(name) > MOST_NAME or not name.isprintable():
+        if not all(name.split("/", 1)) or len(name) > MAX_NAME_LENGTH or not name.isprintable():
             raise LimitError(
-                f"Invalid name {name[:80]!r}. Use up to {MOST_NAME} characters, such as pump, "
+                f"Invalid name {name[:80]!r}. Use up to {MAX_NAME_LENGTH} characters, such as pump, "
                 "ada, @plant, ada/pump or '*'."
             )
         with self._changing() as table:
             before = table.pop(name, Limits())
             after = _checked({**before.to_json(), **fields})
-            if len(table) >= MOST_NAMES:
-                raise LimitError(f"Limits can be set for at most {MOST_NAMES} names. Remove some.")
+            if len(table) >= MAX_NAMES:
+                raise LimitError(f"Limits can be set for at most {MAX_NAMES} names. Remove some.")
             if after.to_json():
                 table[name] = after
         return before, after

@@ -11,7 +11,7 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 
 
 @dataclass(frozen=True, slots=True)
-class Family:
+class ProcessTree:
     """A process and its descendants.
 
     Attributes:
@@ -24,7 +24,7 @@ class Family:
     memory_bytes: int
 
 
-def families(pids: Collection[int]) -> dict[int, Family]:
+def process_trees(pids: Collection[int]) -> dict[int, ProcessTree]:
     """Return the process tree of each PID that exists."""
     if not pids:
         return {}
@@ -41,7 +41,7 @@ def families(pids: Collection[int]) -> dict[int, Family]:
             members += children.pop(member.pid, ())
             with contextlib.suppress(psutil.Error):
                 memory_bytes += member.memory_info().rss
-        measured[head.pid] = Family(tuple(members), cpu_seconds(members), memory_bytes)
+        measured[head.pid] = ProcessTree(tuple(members), cpu_seconds(members), memory_bytes)
     return measured
 
 

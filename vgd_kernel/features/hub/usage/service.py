@@ -19,7 +19,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.hub.usage import disk
+from vgd_kernel.features.hub.usage import meter as disk
 from vgd_kernel.features.hub.usage.ledger import Day, Ledger, day_of, days_of, new_day, report
 from vgd_kernel.features.hub.usage.limits import (
     ALL,
@@ -29,10 +29,10 @@ from vgd_kernel.features.hub.usage.limits import (
     LimitFile,
     Limits,
     Table,
-    in_force,
+    effective_limits,
 )
 from vgd_kernel.features.hub.usage.meter import Key, Meter, Reading
-from vgd_kernel.features.hub.usage.rulings import Judge, Kind, Ruling, Use
+from vgd_kernel.features.hub.usage.policy import Kind, LimitPolicy, StopDecision, Use
 from vgd_kernel.features.hub.usage.throttle import Throttle
 from vgd_kernel.features.jobs.model import Job
 from vgd_kernel.features.jobs.store.jobs import JobTable
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from vgd_kernel.features.jobs.execution import Execution
     from vgd_kernel.services.store import Store
 
-LOOK_S, IDLE_LOOK_S = 1.0, 5.0
+SAMPLE_S, IDLE_SAMPLE_S = 1.0, 5.0
 """Between two looks: while there are limits, and without."""
 
 WRITE_S = 60.0
@@ -90,8 +90,8 @@ class Usage:
         self._limit_workers = limit_workers
         self._own: Table = {}
         self._of_hub: Table = {}
-        self._trouble = ""
-        self._judge, self._throttle = Judge(), Throttle(store.folder)
+        self._last_error = ""
+        self._policy, self._throttle = LimitPolicy(), Throttle(store.folder)
         self._ledger = Ledger(store.folder / "usage.sqlite")
         self._unwritten: dict[tuple[str, Key], Day] = {}
         self._reading = Reading(0.0, Use("space", self._space))
@@ -120,7 +120,7 @@ class Usage:
 
     def limits_of(self, flow: str | None = None) -> Limits:
         """Return the limits in force for a deployment or a job, or for the whole space."""
-        return in_force(self._own, self._of_hub, self._space, flow)
+        return effective_limits(self._own, self._of_hub, self._space, flow)
 
     async def refresh(self) -> tuple[Table, Table]:
         """Read the limits again and apply them; return the server's own, and the hub's."""
@@ -179,14 +179,16 @@ class Usage:
             await asyncio.to_thread(self._throttle.hold, groups)
             self._explain_waits(reading)
             flows = list(reading.flows.values())
-            for ruling in self._judge.look(reading.space, flows, time.monotonic()):
-                await self._carry_out(ruling, reading)
+            for ruling in self._policy.look(reading.space, flows, time.monotonic()):
+                await self._stop_flow(ruling, reading)
 
     async def _run(self) -> None:
         written_s = time.monotonic()
         while True:
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(LOOK_S if self._own or self._of_hub else IDLE_LOOK_S):
+                async with asyncio.timeout(
+                    SAMPLE_S if self._own or self._of_hub else IDLE_SAMPLE_S
+                ):
                     await self._closing.wait()
             if self._ending.is_set():
                 return
@@ -210,13 +212,13 @@ class Usage:
         try:
             if self._hub_file is not None and self._hub_file.path.exists():
                 table = self._hub_file.read()
-                mine = (name for name in table if name.partition("/")[0] in (ALL, self._space))
-                self._of_hub = {name: table[name] for name in mine}
-            self._own, self._trouble = self.file.read(), ""
+                names = (name for name in table if name.partition("/")[0] in (ALL, self._space))
+                self._of_hub = {name: table[name] for name in names}
+            self._own, self._last_error = self.file.read(), ""
         except VgdError as error:
-            if str(error) != self._trouble:
+            if str(error) != self._last_error:
                 logger.warning("%s The previous limits remain in effect.", error)
-            self._trouble = str(error)
+            self._last_error = str(error)
         if not any(each.jobs_at_once for each in (*self._own.values(), *self._of_hub.values())):
             return {}
         jobs = (each.job for each in self._store[JobTable].all())
@@ -273,11 +275,11 @@ class Usage:
                 day = self._day(use.kind, use.name)
                 day["note"] = day["note"] or f"throttled by a limit: {use.complaint('cpu')}"
 
-    async def _carry_out(self, ruling: Ruling, reading: Reading) -> None:
+    async def _stop_flow(self, ruling: StopDecision, reading: Reading) -> None:
         flow = ruling.flow
         logger.warning("the %s %s was %s", flow.kind, flow.name, ruling.text)
-        for going in reading.runs[flow.kind, flow.name]:
-            await asyncio.to_thread(going.end, ruling.text)
+        for run in reading.runs[flow.kind, flow.name]:
+            await asyncio.to_thread(run.end, ruling.text)
         if flow.kind == "deployment":
             with contextlib.suppress(VgdError):  # it was removed meanwhile
                 await self._deployments.stop_for(flow.name, ruling.text)
@@ -292,7 +294,9 @@ class Usage:
         async def walk() -> None:
             began_s, state = time.monotonic(), self._store.folder
             try:
-                self._disk = await asyncio.to_thread(disk.measure, self._root, state, self._ending)
+                self._disk = await asyncio.to_thread(
+                    disk.measure_disk, self._root, state, self._ending
+                )
             except sqlite3.Error as error:
                 logger.warning("Could not measure disk usage: %s", error)
             self._walked_s = time.monotonic()

@@ -24,7 +24,7 @@ FILE = "slowed.json"
 """Lists the PIDs that may be paused, so that the next server can resume them after a crash."""
 
 TICK_S = 0.02
-LONGEST_PAUSE_S = 0.5
+MAX_PAUSE_S = 0.5
 
 SAVED_S = 1.0
 """A group may save up, or owe, what it is allowed in this time, times `_OWED`."""
@@ -50,7 +50,7 @@ class Budget:
         self.left_s = max(-_OWED * cores * SAVED_S, min(cores * SAVED_S, left_s))
         self.cpu_s, self.at_s = cpu_s, now_s
         since_s = now_s if self.paused_s is None else self.paused_s
-        is_paused = self.left_s < 0 and now_s - since_s < LONGEST_PAUSE_S
+        is_paused = self.left_s < 0 and now_s - since_s < MAX_PAUSE_S
         self.paused_s = since_s if is_paused else None
         return is_paused
 
@@ -106,7 +106,7 @@ class Throttle:
                 _signal(before - pausing, pause=False)
                 # No group can overdraw sooner, so idle groups cost almost nothing.
                 least_s = min((budget.left_s for budget in budgets.values()), default=0.0)
-                wait_s = max(TICK_S, min(LONGEST_PAUSE_S, least_s / machine))
+                wait_s = max(TICK_S, min(MAX_PAUSE_S, least_s / machine))
         finally:
             _signal(paused, pause=False)
 

@@ -16,10 +16,10 @@ if TYPE_CHECKING:
 
 Report = Mapping[str, Any]
 
-MOST_DRAWN = 9
+MAX_SERIES = 9
 """Further series are combined, because more colors would be indistinguishable."""
 
-_COLOURS = (
+_COLORS = (
     "#4e79a7", "#f28e2b", "#59a14f", "#e15759", "#76b7b2", "#edc948", "#b07aa1", "#ff9da7",
     "#9c755f", "#bab0ac",
 )  # fmt: skip
@@ -102,7 +102,7 @@ def draw(report: Report) -> go.Figure:
                 name=html.escape(name),  # Plotly reads tags
                 legendgroup=name,
                 showlegend=panel == 0,
-                marker_color=_COLOURS[-1 if name == _OTHERS else number],
+                marker_color=_COLORS[-1 if name == _OTHERS else number],
                 hovertemplate=f"%{{x|%a %d %b}}: %{{y:,.3~f}} {unit}",
             )
             figure.add_trace(bars, row=1 + panel // 2, col=1 + panel % 2)
@@ -133,7 +133,7 @@ def _series(days: list[dict[str, Any]]) -> dict[str, dict[str, Counter[str]]]:
     cpu_s: defaultdict[str, float] = defaultdict(float)
     for day in chosen:
         cpu_s[label_of(day)] += day["cpu_s"]
-    largest = sorted(cpu_s, key=lambda name: -cpu_s[name])[:MOST_DRAWN]
+    largest = sorted(cpu_s, key=lambda name: -cpu_s[name])[:MAX_SERIES]
     series: dict[str, dict[str, Counter[str]]] = {name: {} for name in largest}
     for day in chosen:
         of_name = series.setdefault(label_of(day) if label_of(day) in largest else _OTHERS, {})

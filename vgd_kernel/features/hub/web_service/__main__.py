@@ -18,14 +18,14 @@ from vgd_server.forwarding import Forwarder
 from vgd_kernel.features.hub.settings import HubSettings
 from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.features.hub.spaces.folder import spaces_folder
-from vgd_kernel.features.hub.web_service.chores import Chores
+from vgd_kernel.features.hub.web_service.admin_routes import hub_routes
 from vgd_kernel.features.hub.web_service.gateway import routes
 from vgd_kernel.features.hub.web_service.owners import Owners
+from vgd_kernel.features.hub.web_service.periodic_tasks import PeriodicTasks
 from vgd_kernel.features.hub.web_service.relay import MailHandler, Relay, VaultHandler
 from vgd_kernel.features.hub.web_service.relay_broker import BrokerHandler
 from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
-from vgd_kernel.features.hub.web_service.sharing import Sharing
-from vgd_kernel.features.hub.web_service.whole_hub import hub_routes
+from vgd_kernel.features.hub.web_service.sharing import ShareManager
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.heavy.gateway import MARK as GATEWAY
 from vgd_kernel.settings import process_environment, read_settings, whole_environment
@@ -56,7 +56,7 @@ async def serve() -> None:
     folder = spaces_folder(settings)
     folder.mkdir(parents=True, exist_ok=True, mode=0o711)  # spaces in it belong to others
     owners = Owners(hub, by_gateway=settings.cluster.tasks.startswith(GATEWAY))
-    chores = Chores(folder, settings[SpaceSettings])
+    chores = PeriodicTasks(folder, settings[SpaceSettings])
     variables = {**process_environment(), **settings.sandbox.for_spaces(), **chores.variables()}
     variables |= {name: hub[name] for name in ("VGD_ALERT_TO",) if name in hub}  # spaces alert
     address, key = origin_of(url.hostname, url.port), hub["JUPYTERHUB_API_TOKEN"]
@@ -65,7 +65,7 @@ async def serve() -> None:
     # by JupyterHub's default, a token or a role that was taken away would last for five minutes
     HubOAuth.instance(cache_max_age=math.ceil(settings[HubSettings].hub_look_every_s))
     forwarder = Forwarder()
-    sharing = Sharing(folder, owners, spaces.audit)
+    sharing = ShareManager(folder, owners, spaces.audit)
     prefix = hub["JUPYTERHUB_SERVICE_PREFIX"]
     application = Application(
         [

@@ -88,8 +88,8 @@ def main() -> None:
         "--admin", action="append", default=[], metavar="NAME",
         help="user who initially has the admin role; can be repeated",
     )  # fmt: skip
-    asked = parser.parse_args()
-    values = hub_values(asked.release, asked.namespace, asked.admin, asked.base_url)
+    arguments = parser.parse_args()
+    values = hub_values(arguments.release, arguments.namespace, arguments.admin, arguments.base_url)
     sys.stdout.write(json.dumps(values, indent=2) + "\n")
 
 

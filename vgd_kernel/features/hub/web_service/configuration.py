@@ -72,15 +72,15 @@ def configure(
     if int(version("jupyterhub").partition(".")[0]) >= 6:  # earlier ones have no such option
         service["timeout"] = SERVICE_START_S
     c.JupyterHub.services = [*set_before(c.JupyterHub.services), service]
-    given = []
+    role_entries = []
     for name, who in roles.items():
         computes = [GATEWAY_ACCESS] if gateway and RUNS & granted([name]) else []
         allowed = [ACCESS, HUB_SCOPE + name, *computes]
-        given.append({"name": f"vgd-{name.replace(':', '-')}", "scopes": allowed, **who})
+        role_entries.append({"name": f"vgd-{name.replace(':', '-')}", "scopes": allowed, **who})
     needed = [*SCOPES, TOKEN_SCOPE] if gateway else SCOPES
     own = {"name": "vgd-service", "scopes": list(needed), "services": ["vgd"]}
-    c.JupyterHub.load_roles = [*set_before(c.JupyterHub.load_roles), *given, own]
-    service["environment"]["VGD_HUB_ROLES"] = json.dumps(_ours_of(c.JupyterHub.load_roles))
+    c.JupyterHub.load_roles = [*set_before(c.JupyterHub.load_roles), *role_entries, own]
+    service["environment"]["VGD_HUB_ROLES"] = json.dumps(_vgd_roles(c.JupyterHub.load_roles))
     # by these a user's server may ask the service, and the gateway, for them
     passed = ["access:servers!server", ACCESS, *scopes, *([GATEWAY_ACCESS] if gateway else [])]
     c.Spawner.oauth_client_allowed_scopes = _joined(c.Spawner.oauth_client_allowed_scopes, passed)
@@ -92,7 +92,7 @@ def configure(
     c.Spawner.environment = {**set_before(c.Spawner.environment, dict), **variables}
 
 
-def _ours_of(roles: Sequence[Mapping[str, Any]]) -> dict[str, list[str]]:
+def _vgd_roles(roles: Sequence[Mapping[str, Any]]) -> dict[str, list[str]]:
     """Return the VisualGridDev roles and permissions that each hub role grants."""
     return {
         role["name"]: [s.removeprefix(HUB_SCOPE) for s in scopes if s.startswith(HUB_SCOPE)]

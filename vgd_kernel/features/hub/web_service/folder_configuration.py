@@ -19,7 +19,7 @@ from vgd_kernel.features.hub.web_service.configuration import ACCESS, configure,
 from vgd_kernel.settings import read_settings, whole_environment
 from vgd_kernel.system.host import is_root
 
-KEEPS_PEOPLE = ("admin:users", "admin:groups", "admin:servers", "list:users", "list:groups")
+ADMIN_SCOPES = ("admin:users", "admin:groups", "admin:servers", "list:users", "list:groups")
 """The scopes of the hub's admin page. They give no access to users' servers."""
 
 START_S = 120
@@ -94,9 +94,9 @@ def configure_folder(
     service |= {"api_token": folder.key("service-token"), "cwd": str(folder.path)}
     service["timeout"] = START_S
     c.JupyterHub.services.append({"name": ADMIN_SERVICE, "api_token": folder.key("admin-token")})
-    command = [*KEEPS_PEOPLE, "shutdown", "proxy", ACCESS, f"{HUB_SCOPE}admin"]
+    command = [*ADMIN_SCOPES, "shutdown", "proxy", ACCESS, f"{HUB_SCOPE}admin"]
     c.JupyterHub.load_roles += [
-        {"name": "vgd-admin-page", "scopes": ["admin-ui", *KEEPS_PEOPLE], **roles["admin"]},
+        {"name": "vgd-admin-page", "scopes": ["admin-ui", *ADMIN_SCOPES], **roles["admin"]},
         {"name": ADMIN_SERVICE, "scopes": command, "services": [ADMIN_SERVICE]},
     ]
 

@@ -20,14 +20,14 @@ from vgd_server.routes import templates
 from vgd_kernel.features.audit.extension import change_in
 from vgd_kernel.features.hub import guests
 from vgd_kernel.features.hub.sharing import Grants
-from vgd_kernel.features.hub.web_service.asking import FromHub, User
+from vgd_kernel.features.hub.web_service.auth import HubHandler, User
 from vgd_kernel.features.hub.web_service.page import page_of
 from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
 from vgd_kernel.features.hub.web_service.share_routes import (
-    BelongingHandler,
+    MembershipsHandler,
     ShareHandler,
     SharesHandler,
-    belonging,
+    memberships,
 )
 from vgd_kernel.features.jobs.routes.report_page import POLICY, no_report_page
 from vgd_kernel.model.errors import VgdError
@@ -39,20 +39,20 @@ WITHDRAWN = 4403
 """Code with which a WebSocket is closed when the rights of its user change."""
 
 
-class SpacesHandler(FromHub):
+class SpacesHandler(HubHandler):
     """``/``: the user's spaces and received shares, as a page or JSON."""
 
     async def get(self) -> None:
         if user := await self.page_user():
-            facts = belonging(self, user)
+            facts = memberships(self, user)
             is_page = "text/html" in self.request.headers.get("Accept", "")
             self.finish(page_of(facts, self.hub_auth.hub_prefix) if is_page else facts)
 
 
-class _Entering(FromHub):
+class _ProxyHandler(HubHandler):
     """Base handler for requests that are forwarded to a space, for a member or a guest."""
 
-    def whole_of(self, space: str, user: User) -> frozenset[str]:
+    def space_permissions(self, space: str, user: User) -> frozenset[str]:
         """Return this request's space-wide permissions."""
         permissions = self.person_in(space, user).permissions
         return frozenset(permissions if self.has_token else read_only(permissions))
@@ -60,7 +60,7 @@ class _Entering(FromHub):
     async def enter(self, space: str, user: User, path: str) -> Person:
         """Return the identity to forward an API request with, or reject the request."""
         member = self.person_in(space, user)
-        whole = self.whole_of(space, user)
+        whole = self.space_permissions(space, user)
         grants = self.grants_in(space, user)
         if not whole and not grants:
             raise web.HTTPError(
@@ -85,10 +85,10 @@ class _Entering(FromHub):
             return permissions
         if GUEST_ROUTES.is_form(method, path):
             in_query = self.get_query_argument("target", "")
-            asked = in_query if method == "GET" else self._fields().get("target")
+            job_target = in_query if method == "GET" else self._fields().get("target")
             jobs = (await self.look_up(space, "jobs") or {}).get("jobs", ())
-            is_theirs = any(job["id"] in edited and job["target"] == asked for job in jobs)
-            return frozenset({"jobs:read"} if is_theirs else ())
+            is_editable = any(job["id"] in edited and job["target"] == job_target for job in jobs)
+            return frozenset({"jobs:read"} if is_editable else ())
         if method == "PATCH" and "jobs:change" in permissions:
             job = await self.look_up(space, path)
             if job and (field := guests.overreach(job, self._fields())):
@@ -106,7 +106,7 @@ class _Entering(FromHub):
             return {}  # the space refuses it, too
         return fields if isinstance(fields, dict) else {}
 
-    async def hand_on(
+    async def forward(
         self,
         person: Person,
         path: str = "",
@@ -117,15 +117,17 @@ class _Entering(FromHub):
         forwarder: Forwarder = self.settings["vgd_forwarder"]
         place = await self.place_of(person.space)
         url = target(place, f"/{API}{path}") if path else None
-        await forwarder.forward(self, place, _as(person, place), url=url, on_success=on_success)
+        await forwarder.forward(
+            self, place, _identity_headers(person, place), url=url, on_success=on_success
+        )
 
 
-def _as(person: Person, place: ServerPlace) -> dict[str, str]:
+def _identity_headers(person: Person, place: ServerPlace) -> dict[str, str]:
     """Return the headers that identify the user to a space."""
     return {"Authorization": f"token {place.token}", HEADER: person.header()}
 
 
-class ReportHandler(_Entering):
+class ReportHandler(_ProxyHandler):
     """``/reports/{space}/{job}``: the address of a report, behind the hub's log-in."""
 
     def set_default_headers(self) -> None:
@@ -143,14 +145,14 @@ class ReportHandler(_Entering):
                     "This report is not shared with you (%s). Ask the person who sent you the link."
                 )
                 raise web.HTTPError(404, text, user["name"]) from None
-            await self.hand_on(person, f"{path}?{self.request.query}")
+            await self.forward(person, f"{path}?{self.request.query}")
 
     def write_error(self, status_code: int, **kwargs: Any) -> None:
         """Write an error as a page."""
         self.finish(no_report_page(self.error_text(kwargs)))
 
 
-class SpaceHandler(_Entering, websocket.WebSocketHandler):
+class SpaceHandler(_ProxyHandler, websocket.WebSocketHandler):
     """``/spaces/{name}/vgd/api/...``: proxies HTTP and WebSockets to a space."""
 
     _space = ""
@@ -166,18 +168,18 @@ class SpaceHandler(_Entering, websocket.WebSocketHandler):
     async def get(self, name: str) -> None:
         """Forward a request, or open a WebSocket."""
         if self.request.headers.get("Upgrade", "").lower() != "websocket":
-            await self._hand_on(name)
+            await self._proxy(name)
             return
         forwarder: Forwarder = self.settings["vgd_forwarder"]
         person = await self._enter(name)
         place = await self.place_of(name)
         try:
-            self._source = await forwarder.connect(self, place, _as(person, place))
+            self._source = await forwarder.connect(self, place, _identity_headers(person, place))
         except VgdError as error:
             raise web.HTTPError(404, "%s", error) from None
         await super().get(name)
 
-    async def _hand_on(self, name: str) -> None:
+    async def _proxy(self, name: str) -> None:
         person, path = await self._enter(name), self._path
         if person.is_guest and path in guests.LISTS:
             assert self._user is not None
@@ -186,7 +188,7 @@ class SpaceHandler(_Entering, websocket.WebSocketHandler):
             return
         if not path.startswith("dashboard/"):  # no other answer needs the origin of the hub
             self.set_header("Content-Security-Policy", POLICY)
-        await self.hand_on(person, on_success=partial(self._update_shares, person))
+        await self.forward(person, on_success=partial(self._update_shares, person))
 
     async def _update_shares(self, person: Person, response: bytes) -> None:
         """Let shares follow what the space has deleted or moved."""
@@ -233,7 +235,7 @@ class SpaceHandler(_Entering, websocket.WebSocketHandler):
             shared = GUEST_ROUTES.permissions_for(
                 self.grants_in(self._space, user), "GET", self._path
             )
-            if self.whole_of(self._space, user) | shared == set(self._person.permissions):
+            if self.space_permissions(self._space, user) | shared == set(self._person.permissions):
                 self._user = user
                 return
         self.on_close()
@@ -279,7 +281,7 @@ def routes(prefix: str) -> list[tuple[str, type[web.RequestHandler]]]:
     return [
         (prefix, SpacesHandler),
         (prefix + "reports/([^/]+)/([^/]+)", ReportHandler),
-        (api + "spaces", BelongingHandler),
+        (api + "spaces", MembershipsHandler),
         (api + "shares", SharesHandler),
         (api + "shares/([^/]+)", ShareHandler),
         (api + ".+", SpaceHandler),

@@ -26,14 +26,14 @@ from vgd_kernel.services.server_discovery import ServerPlace
 
 ANSWER_S = 30.0
 
-_trust = cache(httpx.create_ssl_context)
+_ssl_context = cache(httpx.create_ssl_context)
 """A client would read the certificates anew, which costs more than all its requests."""
 
 logger = logging.getLogger("vgd_server.hub.lost_roles")  # logging configurations name it
 
 
 @dataclass(frozen=True, slots=True)
-class Work:
+class WorkOwners:
     """The owners of a space's jobs and deployments.
 
     Attributes:
@@ -52,7 +52,7 @@ class Work:
 
 
 @dataclass(frozen=True, slots=True)
-class Ruling:
+class RoleDecision:
     """The actions to take in a space.
 
     Attributes:
@@ -64,7 +64,7 @@ class Ruling:
     to_stop: Mapping[str, str]
 
 
-def rule(space: str, work: Work, users: Mapping[str, HubUser]) -> Ruling:
+def rule(space: str, work: WorkOwners, users: Mapping[str, HubUser]) -> RoleDecision:
     """Decide from the hub's current users; a deleted user is listed with no permissions."""
 
     def person(name: str) -> str:
@@ -83,13 +83,13 @@ def rule(space: str, work: Work, users: Mapping[str, HubUser]) -> Ruling:
         if last is not None and not may(last, "deployments:run", is_maker=last == deployers[0]):
             to_stop[name] = person(last)
     owners = [owner for owner in work.job_owners if person(owner) in users]
-    return Ruling({owner: may(owner, "jobs:run") for owner in owners}, to_stop)
+    return RoleDecision({owner: may(owner, "jobs:run") for owner in owners}, to_stop)
 
 
-def work_of(place: ServerPlace, *, with_deployments: bool) -> Work:
+def work_of(place: ServerPlace, *, with_deployments: bool) -> WorkOwners:
     """Query a space's owners; the result is empty if the space does not respond."""
     try:
-        transport = httpx.HTTPTransport(verify=_trust())
+        transport = httpx.HTTPTransport(verify=_ssl_context())
         with Client(place.url, place.token, transport=transport) as client:
             deployers = {
                 each["name"]: (
@@ -100,12 +100,12 @@ def work_of(place: ServerPlace, *, with_deployments: bool) -> Work:
                 if each["desired"] == "running"
             }
             owners = frozenset(str(job["owner"]) for job in client.jobs())
-            return Work(str(client.me()["username"]), owners, deployers)
+            return WorkOwners(str(client.me()["username"]), owners, deployers)
     except VgdError:
-        return Work("", frozenset(), {})
+        return WorkOwners("", frozenset(), {})
 
 
-def enforce(place: ServerPlace, space: str, ruling: Ruling) -> list[str]:
+def enforce(place: ServerPlace, space: str, ruling: RoleDecision) -> list[str]:
     """Apply a decision to a space, and return the deployments that were stopped.
 
     A space caches each user's permissions from their last request, so this sends a request on each
@@ -117,7 +117,7 @@ def enforce(place: ServerPlace, space: str, ruling: Ruling) -> list[str]:
         headers = {"Authorization": f"token {place.token}", HEADER: person.header()}
         url = f"{place.url}vgd/api/{path}"
         answer = httpx.request(
-            method, url, headers=headers, timeout=ANSWER_S, verify=_trust(), trust_env=False
+            method, url, headers=headers, timeout=ANSWER_S, verify=_ssl_context(), trust_env=False
         )
         answer.raise_for_status()
 

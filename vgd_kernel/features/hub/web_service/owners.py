@@ -77,9 +77,11 @@ class Owners:
         users = [name for name in spaces if not name.startswith(GROUP)]
         try:
             async with self._session() as session:
-                gone = await _gone(session, "users", users, SCOPES[0])
+                gone = await _missing_names(session, "users", users, SCOPES[0])
                 names = [name.removeprefix(GROUP) for name in groups]
-                return gone + [GROUP + n for n in await _gone(session, "groups", names, SCOPES[1])]
+                return gone + [
+                    GROUP + n for n in await _missing_names(session, "groups", names, SCOPES[1])
+                ]
         except (aiohttp.ClientError, TimeoutError, ValueError) as error:
             logger.warning("Cannot list the hub's users: %s", error)
             return []
@@ -101,13 +103,16 @@ class Owners:
             of_groups = {group["name"]: group["roles"] for group in groups}
             known = {}
             for user in users:
-                theirs = [*user["roles"], *(r for name in user["groups"] for r in of_groups[name])]
-                ours = [
-                    *(role for name in theirs for role in hub_roles.get(name, ())),
+                role_names = [
+                    *user["roles"],
+                    *(r for name in user["groups"] for r in of_groups[name]),
+                ]
+                vgd_roles = [
+                    *(role for name in role_names for role in hub_roles.get(name, ())),
                     *(role for name in user["groups"] for role in rights.groups.get(name, ())),
                     *rights.roles.get(user["name"], ()),
                 ]
-                known[user["name"]] = HubUser(granted(ours), frozenset(user["groups"]))
+                known[user["name"]] = HubUser(granted(vgd_roles), frozenset(user["groups"]))
         except (aiohttp.ClientError, TimeoutError, ValueError, KeyError) as error:
             logger.warning("Cannot list the hub's roles: %r", error)
             return {}
@@ -154,11 +159,11 @@ class Owners:
     async def _make_token(self, space: str) -> str:
         """Create a token for a space's owner, and revoke the previous one."""
         tokens = f"users/{quote(space, safe='')}/tokens"
-        wanted = {"note": NOTE, "scopes": [GATEWAY_ACCESS]}
+        request = {"note": NOTE, "scopes": [GATEWAY_ACCESS]}
         try:
             async with self._session() as session:
                 before = (await _answer(session, "GET", tokens))["api_tokens"]
-                made = await _answer(session, "POST", tokens, json=wanted)
+                created = await _answer(session, "POST", tokens, json=request)
                 for token in before:
                     if token["note"] == NOTE:
                         await _answer(session, "DELETE", f"{tokens}/{token['id']}")
@@ -170,11 +175,11 @@ class Owners:
             )
             return ""
         self._due_s[space] = math.inf
-        if made.get("expires_at"):
+        if created.get("expires_at"):
             now_s = time.time()
-            ends_s = datetime.fromisoformat(made["expires_at"]).timestamp()
+            ends_s = datetime.fromisoformat(created["expires_at"]).timestamp()
             self._due_s[space] = now_s + (ends_s - now_s) / 2
-        return str(made["token"])
+        return str(created["token"])
 
     def close(self) -> None:
         """Forget the tokens."""
@@ -186,7 +191,7 @@ class Owners:
         return aiohttp.ClientSession(self._url, headers=self._headers, timeout=limit)
 
 
-async def _gone(
+async def _missing_names(
     session: aiohttp.ClientSession, kind: str, names: Collection[str], scope: str
 ) -> list[str]:
     """Return the names that do not exist in the hub.
@@ -218,7 +223,7 @@ async def _pages(session: aiohttp.ClientSession, kind: str) -> list[dict[str, An
 async def _answer(session: aiohttp.ClientSession, method: str, path: str, **request: Any) -> Any:
     """Return the hub's JSON response; raise `ValueError` with the reason on an error."""
     async with session.request(method, path, **request) as answer:
-        found = {} if answer.status == 204 else await answer.json()
+        body = {} if answer.status == 204 else await answer.json()
         if not answer.ok:
-            raise ValueError(f"{answer.status} {found.get('message', '')}")
-        return found
+            raise ValueError(f"{answer.status} {body.get('message', '')}")
+        return body

@@ -75,7 +75,7 @@ def _described(username: str, name: str, permissions: Collection[str]) -> dict[s
         title, about = "Shared", "Flows for everyone."
     else:
         title, about = name.removeprefix(GROUP), "Shared by your group."
-    roles = [role for role, given in ROLES.items() if given == set(permissions)]
+    roles = [role for role, granted in ROLES.items() if granted == set(permissions)]
     return {
         "title": title,
         "about": about,

@@ -267,7 +267,7 @@ def _warn_of_readable(space: str, home: SpaceHome | None, files: list[Path]) -> 
             )  # fmt: skip
 
 
-class FromSpace(web.RequestHandler):
+class RelayHandler(web.RequestHandler):
     """Base handler for requests from a space, with its token in basic authentication."""
 
     @property
@@ -308,7 +308,7 @@ class FromSpace(web.RequestHandler):
         self.finish({"message": message})
 
 
-class MailHandler(FromSpace):
+class MailHandler(RelayHandler):
     """``/relay/SPACE/mail``: the sender is the administrator's, and a header names the space."""
 
     async def post(self, space: str) -> None:
@@ -330,7 +330,7 @@ class _VaultBody(BaseModel):
     path: str = Field(max_length=1000)
 
 
-class VaultHandler(FromSpace):
+class VaultHandler(RelayHandler):
     """``/relay/SPACE/vault``."""
 
     async def post(self, space: str) -> None:

@@ -13,7 +13,7 @@ import logging
 
 from tornado import web, websocket
 
-from vgd_kernel.features.hub.web_service.relay import FromSpace
+from vgd_kernel.features.hub.web_service.relay import RelayHandler
 from vgd_kernel.features.jobs.topics import broker_options
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.network.mqtt_packets import PacketReader, connect_packet, frame
@@ -34,7 +34,7 @@ _PASSED = frozenset({4, 5, 7, 8, 10, 12, 14})
 logger = logging.getLogger("vgd_server.hub.relay_broker")  # logging configurations name it
 
 
-class BrokerHandler(FromSpace, websocket.WebSocketHandler):
+class BrokerHandler(RelayHandler, websocket.WebSocketHandler):
     """One connection of a space to the broker."""
 
     _writer: asyncio.StreamWriter | None = None

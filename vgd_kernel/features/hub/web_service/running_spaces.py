@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from vgd_kernel.features.audit.log import AuditLog
+from vgd_kernel.features.community.settings import PaletteSettings
 from vgd_kernel.features.hub.folder import HAND_OVER
 from vgd_kernel.features.hub.settings import HubSettings
 from vgd_kernel.features.hub.space_lists import KNOWN, RUNNING, read_names, write_names
@@ -18,10 +19,10 @@ from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.features.hub.spaces.locks import SpaceLocks
 from vgd_kernel.features.hub.web_service.lost_roles import enforce, rule, work_of
 from vgd_kernel.features.hub.web_service.owners import HubUser, Owners
-from vgd_kernel.features.hub.web_service.palette import palette_variables
 from vgd_kernel.features.hub.web_service.relay import Relay
 from vgd_kernel.features.hub.web_service.space_pods import SpacePod, SpacePods
 from vgd_kernel.model.errors import PlatformError, VgdError
+from vgd_kernel.model.security.confinement import listed
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.headless import HeadlessConfig, HeadlessServer
 from vgd_kernel.services.server_discovery import ServerPlace
@@ -137,13 +138,13 @@ class RunningSpaces:
 
     async def _watch(self, before: list[str]) -> None:
         for name in before:
-            await self._keep(name)
+            await self._ensure_running(name)
             self._starting.discard(name)
         # A failure must not end the loop, or removed users would go unnoticed.
         interval_s = self._settings[HubSettings].hub_look_every_s
-        await every(interval_s, self._look, log_failure="Space maintenance failed")
+        await every(interval_s, self._maintain, log_failure="Space maintenance failed")
 
-    async def _look(self) -> None:
+    async def _maintain(self) -> None:
         """Lock removed owners' spaces, enforce revoked roles, and stop idle spaces."""
         hub = self._settings[HubSettings]
         places = self.places()
@@ -166,7 +167,7 @@ class RunningSpaces:
             if space.server is None:
                 continue
             if space.server.has_ended:
-                await self._keep(name)
+                await self._ensure_running(name)
                 continue
             ruling = rule(name, works[name], users)
             for deployment in await asyncio.to_thread(enforce, place, name, ruling):
@@ -177,7 +178,7 @@ class RunningSpaces:
                 time.monotonic() - space.used > self._settings[SpaceSettings].space_rests_after_s
             )
             if is_idle and name not in hub.listening_spaces():
-                await self._rest(space)
+                await self._stop_if_idle(space)
 
     async def _lock(self, name: str) -> None:
         """Stop and lock a removed owner's space, including its jobs and deployments."""
@@ -202,13 +203,13 @@ class RunningSpaces:
             what, 200, who="vgd", space=space, permission="spaces:change", change=change
         )
 
-    async def _keep(self, name: str) -> None:
+    async def _ensure_running(self, name: str) -> None:
         try:
             await self.place(name)
         except VgdError as error:
             logger.warning("space %s: %s", name, error)
 
-    async def _rest(self, space: _Space) -> None:
+    async def _stop_if_idle(self, space: _Space) -> None:
         """Stop a space that has nothing to do."""
         async with space.lock:
             server = space.server
@@ -232,3 +233,26 @@ def _has_work(place: ServerPlace) -> bool:
             return any(not job["paused"] for job in client.jobs()) or bool(client.deployments())
     except VgdError:
         return True
+
+
+def palette_variables(settings: Settings, variables: Mapping[str, str]) -> dict[str, str]:
+    """Return further variables for a space, whatever its owner's ``vgd.toml`` says.
+
+    Args:
+        settings: Of the service; its table ``[palette]`` applies to all spaces.
+        variables: What the space gets so far; they take precedence over that table.
+    """
+    own = {
+        name: variables.get(f"VGD_{name.upper()}") or None for name in PaletteSettings.model_fields
+    }
+    palette, result = settings.with_values({"palette": own})[PaletteSettings], {}
+    if "palette_allow" in palette.model_fields_set:
+        result["VGD_PALETTE_ALLOW"] = ",".join(palette.palette_allow) or "none"
+    if "palette_scripts" in palette.model_fields_set:
+        result["VGD_PALETTE_SCRIPTS"] = str(palette.palette_scripts)
+    names = [pattern[:1] + pattern[1:].partition("@")[0] for pattern in palette.palette_allow]
+    rules = [f"npm:{name}" for name in names if name.strip("*")]  # "*" vouches for no package
+    if rules and settings[HubSettings].hub_runs_allowed_packages:
+        allowed = listed(variables.get("VGD_SANDBOX_NODES", ""))
+        result["VGD_SANDBOX_NODES"] = ", ".join([*allowed, *rules])
+    return result

@@ -14,12 +14,12 @@ from vgd_server.people import Person
 
 from vgd_kernel.features.hub.sharing import Share, SharePlan
 from vgd_kernel.features.hub.spaces.entry import GROUP
-from vgd_kernel.features.hub.web_service.asking import FromHub, User
+from vgd_kernel.features.hub.web_service.auth import HubHandler, User
 from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
 from vgd_kernel.model.errors import FlowError, wanted
 
 
-class _InSpace(FromHub):
+class _SpaceApiHandler(HubHandler):
     _who = _space = ""
 
     async def member(self, space: str, permission: str) -> tuple[User, Person]:
@@ -55,7 +55,7 @@ class _InSpace(FromHub):
             )
 
 
-class BelongingHandler(_InSpace):
+class MembershipsHandler(_SpaceApiHandler):
     """``/spaces``: the same in every space."""
 
     async def get(self, space: str) -> None:
@@ -63,10 +63,10 @@ class BelongingHandler(_InSpace):
         user = await self.api_user()
         if "spaces:read" not in self.role_of(user):
             raise web.HTTPError(403, refusal("spaces:read"))
-        self.finish(belonging(self, user))
+        self.finish(memberships(self, user))
 
 
-def belonging(handler: FromHub, user: User) -> dict[str, Any]:
+def memberships(handler: HubHandler, user: User) -> dict[str, Any]:
     """Return a user's spaces, their received shares, and the base URL of reports."""
     role = handler.role_of(user)
     shared = [
@@ -83,7 +83,7 @@ def belonging(handler: FromHub, user: User) -> dict[str, Any]:
     }
 
 
-class SharesHandler(_InSpace):
+class SharesHandler(_SpaceApiHandler):
     """``/shares``."""
 
     async def get(self, space: str) -> None:
@@ -96,9 +96,9 @@ class SharesHandler(_InSpace):
         """Share something, or change what its receiver may do."""
         _, person = await self.member(space, "spaces:share")
         plan = self._plan()
-        if lacking := sorted(plan.permissions() - set(person.permissions)):
+        if missing := sorted(plan.permissions() - set(person.permissions)):
             raise web.HTTPError(
-                403, "You cannot share permissions that you do not have: %s", refusal(lacking[0])
+                403, "You cannot share permissions that you do not have: %s", refusal(missing[0])
             )
         await self._check_receiver(space, plan.to)
         share = Share(
@@ -146,7 +146,7 @@ class SharesHandler(_InSpace):
         return str(thing["name"]) if kind == "job" else plan.name
 
 
-class ShareHandler(_InSpace):
+class ShareHandler(_SpaceApiHandler):
     """``/shares/{id}``."""
 
     async def delete(self, space: str, id: str) -> None:

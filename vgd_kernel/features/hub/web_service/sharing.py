@@ -4,17 +4,20 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import threading
 from collections.abc import Callable, Collection
 from pathlib import Path, PurePosixPath
 from typing import Protocol
 
+from pydantic import TypeAdapter
+
 from vgd_kernel.features.audit.log import AuditLog
-from vgd_kernel.features.hub.shares import Shares
 from vgd_kernel.features.hub.sharing import Share, Thing
-from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
+from vgd_kernel.system.files import write_private
 from vgd_kernel.system.tasks import cancel_and_wait, every
 
-LOOK_EVERY_S = 15.0
+CHECK_EVERY_S = 15.0
 """How often to check that the owners and recipients of shares still exist."""
 
 logger = logging.getLogger("vgd_server.hub.sharing")  # logging configurations name it
@@ -37,12 +40,12 @@ class Watcher(Protocol):
         """Ask the hub again for the user."""
 
 
-class Sharing:
+class ShareManager:
     """Grants and revokes shares. Call all methods on one event loop."""
 
     def __init__(self, folder: Path, directory: Directory, audit: AuditLog) -> None:
-        """Read the shares of the service's folder; raises as `Shares` does."""
-        self._shares = Shares(folder)
+        """Read the shares of the service's folder; raises as `ShareStore` does."""
+        self._shares = ShareStore(folder)
         self._audit = audit
         self.directory = directory
         self.watchers: set[Watcher] = set()
@@ -59,10 +62,10 @@ class Sharing:
         self._note(f"shared {_text(share)}{was}", before, share, share.by, address)
 
     async def withdraw(
-        self, is_meant: Callable[[Share], bool], *, who: str, address: str = "", why: str = ""
+        self, matches: Callable[[Share], bool], *, who: str, address: str = "", why: str = ""
     ) -> list[Share]:
         """Withdraw some shares and return them."""
-        withdrawn = await asyncio.to_thread(self._shares.remove, is_meant)
+        withdrawn = await asyncio.to_thread(self._shares.remove, matches)
         for share in withdrawn:
             self._note(f"withdrew {_text(share)}{why and f': {why}'}", share, None, who, address)
         return withdrawn
@@ -96,7 +99,7 @@ class Sharing:
         for before, after in await asyncio.to_thread(self._shares.change, is_moved, moved):
             self._note(f"shared {_text(after)}: it was {before.name}", before, after, who, "")
 
-    async def forget_who_left(self) -> None:
+    async def revoke_removed_users(self) -> None:
         """Revoke the shares of and for removed users, so that no namesake inherits them."""
         names = {name for share in self.all() for name in (share.space, share.to)}
         if left := set(await self.directory.left(names) if names else ()):
@@ -108,7 +111,7 @@ class Sharing:
 
     def begin(self) -> None:
         """Start checking periodically for removed users."""
-        self._watching = asyncio.get_running_loop().create_task(every(LOOK_EVERY_S, self._watch))
+        self._watching = asyncio.get_running_loop().create_task(every(CHECK_EVERY_S, self._watch))
 
     async def close(self) -> None:
         await cancel_and_wait(self._watching)
@@ -116,7 +119,7 @@ class Sharing:
     async def _watch(self) -> None:
         # The hub does not announce deleted users.
         try:
-            await self.forget_who_left()
+            await self.revoke_removed_users()
         except VgdError as error:
             logger.warning("%s", error)
         await self.check_watchers()
@@ -145,3 +148,99 @@ class Sharing:
 
 def _text(share: Share) -> str:
     return f"the {share.kind} {share.title} with {share.to} to {share.may}"
+
+
+FILE = "shares.json"
+
+MAX_SHARES_PER_SPACE = 1000
+"""Every change rewrites the file, and every guest request scans the list."""
+
+
+class ShareStore:
+    """Stores shares in a file that no space can write. Changes block until they are on disk."""
+
+    def __init__(self, folder: Path) -> None:
+        """Read those of a service's folder.
+
+        Raises:
+            PlatformError: The file cannot be read.
+        """
+        self._file = folder / FILE
+        self._format = TypeAdapter(tuple[Share, ...])
+        self._turn = threading.Lock()
+        try:
+            self._all = self._format.validate_json(self._file.read_bytes())
+        except FileNotFoundError:
+            self._all = ()
+        except (OSError, ValueError) as error:
+            raise PlatformError(
+                f"Cannot read the shares in {self._file}: {error}. Restore the file, or move it "
+                "away to revoke all shares."
+            ) from None
+
+    def all(self) -> tuple[Share, ...]:
+        """Return them, oldest first."""
+        return self._all
+
+    def put(self, share: Share) -> Share | None:
+        """Store a share, and return the one for the same item and recipient that it replaces.
+
+        Raises:
+            FlowError: The space has too many.
+            PlatformError: The file cannot be written.
+        """
+        with self._turn:
+            before = next((each for each in self._all if _key(each) == _key(share)), None)
+            others = [each for each in self._all if each is not before]
+            if sum(each.space == share.space for each in others) >= MAX_SHARES_PER_SPACE:
+                raise FlowError(
+                    f"The space {share.space} has reached the limit of {MAX_SHARES_PER_SPACE} shares. "
+                    "Revoke some, or share with a group instead of its members."
+                )
+            self._write((*others, share))
+            return before
+
+    def remove(self, matches: Callable[[Share], bool]) -> list[Share]:
+        """Withdraw some shares and return them.
+
+        Raises:
+            PlatformError: The file cannot be written.
+        """
+        with self._turn:
+            withdrawn = [each for each in self._all if matches(each)]
+            if withdrawn:
+                self._write(tuple(each for each in self._all if not matches(each)))
+            return withdrawn
+
+    def change(
+        self, matches: Callable[[Share], bool], changed: Callable[[Share], Share]
+    ) -> list[tuple[Share, Share]]:
+        """Change some shares, and return each before and after.
+
+        As in `put`, a changed share replaces one of the same thing and receiver.
+
+        Raises:
+            PlatformError: The file cannot be written.
+        """
+        with self._turn:
+            new = {each.id: changed(each) for each in self._all if matches(each)}
+            pairs = [(each, new[each.id]) for each in self._all if each.id in new]
+            if pairs:
+                taken = {_key(each) for each in new.values()}
+                staying = (each for each in self._all if each.id in new or _key(each) not in taken)
+                self._write(tuple(new.get(each.id, each) for each in staying))
+            return pairs
+
+    def _write(self, shares: tuple[Share, ...]) -> None:
+        try:
+            write_private(self._file, self._format.dump_json(shares, indent=1))
+        except OSError as error:
+            raise PlatformError(
+                f"Cannot write {self._file}: {error}. Nothing was changed. Ask the hub's "
+                "administrator to check the disk space."
+            ) from None
+        self._all = shares
+
+
+def _key(share: Share) -> tuple[str, ...]:
+    return share.space, share.kind, share.name, share.to

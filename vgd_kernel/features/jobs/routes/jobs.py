@@ -11,7 +11,7 @@ from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 
 from vgd_kernel.features.audit.differences import Facts
-from vgd_kernel.features.audit.extension import MOST_NAME, StoredWatch
+from vgd_kernel.features.audit.extension import MAX_NAME_LENGTH, StoredWatch
 from vgd_kernel.features.jobs.model import JobPlan, trigger_text
 from vgd_kernel.features.jobs.preview import defaults
 from vgd_kernel.features.jobs.sandboxes import JobSandboxes
@@ -197,7 +197,10 @@ class JobWatch(StoredWatch):
         if not (self.before and after):
             self.before, after = _unusual(self.before), _unusual(after)
         name = str((after or self.before or {}).get("name", self.key))
-        return await super().change(after) | {"id": self.key[:MOST_NAME], "name": name[:MOST_NAME]}
+        return await super().change(after) | {
+            "id": self.key[:MAX_NAME_LENGTH],
+            "name": name[:MAX_NAME_LENGTH],
+        }
 
 
 def _unusual(job: Facts | None) -> Facts | None:

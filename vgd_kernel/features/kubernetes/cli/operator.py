@@ -68,9 +68,9 @@ async def _operate(arguments: argparse.Namespace, template: dict[str, Any]) -> N
     import httpx
 
     from vgd_kernel.features.kubernetes.api import KubernetesApi
-    from vgd_kernel.features.kubernetes.operator.fetching import Fetcher
+    from vgd_kernel.features.kubernetes.operator.fetcher import Fetcher
     from vgd_kernel.features.kubernetes.operator.platform import Platform
-    from vgd_kernel.features.kubernetes.operator.reconciler import World
+    from vgd_kernel.features.kubernetes.operator.reconciler import OperatorContext
     from vgd_kernel.model.security.confinement import listed
     from vgd_kernel.settings import process_environment, whole_environment
 
@@ -95,12 +95,13 @@ async def _operate(arguments: argparse.Namespace, template: dict[str, Any]) -> N
             trust_env=False,
         ) as http,
     ):
-        from vgd_kernel.features.kubernetes.operator.watching import (
+        from vgd_kernel.features.kubernetes.operator.watcher import (
             operate,  # the client has said if kopf is missing
         )
 
         await operate(
-            World(api, Platform(http), fetcher, template, token.encode()), arguments.health
+            OperatorContext(api, Platform(http), fetcher, template, token.encode()),
+            arguments.health,
         )
 
 

@@ -35,7 +35,7 @@ from vgd_kernel.model.registry import installed
 from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.secrets.intake import outline
 
-MOST_DEPTH = 100
+MAX_DEPTH = 100
 
 _TAB = "kubernetes-tab"
 _NOTE = "kubernetes-note"
@@ -106,13 +106,13 @@ def _inline(name: str, spec: FlowSpec) -> list[Entry]:
 def _sendable(entries: list[Entry]) -> list[Entry]:
     """Return entries as the server will hand them back, without the note of an exported flow."""
     level: list[Any] = list(entries)
-    for _ in range(MOST_DEPTH):
+    for _ in range(MAX_DEPTH):
         if any(isinstance(value, float) and not math.isfinite(value) for value in level):
             raise FlowSyntaxError("The flow contains NaN or Infinity, which are not valid JSON.")
         lists = (value.values() if isinstance(value, dict) else value for value in level)
         level = [item for items in lists if isinstance(items, (list, ValuesView)) for item in items]
     if level:
-        raise FlowSyntaxError(f"A node is nested more than {MOST_DEPTH} levels deep.")
+        raise FlowSyntaxError(f"A node is nested more than {MAX_DEPTH} levels deep.")
     return [entry for entry in well_formed(entries) if entry["id"] != _NOTE]
 
 

@@ -17,10 +17,10 @@ from typing import Any
 from vgd_kernel.features.deployments.control.catalog import check_placement
 from vgd_kernel.features.deployments.planner import missing_modules
 from vgd_kernel.features.kubernetes.api import FLOW, Json, KubernetesApi, KubernetesError
-from vgd_kernel.features.kubernetes.operator import identities, manifests, migration, steering
-from vgd_kernel.features.kubernetes.operator.deploying import Deploying
+from vgd_kernel.features.kubernetes.operator import identities, manifests, migration, scaling
+from vgd_kernel.features.kubernetes.operator.deployer import Deployer
 from vgd_kernel.features.kubernetes.operator.document import deployment_request
-from vgd_kernel.features.kubernetes.operator.fetching import Fetcher
+from vgd_kernel.features.kubernetes.operator.fetcher import Fetcher
 from vgd_kernel.features.kubernetes.operator.needs import Needs, needs_of
 from vgd_kernel.features.kubernetes.operator.objects import Objects
 from vgd_kernel.features.kubernetes.operator.platform import Platform
@@ -42,10 +42,10 @@ from vgd_kernel.system.retry import backoff_s
 
 FINALIZER = "visualgriddev.io/deployment"
 
-LOOK_S = 1.0
+POLL_S = 1.0
 """The server polling interval. Kubernetes is queried only for objects that have changed."""
 
-IDLE_LOOK_S = 10.0
+IDLE_POLL_S = 10.0
 """The polling interval for a resource that has no deployment."""
 
 GATHER_S = 0.2
@@ -54,17 +54,17 @@ GATHER_S = 0.2
 RESYNC_S = 60.0
 """The interval at which everything is reread, regardless of watch events."""
 
-FIGURES_S = 15.0
+METRICS_S = 15.0
 """The minimum interval between status updates in which only the queue length changed."""
 
-LONGEST_PAUSE_S = 8.0
+MAX_PAUSE_S = 8.0
 """The maximum backoff after a failed pass. kopf's 60 s would delay scaling too long."""
 
 logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
-class World:
+class OperatorContext:
     """Dependencies shared by all reconcilers; ``digest_key`` makes secret digests unguessable."""
 
     api: KubernetesApi
@@ -77,15 +77,15 @@ class World:
 class Reconciler:
     """Reconciles one resource. Its state is only a cache that saves requests."""
 
-    def __init__(self, name: str, world: World) -> None:
+    def __init__(self, name: str, context: OperatorContext) -> None:
         """Prepare; `run` does the work."""
         self._name = name
         self._own_name = manifests.object_name(name)
-        self._world = world
-        self._platform = world.platform
-        self._objects = Objects(world.api)
-        self._sources = Sources(self._objects, world.fetcher)
-        self._deploying = Deploying(name, world.platform)
+        self._context = context
+        self._platform = context.platform
+        self._objects = Objects(context.api)
+        self._sources = Sources(self._objects, context.fetcher)
+        self._deployer = Deployer(name, context.platform)
         self._autoscaler = Autoscaler()
         self._woken = asyncio.Event()
         self._request: tuple[tuple[FlowSpec, str | None], Json] | None = None
@@ -93,7 +93,7 @@ class Reconciler:
         self._copied: Json | None = None
         self._certified: tuple[int, Json | None, str] = 0, None, ""
         self._written_s = -math.inf
-        self._look_s = LOOK_S
+        self._poll_s = POLL_S
         self._last_target = 0
 
     def notice(self, kind: str, metadata: Mapping[str, Any]) -> None:
@@ -118,11 +118,11 @@ class Reconciler:
                 failures = 0
             except Exception as error:  # noqa: BLE001 - boundary: one flow does not stop the others
                 failures += 1
-                self._deploying.retry()
+                self._deployer.retry()
                 await self._report_failure(error)
-            await asyncio.sleep(backoff_s(max(0, failures - 1), GATHER_S, LONGEST_PAUSE_S))
+            await asyncio.sleep(backoff_s(max(0, failures - 1), GATHER_S, MAX_PAUSE_S))
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(0 if failures else self._look_s - GATHER_S):
+                async with asyncio.timeout(0 if failures else self._poll_s - GATHER_S):
                     await self._woken.wait()
 
     async def _pass(self, resource: Json) -> None:
@@ -138,7 +138,7 @@ class Reconciler:
             seen = await self._reconcile(resource)
         except ResourceError as error:
             seen = Observation(Condition(False, error.reason, str(error)))
-        self._look_s = LOOK_S if seen.deployment else IDLE_LOOK_S
+        self._poll_s = POLL_S if seen.deployment else IDLE_POLL_S
         await self._write(resource, status_of(resource, seen, _now()))
 
     async def _reconcile(self, resource: Json) -> Observation:
@@ -150,47 +150,52 @@ class Reconciler:
             manifests.check_storage(spec, await self._objects.get("StatefulSet", self._own_name))
             secrets = [await self._sources.secret(use.secret_key_ref) for use in spec.secrets]
             request = await self._deployment_request(spec, resource["metadata"]["uid"])
-            accepted = await self._deploying.settle(request, deployment)
+            accepted = await self._deployer.settle(request, deployment)
         except ResourceError as error:
             accepted = Condition(False, error.reason, str(error))
         if accepted.holds:
             deployment = await self._platform.deployment(self._name)
-        if deployment is None or not self._deploying.is_ours(deployment):
+        if deployment is None or not self._deployer.is_ours(deployment):
             return Observation(accepted)
 
-        workers = steering.own_workers(self._name, await self._platform.workers())
+        workers = scaling.own_workers(self._name, await self._platform.workers())
         stateful_set = await self._objects.get("StatefulSet", self._own_name)
         pods = len(workers) if stateful_set is None else stateful_set["spec"]["replicas"]
         target = self._target(spec, pods, deployment, workers)
         if request and accepted.holds and target > 1 and (refusal := self._uncopyable(request)):
             accepted, target = refusal, 1
-        pods = steering.pods_for(deployment, workers, target, pods)
+        pods = scaling.pods_for(deployment, workers, target, pods)
         authority = await self._certify(resource, pods)
         await self._objects.apply(manifests.service(resource))
         await self._apply_budget(resource)
         needs, moving = await self._needs_of(deployment), None
         # The pods of a revision that keeps running must retain their secrets and image.
         if accepted.holds or stateful_set is None:
-            digest, template = self._digest(authority.encode(), *secrets), self._world.pod_template
+            digest, template = (
+                self._digest(authority.encode(), *secrets),
+                self._context.pod_template,
+            )
             claim = manifests.claim_for(spec, needs, template, stateful_set)
-            wanted = manifests.stateful_set(
+            desired = manifests.stateful_set(
                 resource, spec, template, pods, digest, needs=needs, claim=claim
             )
             # a pod that is replaced by one of the same image could not start this revision
             is_held = bool(missing_modules(deployment["reason"])) and migration.keeps_image(
-                stateful_set, wanted
+                stateful_set, desired
             )
-            if migration.may_be_due(stateful_set, wanted) and not is_held:
-                moving = await migration.advance(self._world.api, self._objects, resource, wanted)
+            if migration.may_be_due(stateful_set, desired) and not is_held:
+                moving = await migration.advance(
+                    self._context.api, self._objects, resource, desired
+                )
             elif migration.was_waiting(resource):
-                await migration.delete_transfers(self._world.api, self._name)
+                await migration.delete_transfers(self._context.api, self._name)
             if moving is None and not is_held:
-                await self._objects.apply(wanted)
+                await self._objects.apply(desired)
             elif stateful_set and pods > stateful_set["spec"]["replicas"]:
                 await self._scale(pods)
         elif pods != stateful_set["spec"]["replicas"]:
             await self._scale(pods)
-        for step in steering.steps_for(deployment, workers, target):
+        for step in scaling.steps_for(deployment, workers, target):
             logger.info("%s: %s %s", self._name, step.path, dict(step.body))
             await self._platform.post(step.path, step.body)
             self._woken.set()
@@ -201,16 +206,16 @@ class Reconciler:
             accepted, deployment, stateful_set, len(workers), target, needs, moving, absent, unused
         )
 
-    async def _absent_pod(self, workers: Mapping[int, steering.Json], target: int) -> Json | None:
+    async def _absent_pod(self, workers: Mapping[int, scaling.Json], target: int) -> Json | None:
         ordinal = next((n for n in range(target) if n not in workers), None)
         # an older chart, which has no options, grants no access to pods
-        if ordinal is None or not manifests.chart_options(self._world.pod_template):
+        if ordinal is None or not manifests.chart_options(self._context.pod_template):
             return None
-        return await self._world.api.get("Pod", manifests.pod_name(self._name, ordinal))
+        return await self._context.api.get("Pod", manifests.pod_name(self._name, ordinal))
 
     async def _unused_claim(self, stateful_set: Json | None, target: int) -> str:
         if not (
-            manifests.claim_in(stateful_set) and manifests.chart_options(self._world.pod_template)
+            manifests.claim_in(stateful_set) and manifests.chart_options(self._context.pod_template)
         ):
             return ""
         if target != self._last_target:  # claims are not watched
@@ -230,7 +235,7 @@ class Reconciler:
         return self._needs[1]
 
     async def _apply_budget(self, resource: Json) -> None:
-        is_wanted = manifests.chart_options(self._world.pod_template).get("disruptionBudget")
+        is_wanted = manifests.chart_options(self._context.pod_template).get("disruptionBudget")
         if is_wanted is None:  # an older chart, which grants no access to budgets
             return
         stored = await self._objects.get("PodDisruptionBudget", self._own_name)
@@ -254,18 +259,18 @@ class Reconciler:
     async def _deployment_request(self, spec: FlowSpec, uid: str) -> Json:
         text = None if spec.flow_from is None else await self._sources.flow_file(spec.flow_from)
         if self._request is None or self._request[0] != (spec, text):
-            limit_bytes = self._world.fetcher.limit_bytes
+            limit_bytes = self._context.fetcher.limit_bytes
             request = deployment_request(self._name, spec, text, limit_bytes=limit_bytes, salt=uid)
             self._request = (spec, text), request
         return self._request[1]
 
     def _target(
-        self, spec: FlowSpec, pods: int, deployment: Json, workers: Mapping[int, steering.Json]
+        self, spec: FlowSpec, pods: int, deployment: Json, workers: Mapping[int, scaling.Json]
     ) -> int:
         if spec.autoscaling is None or not spec.replicas:
             self._autoscaler = Autoscaler()
             return spec.replicas
-        reading = steering.reading_of(deployment, workers)
+        reading = scaling.reading_of(deployment, workers)
         return self._autoscaler.look(spec.autoscaling, pods, reading, time.monotonic())
 
     def _uncopyable(self, request: Json) -> Condition | None:
@@ -299,12 +304,12 @@ class Reconciler:
 
     def _digest(self, *values: bytes) -> str:
         parts = b"".join(hashlib.sha256(value).digest() for value in values)
-        return hmac.new(self._world.digest_key, parts, "sha256").hexdigest()[:16]
+        return hmac.new(self._context.digest_key, parts, "sha256").hexdigest()[:16]
 
     async def _clean_up(self) -> None:
         """Clean up on the server; Kubernetes garbage-collects the owned objects."""
         deployment = await self._platform.deployment(self._name)
-        if deployment is not None and self._deploying.is_ours(deployment):
+        if deployment is not None and self._deployer.is_ours(deployment):
             await self._platform.remove(self._name)
         certified = (await self._platform.get("worker-certificates"))["workers"]
         if names := [n for n in certified if manifests.ordinal_of(self._name, n) is not None]:
@@ -318,13 +323,13 @@ class Reconciler:
 
     async def _write(self, resource: Json, status: Json) -> None:
         before = resource.get("status", {})
-        is_early = time.monotonic() - self._written_s < FIGURES_S
+        is_early = time.monotonic() - self._written_s < METRICS_S
         if status == before or (is_early and {**status, "queued": 0} == {**before, "queued": 0}):
             return
         for event in events_for(resource, status, _now()):
             logger.info("%s: %s: %s", self._name, event["reason"], event["message"])
             try:
-                await self._world.api.create(event)
+                await self._context.api.create(event)
             except KubernetesError as error:
                 logger.warning("%s: could not record the event: %s", self._name, error)
         await self._objects.patch(FLOW, self._name, {"status": status}, "status")

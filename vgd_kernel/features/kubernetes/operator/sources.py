@@ -6,7 +6,7 @@ import base64
 import math
 import time
 
-from vgd_kernel.features.kubernetes.operator.fetching import Fetcher
+from vgd_kernel.features.kubernetes.operator.fetcher import Fetcher
 from vgd_kernel.features.kubernetes.operator.manifests import PART_OF
 from vgd_kernel.features.kubernetes.operator.objects import Objects
 from vgd_kernel.features.kubernetes.operator.spec import FlowFrom, KeyRef, ResourceError
@@ -24,7 +24,7 @@ class Sources:
         """Prepare."""
         self._objects = objects
         self._fetcher = fetcher
-        self._asked: tuple[FlowFrom, str] | None = None
+        self._last_request: tuple[FlowFrom, str] | None = None
         self._fetched: bytes | ResourceError = b""
         self._due_s = -math.inf
         self._failures = 0
@@ -42,7 +42,7 @@ class Sources:
                     "The secret in spec.flowFrom.authorization must be one line of ASCII with a "
                     "header value, such as: Bearer TOKEN",
                 )
-        if self._asked != (source, header) or self._due_s <= time.monotonic():
+        if self._last_request != (source, header) or self._due_s <= time.monotonic():
             await self._fetch(source, header)
         if isinstance(self._fetched, ResourceError):
             raise self._fetched.with_traceback(None)
@@ -63,7 +63,7 @@ class Sources:
         except ResourceError as error:
             self._fetched, pause_s = error, backoff_s(self._failures, RETRY_S, pause_s)
             self._failures += 1
-        self._asked, self._due_s = (source, header), time.monotonic() + pause_s
+        self._last_request, self._due_s = (source, header), time.monotonic() + pause_s
 
     async def _value(self, kind: str, reference: KeyRef) -> bytes:
         name, key = reference.name, reference.key

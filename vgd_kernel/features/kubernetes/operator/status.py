@@ -20,7 +20,7 @@ from vgd_kernel.model.telemetry.faults import shown
 MESSAGE_LENGTH = 1000
 """An event may have 1,024 characters."""
 
-_ON_THE_WAY = frozenset({
+_IN_PROGRESS = frozenset({
     "MovingData", "RollingOut", "Scaling", "Starting", "Stopped", "WaitingForRollout",
     "WaitingForVolume",
 })  # fmt: skip
@@ -91,16 +91,18 @@ def _running_on(copies: list[Json]) -> int:
 def _ready(seen: Observation) -> Condition:
     deployment, target = seen.deployment, seen.target
     runs = deployment is not None and deployment["state"] == "running"
-    goes_on = f" Revision {deployment['running']} keeps running." if deployment and runs else ""
+    still_running = (
+        f" Revision {deployment['running']} keeps running." if deployment and runs else ""
+    )
     if deployment is None or not seen.accepted.holds:
-        return Condition(False, seen.accepted.reason, seen.accepted.message + goes_on)
+        return Condition(False, seen.accepted.reason, seen.accepted.message + still_running)
     if missing := missing_modules(deployment["reason"]):
         return Condition(
             False,
             "MissingPackages",
             f"The image cannot run this flow: {missing}. Set spec.image to the server's image, "
             "which has tables, reports, Excel and SQL, or to an image built with WORKER_EXTRAS."
-            + goes_on,
+            + still_running,
         )
     if seen.moving is not None and deployment["state"] != "failed":
         return seen.moving
@@ -189,7 +191,7 @@ def events_for(resource: Json, status: Json, now: str) -> list[Json]:
         earlier, reason = _by_type(before).get(kind, {}), condition["reason"]
         keys = ("reason", "message") if kind == "Accepted" else ("reason",)
         if any(earlier.get(key) != condition[key] for key in keys):
-            is_normal = condition["status"] == "True" or reason in _ON_THE_WAY
+            is_normal = condition["status"] == "True" or reason in _IN_PROGRESS
             news.setdefault(reason, (is_normal, condition["message"]))
     earlier_pods, pods = before.get("desiredReplicas"), status.get("desiredReplicas")
     if earlier_pods and earlier_pods != pods:

@@ -6,7 +6,7 @@ import math
 from collections.abc import Callable
 from typing import Any, Literal
 
-from vgd_kernel.features.libp2p.model import MOST_BYTES, Arrival, Peer
+from vgd_kernel.features.libp2p.model import MAX_BYTES, Arrival, Peer
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.fields import number
@@ -17,8 +17,8 @@ from vgd_kernel.nodes.network._mqtt_values import read_payload, to_payload
 COLOR = "#C9B8F0"
 TAGS = ("p2p", "peer to peer", "ipfs", "webrtc", "browser")
 TIMEOUT_S = 30.0
-_LONGEST_TIMEOUT_S = 3600.0
-_MOST_CHARACTERS = 1000
+_MAX_TIMEOUT_S = 3600.0
+_MAX_CHARACTERS = 1000
 
 Datatype = Literal["auto-detect", "utf8", "json", "buffer", "base64"]
 DATATYPE = hint(
@@ -76,9 +76,9 @@ def as_bytes(payload: Any) -> bytes:
         MessageError: It is too long.
     """
     data = to_payload(payload)
-    if len(data) > MOST_BYTES:
+    if len(data) > MAX_BYTES:
         raise MessageError(
-            f"The payload is {len(data):,} bytes, which exceeds the limit of {MOST_BYTES:,}. Use "
+            f"The payload is {len(data):,} bytes, which exceeds the limit of {MAX_BYTES:,}. Use "
             "a split node."
         )
     return data
@@ -92,10 +92,10 @@ def as_payload(data: bytes, datatype: Datatype) -> Any:
 def name_of(own: str, msg: Message, field: str) -> str:
     """Return a node's setting, or else a message field; raise `MessageError` without either."""
     name = own or msg.get(field)
-    if isinstance(name, str) and 0 < len(name) <= _MOST_CHARACTERS:
+    if isinstance(name, str) and 0 < len(name) <= _MAX_CHARACTERS:
         return name
     raise MessageError(
-        f"The {field} is missing. Set a string of 1 to {_MOST_CHARACTERS} characters in this node "
+        f"The {field} is missing. Set a string of 1 to {_MAX_CHARACTERS} characters in this node "
         f"or in msg.{field}."
     )
 
@@ -103,7 +103,7 @@ def name_of(own: str, msg: Message, field: str) -> str:
 def seconds(text: str) -> float:
     """Parse a timeout field, which defaults to `TIMEOUT_S`."""
     limit_s = number(text, TIMEOUT_S)
-    return min(limit_s, _LONGEST_TIMEOUT_S) if math.isfinite(limit_s) and limit_s > 0 else TIMEOUT_S
+    return min(limit_s, _MAX_TIMEOUT_S) if math.isfinite(limit_s) and limit_s > 0 else TIMEOUT_S
 
 
 def sender(ctx: Context, datatype: Datatype, **fields: str) -> Callable[[Arrival], None]:

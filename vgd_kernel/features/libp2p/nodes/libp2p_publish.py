@@ -42,14 +42,14 @@ class Libp2pPublish(Node):
     def start(self, ctx: Context) -> Receive | None:
         if (peer := join(ctx, self.peer)) is None:
             return None
-        was_heard = True
+        had_recipients = True
 
         async def publish(msg: Message) -> None:
-            nonlocal was_heard
+            nonlocal had_recipients
             topic, data = name_of(self.topic, msg, "topic"), as_bytes(msg.get("payload", UNDEFINED))
-            hearers = await peer.ask("publish", timeout_s=TIMEOUT_S, topic=topic, data=data)
-            if was_heard and not hearers:
+            recipients = await peer.ask("publish", timeout_s=TIMEOUT_S, topic=topic, data=data)
+            if had_recipients and not recipients:
                 ctx.log(f'No other peer is subscribed to "{topic}"')
-            was_heard = bool(hearers)
+            had_recipients = bool(recipients)
 
         return ctx.parallel(publish, at_once=1)  # concurrent signing would reorder messages

@@ -33,7 +33,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Print a snapshot or the history of changes."""
-    from vgd_kernel.features.mesh.reading import seconds_of
+    from vgd_kernel.features.mesh.formatting import seconds_of
 
     at_s = None if arguments.at is None else seconds_of(arguments.at, time.time())
     with server() as client:
@@ -46,22 +46,24 @@ def run(arguments: argparse.Namespace) -> int:
     elif arguments.json:
         print(json.dumps(answer, ensure_ascii=False))
     else:
-        _print_picture(answer, all_links=arguments.all_links)
+        _print_snapshot(answer, all_links=arguments.all_links)
     return 0
 
 
-def _print_picture(answer: dict[str, Any], *, all_links: bool) -> None:
+def _print_snapshot(answer: dict[str, Any], *, all_links: bool) -> None:
     import msgspec
 
-    from vgd_kernel.features.mesh import reading
-    from vgd_kernel.features.mesh.picture import Picture
+    from vgd_kernel.features.mesh import formatting
+    from vgd_kernel.features.mesh.snapshot import MeshSnapshot
 
-    picture = msgspec.convert(answer, Picture)
-    say(f"{local_time(picture.time)}: {reading.summary(picture)}")
+    snapshot = msgspec.convert(answer, MeshSnapshot)
+    say(f"{local_time(snapshot.time)}: {formatting.summary(snapshot)}")
     print()
-    print_rows(map(reading.machine_row, picture.machines), reading.MACHINE_COLUMNS, as_json=False)
-    if links := picture.links if all_links else reading.notable_links(picture):
+    print_rows(
+        map(formatting.machine_row, snapshot.machines), formatting.MACHINE_COLUMNS, as_json=False
+    )
+    if links := snapshot.links if all_links else formatting.notable_links(snapshot):
         print()
-        print_rows(map(reading.link_row, links), reading.LINK_COLUMNS, as_json=False)
-    for problem in picture.problems:
+        print_rows(map(formatting.link_row, links), formatting.LINK_COLUMNS, as_json=False)
+    for problem in snapshot.problems:
         say(f"vgd: {problem}", error=True)

@@ -12,6 +12,7 @@ import stat
 import tarfile
 import time
 from collections.abc import Collection, Iterator
+from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cache
 from importlib.metadata import version
@@ -20,6 +21,8 @@ from typing import IO, Any
 
 from vgd_kernel.features.backup.compression import BLOCK_BYTES, Compressor
 from vgd_kernel.features.backup.contents import Contents, Source
+from vgd_kernel.features.backup.encryption import Encryptor, check_passphrase
+from vgd_kernel.features.backup.file_walk import FileWalk
 from vgd_kernel.features.backup.manifest import (
     END,
     MANIFEST,
@@ -27,20 +30,17 @@ from vgd_kernel.features.backup.manifest import (
     SUFFIX,
     BackupError,
     Manifest,
+    OnProgress,
     Summary,
-    Tell,
-    silently,
+    no_progress,
 )
-from vgd_kernel.features.backup.sealing import Sealer, check_passphrase
-from vgd_kernel.features.backup.snapshots import Snapshot, of_bytes, snapshot
-from vgd_kernel.features.backup.walking import Walk
 from vgd_kernel.services.states.origin import name_of_state
 from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.system import posix
-from vgd_kernel.system.files import atomic_writer, locked
-from vgd_kernel.system.live_files import SIDE_FILES
+from vgd_kernel.system.files import atomic_writer, locked, without_links
+from vgd_kernel.system.live_files import SIDE_FILES, SQLITE_HEADER, database_copy
 
-MOST_WARNINGS = 20
+MAX_WARNINGS = 20
 
 
 def write_backup(
@@ -50,7 +50,7 @@ def write_backup(
     keep: int | None = None,
     passphrase: str | None = None,
     exclude: Collection[str] = (),
-    tell: Tell = silently,
+    tell: OnProgress = no_progress,
 ) -> Summary:
     """Write an archive that only this user can read.
 
@@ -59,7 +59,7 @@ def write_backup(
         to: The destination folder, which is created if needed.
         keep: The number of recent archives of these contents to retain; None retains all.
         passphrase: Encrypts the archive.
-        exclude: See `Walk`.
+        exclude: See `FileWalk`.
         tell: The progress callback; an exception from it cancels the backup.
 
     Raises:
@@ -85,8 +85,8 @@ def write_backup(
             f"Cannot write the backup to {to}: {error}. Check its permissions and free space, or "
             "choose another folder."
         ) from None
-    warnings = packer.warnings[:MOST_WARNINGS]
-    if more := packer.warnings[MOST_WARNINGS:]:
+    warnings = packer.warnings[:MAX_WARNINGS]
+    if more := packer.warnings[MAX_WARNINGS:]:
         warnings.append(f"{len(more):,} more items were skipped or changed while being read.")
     seconds = time.monotonic() - began_s
     return Summary(archive, manifest, packer.files, packer.done, seconds, tuple(warnings))
@@ -111,7 +111,7 @@ def _new_name(folder: Path, series: str, suffix: str) -> Path:
 def _created(archive: Path, passphrase: str | None) -> Iterator[tarfile.TarFile]:
     draft_name = f"{archive.name}.part"
     with atomic_writer(archive, mode=0o600, preserve=False, draft_name=draft_name) as file:
-        sealer = None if passphrase is None else Sealer(file, passphrase)
+        sealer = None if passphrase is None else Encryptor(file, passphrase)
         sink: Any = sealer or file
         packed: Any = Compressor(sink)
         with contextlib.closing(packed):
@@ -122,15 +122,97 @@ def _created(archive: Path, passphrase: str | None) -> Iterator[tarfile.TarFile]
             sealer.finish()
 
 
+# Consistent copies of files that are being written.
+#
+# Closing a file releases all of the process's POSIX locks on it, including SQLite's. A backup
+# therefore runs in a separate process, never in one that has the stores open.
+
+SMALL_BYTES = 8 * 1024 * 1024
+"""A file up to this size is read into memory, and reread if it changed meanwhile."""
+
+TRIES = 5
+
+
+@dataclass(slots=True)
+class FileSnapshot:
+    """The content of one file, for the archive.
+
+    Attributes:
+        data: Has at least ``size_bytes`` bytes, unless the file shrinks.
+        status: The file's owner, mode and modification time.
+        is_database: Whether SQLite made the copy.
+        is_torn: Whether the file changed during the read; set when the ``with`` block exits.
+    """
+
+    data: IO[bytes]
+    size_bytes: int
+    status: os.stat_result
+    is_database: bool = False
+    is_torn: bool = False
+
+
+@contextlib.contextmanager
+def snapshot(path: Path) -> Iterator[FileSnapshot]:
+    """Yield a consistent copy of a regular file.
+
+    Raises:
+        OSError: It cannot be read, or has become a link.
+        sqlite3.Error: It is a database that is damaged, or stays locked.
+    """
+    with _open(path) as file:
+        status = os.fstat(file.fileno())
+        is_database = file.read(len(SQLITE_HEADER)) == SQLITE_HEADER
+    with _database_snapshot(path, status) if is_database else raw_snapshot(path) as content:
+        yield content
+
+
+@contextlib.contextmanager
+def raw_snapshot(path: Path) -> Iterator[FileSnapshot]:
+    """Yield the raw bytes of a regular file, even if it is a database."""
+    with _open(path) as file:
+        for _ in range(TRIES):
+            status = os.fstat(file.fileno())
+            if status.st_size > SMALL_BYTES:
+                content = FileSnapshot(file, status.st_size, status)
+                file.seek(0)
+                yield content
+                content.is_torn = _has_changed(file, status)
+                return
+            file.seek(0)
+            data = file.read(status.st_size)
+            if not (is_torn := _has_changed(file, status)):
+                break
+        yield FileSnapshot(io.BytesIO(data), len(data), status, is_torn=is_torn)
+
+
+@contextlib.contextmanager
+def _database_snapshot(path: Path, status: os.stat_result) -> Iterator[FileSnapshot]:
+    with database_copy(path) as copy:
+        if not os.path.samestat(status, path.lstat()):
+            raise sqlite3.OperationalError("it was replaced by another file")
+        with copy.open("rb") as file:
+            yield FileSnapshot(file, copy.stat().st_size, status, is_database=True)
+
+
+def _open(path: Path) -> IO[bytes]:
+    """Open without following a link, and without waiting for a pipe that has taken its place."""
+    return open(path, "rb", opener=without_links)
+
+
+def _has_changed(file: IO[bytes], before: os.stat_result) -> bool:
+    now = os.fstat(file.fileno())
+    return (now.st_mtime_ns, now.st_size) != (before.st_mtime_ns, before.st_size)
+
+
 class _Packer:
     """Puts the contents into a tar file."""
 
     def __init__(
-        self, tar: tarfile.TarFile, contents: Contents, exclude: Collection[str], tell: Tell
+        self, tar: tarfile.TarFile, contents: Contents, exclude: Collection[str], tell: OnProgress
     ) -> None:
         self.files = self.done = 0
         self.warnings = list(contents.warnings)
-        self._tar, self._contents, self._exclude, self._tell = tar, contents, exclude, tell
+        self._tar, self._contents, self._exclude, self._on_progress = tar, contents, exclude, tell
         self._expected = 0
         self._databases: set[str] = set()
         self._data: IO[bytes] = io.BytesIO()
@@ -149,7 +231,7 @@ class _Packer:
             parts=tuple(source.part for source in contents.sources),
         )
         self._add_json(MANIFEST, manifest.model_dump())
-        walk = Walk(contents.sources, self._exclude, self._unreadable)
+        walk = FileWalk(contents.sources, self._exclude, self._unreadable)
         for source in contents.sources:
             for below, path in walk.entries(source):
                 self._add(source, f"{source.part.name}/{below}".rstrip("/"), path, is_top=not below)
@@ -159,17 +241,17 @@ class _Packer:
     def read(self, size: int = 0, /) -> bytes:
         """Return the next bytes of the current file, padded with zeros if it shrank."""
         self.done += size
-        self._tell(self.done, max(self.done, self._expected))
+        self._on_progress(self.done, max(self.done, self._expected))
         return self._data.read(size).ljust(size, b"\0")
 
     def _measure(self) -> None:
-        walk = Walk(self._contents.sources, self._exclude, lambda *_: None)
+        walk = FileWalk(self._contents.sources, self._exclude, lambda *_: None)
         for source in self._contents.sources:
             for _, path in walk.entries(source):
                 with contextlib.suppress(OSError):
                     status = path.lstat()
                     self._expected += status.st_size * stat.S_ISREG(status.st_mode)
-                self._tell(0, self._expected)
+                self._on_progress(0, self._expected)
 
     def _add(self, source: Source, name: str, path: Path, *, is_top: bool) -> None:
         if any(name.removesuffix(ending) in self._databases for ending in SIDE_FILES):
@@ -199,7 +281,7 @@ class _Packer:
         if content.is_torn and path.suffix not in (".jsonl", ".log") and path.name != "log.txt":
             self.warnings.append(f"{path} changed while being read; its copy may be unusable.")
 
-    def _open(self, source: Source, path: Path, opened: contextlib.ExitStack) -> Snapshot:
+    def _open(self, source: Source, path: Path, opened: contextlib.ExitStack) -> FileSnapshot:
         try:
             return opened.enter_context(snapshot(path))
         except sqlite3.Error as error:
@@ -208,7 +290,7 @@ class _Packer:
             self.warnings.append(
                 f"SQLite cannot back up {path} ({error}), so it was copied as a plain file."
             )
-            return opened.enter_context(of_bytes(path))
+            return opened.enter_context(raw_snapshot(path))
 
     def _is_needed(self, source: Source) -> bool:
         """Return whether a read error in a part is fatal. One space never fails a hub backup."""

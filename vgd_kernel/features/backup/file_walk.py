@@ -14,7 +14,7 @@ from vgd_kernel.services.states.discovery import DATABASE
 STAGE = ".vgd-restoring"
 """The staging folder of a restore."""
 
-_OF_A_PROCESS = frozenset({
+_RUNTIME_FILES = frozenset({
     "lock.sqlite", "pid", "scratch", "seat-lock.sqlite", "server.json", "servers", "slowed.json",
     "workers.json",
 })  # fmt: skip
@@ -27,7 +27,7 @@ _DERIVED_IF_IT_HAS = frozenset({"CACHEDIR.TAG", "conda-meta", "pyvenv.cfg"})
 """Marks of caches and of Python environments, which work at no other path."""
 
 
-class Walk:
+class FileWalk:
     """Traverses the parts of one backup."""
 
     def __init__(
@@ -70,16 +70,16 @@ class Walk:
             for name in sorted(entries):
                 path = f"{below}/{name}" if below else name
                 is_transient = (
-                    DATABASE in entries and name.removesuffix("-journal") in _OF_A_PROCESS
+                    DATABASE in entries and name.removesuffix("-journal") in _RUNTIME_FILES
                 )
-                if is_transient or self._is_left_out(source, path, name):
+                if is_transient or self._is_excluded(source, path, name):
                     continue
                 if not entries[name]:
                     yield path, folder / name
                 elif str(folder / name) not in self._roots:
                     folders.append((path, folder / name))
 
-    def _is_left_out(self, source: Source, path: str, name: str) -> bool:
+    def _is_excluded(self, source: Source, path: str, name: str) -> bool:
         role = source.part.role
         if path == name and (
             name in source.without

@@ -18,7 +18,7 @@ from vgd_kernel.features.kubernetes.operator.spec import GitFile, ResourceError
 from vgd_kernel.system.http import read_limited
 from vgd_kernel.system.process import PIPE, kill_group, start
 
-MOST_REDIRECTS = 5
+MAX_REDIRECTS = 5
 
 REPOSITORY_FACTOR = 25
 """The size limit of a commit, as a multiple of the flow limit. Most hosts send only the trees and
@@ -53,7 +53,7 @@ class Fetcher:
         try:
             async with asyncio.timeout(self.limit_s), httpx.AsyncClient(timeout=None) as http:  # noqa: S113 - the limit is around it
                 request = http.build_request("GET", first, headers=headers)
-                for _ in range(MOST_REDIRECTS + 1):
+                for _ in range(MAX_REDIRECTS + 1):
                     answer = await http.send(request, stream=True)
                     async with contextlib.aclosing(answer):
                         if answer.next_request is None:
@@ -64,7 +64,7 @@ class Fetcher:
             raise self._late(first) from None
         except httpx.HTTPError as error:
             raise _failed(first, str(error) or type(error).__name__) from None
-        raise _failed(first, f"more than {MOST_REDIRECTS} redirects")
+        raise _failed(first, f"more than {MAX_REDIRECTS} redirects")
 
     async def _body(self, answer: httpx.Response, url: httpx.URL) -> bytes:
         if not answer.is_success:

@@ -15,7 +15,7 @@ from vgd_kernel.model.registry import installed
 from vgd_kernel.services.secrets.intake import outline
 
 
-class Deploying:
+class Deployer:
     """Deploys one resource's flow, and caches the outcome to avoid repeated requests."""
 
     def __init__(self, name: str, platform: Platform) -> None:

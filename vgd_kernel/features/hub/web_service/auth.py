@@ -15,7 +15,7 @@ from vgd_kernel.features.hub.sharing import Grants, Share, granted_by
 from vgd_kernel.features.hub.spaces import SHARED, permissions_in
 from vgd_kernel.features.hub.spaces.entry import GROUP
 from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
-from vgd_kernel.features.hub.web_service.sharing import Sharing
+from vgd_kernel.features.hub.web_service.sharing import ShareManager
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.rights import granted
 from vgd_kernel.services.rights import RightsSettings
@@ -28,7 +28,7 @@ ROLE_GROUPS = "vgd-"
 """The prefix of groups that represent roles; they have no space."""
 
 
-class FromHub(HubOAuthenticated, web.RequestHandler):  # type: ignore[misc]  # jupyterhub has no types
+class HubHandler(HubOAuthenticated, web.RequestHandler):  # type: ignore[misc]  # jupyterhub has no types
     """A handler that authenticates users by hub token or login cookie.
 
     A cookie grants read-only access, even over WebSockets, because a browser sends it with requests
@@ -36,9 +36,9 @@ class FromHub(HubOAuthenticated, web.RequestHandler):  # type: ignore[misc]  # j
     """
 
     @property
-    def sharing(self) -> Sharing:
+    def sharing(self) -> ShareManager:
         """The shares of the hub."""
-        sharing: Sharing = self.settings["vgd_sharing"]
+        sharing: ShareManager = self.settings["vgd_sharing"]
         return sharing
 
     @property

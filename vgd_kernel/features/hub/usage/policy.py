@@ -80,7 +80,7 @@ class Use:
 
 
 @dataclass(frozen=True, slots=True)
-class Ruling:
+class StopDecision:
     """A decision to stop a job's runs or a deployment; ``text`` explains it to the user."""
 
     flow: Use
@@ -88,7 +88,7 @@ class Ruling:
     text: str
 
 
-class Judge:
+class LimitPolicy:
     """Applies the limits, and tracks how long each flow has exceeded them."""
 
     def __init__(self) -> None:
@@ -96,7 +96,7 @@ class Judge:
         self._busy_since: dict[str, float] = {}
         self._settled_s = -float("inf")
 
-    def look(self, space: Use, flows: Sequence[Use], now_s: float) -> list[Ruling]:
+    def look(self, space: Use, flows: Sequence[Use], now_s: float) -> list[StopDecision]:
         """Return the flows to stop now, with at most one decision for each."""
         active = [flow for flow in flows if flow.is_active]
         self._busy_since = {
@@ -106,17 +106,17 @@ class Judge:
         }
         rulings = {}
         for flow in active:
-            for payer, resource in self._offences(space, flow, now_s):
-                rulings[flow.kind, flow.name] = _ruling(flow, payer, resource)
+            for payer, resource in self._violations(space, flow, now_s):
+                rulings[flow.kind, flow.name] = _decision(flow, payer, resource)
         is_open = now_s >= self._settled_s and not rulings
         if active and is_open and space.is_over("memory"):
             largest = max(active, key=lambda flow: (flow.memory, flow.cpu))
-            rulings[largest.kind, largest.name] = _ruling(largest, space, "memory")
+            rulings[largest.kind, largest.name] = _decision(largest, space, "memory")
         if any(ruling.resource == "memory" for ruling in rulings.values()):
             self._settled_s = now_s + SETTLING_S
         return list(rulings.values())
 
-    def _offences(self, space: Use, flow: Use, now_s: float) -> Iterator[tuple[Use, str]]:
+    def _violations(self, space: Use, flow: Use, now_s: float) -> Iterator[tuple[Use, str]]:
         """Yield the owner and resource of each violated limit; the last one is reported."""
         is_job = flow.kind == "job"
         if space.is_over("disk", 1.0 if is_job else TOLERANCE):
@@ -131,8 +131,8 @@ class Judge:
             yield flow, "memory"
 
 
-def _ruling(flow: Use, payer: Use, resource: str) -> Ruling:
+def _decision(flow: Use, payer: Use, resource: str) -> StopDecision:
     done = "ended" if flow.kind == "job" else "stopped"
     is_largest = payer is not flow and resource == "memory"
     why = f" as the largest, with {amount_text('memory', flow.memory)}" if is_largest else ""
-    return Ruling(flow, resource, f"{done} by a limit{why}: {payer.complaint(resource)}")
+    return StopDecision(flow, resource, f"{done} by a limit{why}: {payer.complaint(resource)}")

@@ -18,14 +18,14 @@ from pydantic import BaseModel, ConfigDict, Field
 from vgd_kernel.features.hub.space_lists import KNOWN, read_names
 from vgd_kernel.features.hub.spaces.locks import SpaceLocks
 from vgd_kernel.features.hub.usage.ledger import Ledger, days_of, report
-from vgd_kernel.features.hub.usage.limits import FILE, RESOURCES, LimitFile, in_force
-from vgd_kernel.features.hub.usage.rulings import Kind
+from vgd_kernel.features.hub.usage.limits import FILE, RESOURCES, LimitFile, effective_limits
+from vgd_kernel.features.hub.usage.policy import Kind
 from vgd_kernel.system.files import write_private
 
-ASK_EVERY_S = 30.0
+COLLECT_EVERY_S = 30.0
 """How often the service asks the running spaces."""
 
-MOST_ROWS = 200_000
+MAX_ROWS = 200_000
 
 
 class _Named(BaseModel):
@@ -57,8 +57,8 @@ class SpaceReport(BaseModel):
 
     model_config = ConfigDict(defer_build=True)
 
-    rows: list[_Row] = Field(max_length=MOST_ROWS)
-    days: list[_Day] = Field(max_length=MOST_ROWS)
+    rows: list[_Row] = Field(max_length=MAX_ROWS)
+    days: list[_Day] = Field(max_length=MAX_ROWS)
 
 
 class HubUsage:
@@ -84,13 +84,13 @@ class HubUsage:
     def report(self, begin_s: float, end_s: float) -> dict[str, Any]:
         """Return the answer of ``/usage`` for all spaces."""
         now_s, (asked_s, present) = time.time(), self._read()
-        if now_s - asked_s > 4 * ASK_EVERY_S:  # the service does not run
+        if now_s - asked_s > 4 * COLLECT_EVERY_S:  # the service does not run
             present = [_at_rest(row) for row in present]
         table = self.limits.read()
         for row in present:
             if row.get("rests"):
                 flow = None if row["kind"] == "space" else row["name"]
-                row["limits"] = in_force({}, table, row["space"], flow).to_json()
+                row["limits"] = effective_limits({}, table, row["space"], flow).to_json()
         span = days_of(begin_s, end_s, now_s)
         return report(span, self._ledger.between(*span), present)
 

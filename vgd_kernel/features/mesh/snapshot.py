@@ -76,7 +76,7 @@ class Connection(msgspec.Struct, frozen=True):
     rate: float | None = None
 
 
-class Picture(msgspec.Struct, frozen=True):
+class MeshSnapshot(msgspec.Struct, frozen=True):
     """A snapshot of all machines and links.
 
     Attributes:
@@ -94,7 +94,7 @@ class Picture(msgspec.Struct, frozen=True):
     has_gossip: bool = False
 
 
-def changes(before: Picture, after: Picture) -> Iterator[tuple[Level, str]]:
+def changes(before: MeshSnapshot, after: MeshSnapshot) -> Iterator[tuple[Level, str]]:
     """Yield the notable changes, ignoring metrics and transient libp2p peers."""
     earlier = {machine.id: machine for machine in before.machines}
     for machine in after.machines:

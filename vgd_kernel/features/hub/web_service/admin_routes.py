@@ -14,17 +14,17 @@ from vgd_server.access import refusal
 from vgd_server.forwarding import API
 
 from vgd_kernel.features.audit.log import AuditLog
-from vgd_kernel.features.audit.routes import MOST, question_of
+from vgd_kernel.features.audit.routes import MAX_ENTRIES, query_of
 from vgd_kernel.features.hub.routes.usage import span_of
 from vgd_kernel.features.hub.usage.limits import LimitError, Limits, limit_change, table_json
-from vgd_kernel.features.hub.web_service.asking import FromHub
-from vgd_kernel.features.hub.web_service.chores import Chores
+from vgd_kernel.features.hub.web_service.auth import HubHandler
+from vgd_kernel.features.hub.web_service.periodic_tasks import PeriodicTasks
 from vgd_kernel.services.server_discovery import WHOLE_HUB
 
 NEEDED = "spaces:change"
 
 
-class _Administering(FromHub):
+class _AdminHandler(HubHandler):
     """Base handler for administrators, who may access every space."""
 
     who = ""
@@ -35,8 +35,8 @@ class _Administering(FromHub):
         return log
 
     @property
-    def chores(self) -> Chores:
-        chores: Chores = self.settings["vgd_chores"]
+    def chores(self) -> PeriodicTasks:
+        chores: PeriodicTasks = self.settings["vgd_chores"]
         return chores
 
     async def admit(self, permission: str) -> None:
@@ -48,23 +48,23 @@ class _Administering(FromHub):
                 raise web.HTTPError(403, "%s", refusal(each))
 
 
-class _Audit(_Administering):
+class _Audit(_AdminHandler):
     async def get(self) -> None:
         await self.admit("audit:read")
         texts = [self.get_query_argument(*pair) for pair in (("after", "0"), ("limit", "1000"))]
         if not all(text.isdecimal() and len(text) < 20 for text in texts):
             raise web.HTTPError(400, "after and limit must be integers.")
         after, limit = map(int, texts)
-        self.finish({"entries": await self.audit.entries(after, max(1, min(limit, MOST)))})
+        self.finish({"entries": await self.audit.entries(after, max(1, min(limit, MAX_ENTRIES)))})
 
 
-class _Changes(_Administering):
+class _Changes(_AdminHandler):
     async def get(self) -> None:
         await self.admit("audit:read")
-        self.finish(await self.audit.changes(question_of(self)))
+        self.finish(await self.audit.changes(query_of(self)))
 
 
-class _Usage(_Administering):
+class _Usage(_AdminHandler):
     async def get(self) -> None:
         await self.admit("workers:read")
         span = span_of(self)
@@ -72,14 +72,14 @@ class _Usage(_Administering):
         self.finish(await asyncio.to_thread(self.chores.usage.report, *span))
 
 
-class _Limits(_Administering):
+class _Limits(_AdminHandler):
     async def get(self) -> None:
         await self.admit("workers:read")
         table = await asyncio.to_thread(self.chores.usage.limits.read)
         self.finish({"limits": table_json(table), "of_hub": {}})
 
 
-class _Limit(_Administering):
+class _Limit(_AdminHandler):
     _change: dict[str, Any] | None = None
 
     async def put(self, name: str) -> None:

@@ -19,8 +19,8 @@ from yarl import URL
 from vgd_kernel.feature import parts
 from vgd_kernel.features.hub.spaces import SpaceSettings
 from vgd_kernel.features.hub.spaces.hub_note import SERVICE_LOCK, HubNote, write_note
+from vgd_kernel.features.hub.usage.hub_usage import COLLECT_EVERY_S, HubUsage, SpaceReport
 from vgd_kernel.features.hub.usage.limits import table_json
-from vgd_kernel.features.hub.usage.of_hub import ASK_EVERY_S, HubUsage, SpaceReport
 from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.server_discovery import ServerPlace
@@ -37,7 +37,7 @@ ANSWER_S = 15.0
 logger = logging.getLogger("vgd_server.hub.chores")  # logging configurations name it
 
 
-class Chores:
+class PeriodicTasks:
     """Runs the hub's periodic tasks. Call all methods on the event loop that called `begin`."""
 
     def __init__(self, folder: Path, settings: SpaceSettings) -> None:
@@ -49,7 +49,7 @@ class Chores:
         # the accounts of spaces may not be able to enter the hub's folder
         self._public = TemporaryDirectory(prefix="vgd-limits-", ignore_cleanup_errors=True)
         self._limits = Path(self._public.name) / "limits.json"
-        self._asked: set[ServerPlace] = set()
+        self._collected: set[ServerPlace] = set()
         self._turn = asyncio.Lock()
         self._tasks = TaskSet("hub's chores")
         self._held = contextlib.ExitStack()
@@ -71,7 +71,7 @@ class Chores:
         self._tasks.spawn(_every(FILES_S, lambda: asyncio.to_thread(self._publish)))
         for chore in parts("hub_chore"):
             self._tasks.spawn(_every(FILES_S, partial(chore.run, self._note, spaces.audit)))
-        self._tasks.spawn(_every(ASK_EVERY_S, self.collect))
+        self._tasks.spawn(_every(COLLECT_EVERY_S, self.collect))
 
     async def close(self) -> None:
         """Cancel the tasks. An interrupted backup runs again at the next start."""
@@ -91,7 +91,7 @@ class Chores:
             query = f"usage?fresh={str(fresh).lower()}&since="
             answers = await asyncio.gather(
                 *(
-                    self._ask(at, query + ("2d" if at in self._asked else "2y"))
+                    self._ask(at, query + ("2d" if at in self._collected else "2y"))
                     for at in places.values()
                 )
             )
@@ -100,7 +100,7 @@ class Chores:
                 with contextlib.suppress(ValidationError):
                     reports[name] = SpaceReport.model_validate(answer)
             await asyncio.to_thread(self.usage.take, reports)
-            self._asked = {places[name] for name in reports}
+            self._collected = {places[name] for name in reports}
 
     async def _ask(self, place: ServerPlace, path: str) -> Any:
         with contextlib.suppress(VgdError, TimeoutError, ValueError):

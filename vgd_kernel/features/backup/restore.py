@@ -9,15 +9,15 @@ from __future__ import annotations
 import contextlib
 import os
 import shutil
-from collections.abc import Callable
+import sqlite3
+from collections.abc import Callable, Iterator
 from dataclasses import replace as with_fields
 from datetime import datetime
 from pathlib import Path
+from typing import NamedTuple
 
 from vgd_kernel.features.backup.manifest import BackupError, Summary
-from vgd_kernel.features.backup.reading import Archive
-from vgd_kernel.features.backup.revocations import keep_revocations
-from vgd_kernel.features.backup.setbacks import setbacks
+from vgd_kernel.features.backup.reader import Archive
 from vgd_kernel.features.backup.staging import Stage
 from vgd_kernel.features.backup.targets import Target, refuse_occupied
 from vgd_kernel.features.hub.spaces.home import Account
@@ -25,7 +25,12 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.units.sizes import size_text
 from vgd_kernel.services.secrets import SecretStore
+from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.states import origin
+from vgd_kernel.services.states.discovery import DATABASE
+from vgd_kernel.system import posix
+from vgd_kernel.system.host import is_root
+from vgd_kernel.system.sqlite import opened
 
 
 def restore(
@@ -55,9 +60,9 @@ def restore(
         if not dry_run:
             refuse_occupied(targets, replace=replace)
         with stage.opened():
-            _check_room(stage.roots, archive.manifest.size_bytes)
+            _check_free_space(stage.roots, archive.manifest.size_bytes)
             stage.fill(archive)
-            for text in setbacks(targets, stage.path_of):
+            for text in deployment_changes(targets, stage.path_of):
                 announce(text)
             for text in keep_revocations(targets, stage.path_of):
                 announce(text)
@@ -67,7 +72,7 @@ def restore(
             refuse_occupied(targets, replace=replace)  # a server may have started meanwhile
             with contextlib.ExitStack() as undo:
                 if archive.manifest.kind == "hub":  # useradd may leave a home open to all
-                    stage.shut(undo)
+                    stage.restrict_access(undo)
                 _put_in_place(stage, targets, undo)
                 undo.pop_all()
     except OSError as error:
@@ -78,7 +83,7 @@ def restore(
     return archive.summary(tuple(stage.warnings))
 
 
-def _check_room(roots: list[Path], needed_bytes: int) -> None:
+def _check_free_space(roots: list[Path], needed_bytes: int) -> None:
     disks = {root.stat().st_dev: shutil.disk_usage(root).free for root in roots}
     if sum(disks.values()) < needed_bytes:
         raise BackupError(
@@ -90,10 +95,12 @@ def _check_room(roots: list[Path], needed_bytes: int) -> None:
 def _put_in_place(stage: Stage, targets: list[Target], undo: contextlib.ExitStack) -> None:
     for target in targets:
         if occupants := target.occupants():
-            aside = _set_aside(target.path, occupants, undo)
+            aside = _move_aside(target.path, occupants, undo)
             stage.warnings.append(f"the previous contents of {target.path} were moved to {aside}.")
     account = next((target.path for target in targets if target.role == "account"), None)
-    staying = set() if account is None else _staying(stage.path_of(account), account, targets)
+    staying = (
+        set() if account is None else _existing_entries(stage.path_of(account), account, targets)
+    )
     for root in stage.roots:
         _merge(stage.path_of(root), root, staying, undo)
     if account is None:
@@ -107,7 +114,7 @@ def _put_in_place(stage: Stage, targets: list[Target], undo: contextlib.ExitStac
         stage.warnings += _add_secrets(stage.path_of(account) / "secrets", account / "secrets")
 
 
-def _staying(new: Path, account: Path, targets: list[Target]) -> set[Path]:
+def _existing_entries(new: Path, account: Path, targets: list[Target]) -> set[Path]:
     """Return the backup's entries that the account already has; the two are never mixed."""
     staying = {
         entry
@@ -124,7 +131,7 @@ def _has_content(path: Path) -> bool:
     return any(e.suffix != ".lock" for e in path.iterdir()) if path.is_dir() else path.exists()
 
 
-def _set_aside(folder: Path, occupants: list[Path], undo: contextlib.ExitStack) -> Path:
+def _move_aside(folder: Path, occupants: list[Path], undo: contextlib.ExitStack) -> Path:
     aside = folder.with_name(f"{folder.name}.before-{datetime.now().astimezone():%Y%m%d-%H%M%S}")
     aside.mkdir(mode=0o700)
     undo.callback(aside.rmdir)
@@ -174,3 +181,113 @@ def _add_secrets(source: Path, folder: Path) -> list[str]:
             "not replaced."
         )
     ]
+
+
+_AUTHORITIES = ("security/authority", "*/state/security/authority")
+"""Where the authority of an account, and those of a hub's spaces, are below a part."""
+
+
+def keep_revocations(targets: list[Target], staged: Callable[[Path], Path]) -> Iterator[str]:
+    """Update each unpacked authority from the one in its place, or yield a warning.
+
+    Args:
+        targets: Where the parts of the archive go.
+        staged: Returns where the archive's version of a path has been unpacked.
+    """
+    folders = {
+        target.path / folder.relative_to(staged(target.path))
+        for target in targets
+        if target.role in ("state", "account")
+        for pattern in _AUTHORITIES
+        for folder in staged(target.path).glob(pattern)
+    }
+    for folder in sorted(folders):
+        restored, present = _open_authority(staged(folder)), _open_authority(folder)
+        if restored and present and restored.certificate == present.certificate:
+            restored.catch_up(present)
+            owner = staged(folder).stat()
+            for file in staged(folder).iterdir() if is_root() else ():
+                posix.lchown(file, owner.st_uid, owner.st_gid)
+        else:
+            yield (
+                "The backup's certificate authority accepts devices and tokens that were removed "
+                f"or revoked after the backup, because {folder} has no record of them. Before you "
+                "start the server, check `vgd ca list` and `vgd ca tokens`, and revoke them again."
+            )
+
+
+def _open_authority(folder: Path) -> Authority | None:
+    """Return the authority in a folder, unless it is damaged or has links that lead elsewhere."""
+    try:
+        is_plain = all(file.resolve() == file for file in folder.iterdir())
+        return Authority(folder) if is_plain else None
+    except (OSError, PlatformError):
+        return None
+
+
+_STORES = (DATABASE, f"*/state/{DATABASE}", f"servers/*/{DATABASE}")
+"""Patterns for the stores of a folder and of a hub's spaces, relative to a state part."""
+
+
+class _Deployment(NamedTuple):
+    revision: int
+    is_running: bool
+    deployed_s: float
+
+
+def deployment_changes(targets: list[Target], staged: Callable[[Path], Path]) -> Iterator[str]:
+    """Yield a sentence for each running deployment that a restore reverts or removes.
+
+    Args:
+        targets: Where the parts of the archive go.
+        staged: Returns where the archive's version of a path has been unpacked.
+    """
+    for target in (target for target in targets if target.role == "state"):
+        folders = target.path, staged(target.path)
+        stores = {p.relative_to(f) for f in folders for name in _STORES for p in f.glob(name)}
+        for store in sorted(stores):
+            old, new = (folder / store for folder in folders)
+            place = f" in {old.parent}" if store.parent.name else ""
+            try:
+                restored = _read_deployments(new)
+                if old.exists():
+                    yield from _compare(_read_deployments(old), restored, place)
+                elif running := [(n, d.revision) for n, d in restored.items() if d.is_running]:
+                    names = ", ".join(f'"{name}" (revision {number})' for name, number in running)
+                    yield (
+                        f"The backup runs {names}{place}. Workers that still run flows for the "
+                        "original server are reverted to these revisions and their saved state "
+                        "when they join the restored one, and all their other deployments are "
+                        "removed."
+                    )
+            except sqlite3.Error as error:
+                yield f"The deployments in {old} cannot be compared with the backup: {error}."
+
+
+def _compare(
+    present: dict[str, _Deployment], restored: dict[str, _Deployment], place: str
+) -> Iterator[str]:
+    for name, now in present.items():
+        if not now.is_running:
+            continue
+        then = restored.get(name)
+        if then is None:
+            effect = "is removed, because it is not in the backup"
+        elif not then.is_running:
+            effect = f"is stopped and reverted to revision {then.revision}, as in the backup"
+        elif then != now:
+            effect = f"is reverted from revision {now.revision} to the backup's {then.revision}"
+        else:
+            effect = f"keeps revision {now.revision}, and its saved state is reverted"
+        yield f'With this restore, the running deployment "{name}"{place} {effect}.'
+
+
+def _read_deployments(store: Path) -> dict[str, _Deployment]:
+    if store.is_symlink() or not store.is_file():
+        return {}
+    with opened(store, access="rw") as connection:  # read-only would leave side files behind
+        rows = connection.execute(
+            "SELECT name, revision, desired = 'running', revision.created FROM deployment "
+            "JOIN revision ON deployment = name AND number = revision ORDER BY name"
+        ).fetchall()
+    return {name: _Deployment(*fields) for name, *fields in rows}

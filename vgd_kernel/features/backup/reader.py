@@ -15,21 +15,21 @@ from typing import IO, Any
 from pydantic import ValidationError
 
 from vgd_kernel.features.backup.compression import BLOCK_BYTES, Decompressor
+from vgd_kernel.features.backup.encryption import MAGIC, Decryptor
 from vgd_kernel.features.backup.manifest import (
     END,
     FORMAT,
     MANIFEST,
     BackupError,
     Manifest,
+    OnProgress,
     Summary,
-    Tell,
-    silently,
+    no_progress,
 )
-from vgd_kernel.features.backup.sealing import MAGIC, Unsealer
 from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.system.paths import is_plain_name
 
-MOST_MANIFEST_BYTES = 8 * 1024 * 1024
+MAX_MANIFEST_BYTES = 8 * 1024 * 1024
 """The manifest of a hub with 10,000 users is 3 MB."""
 
 _GZIP = b"\x1f\x8b"
@@ -44,12 +44,12 @@ class Archive:
         path: Path,
         file: IO[bytes],
         passphrase: Callable[[], str],
-        tell: Tell,
+        tell: OnProgress,
         cleanup: contextlib.ExitStack,
     ) -> None:
         """Read the manifest; see `open_archive`."""
         self.path = path
-        self._tell = tell
+        self._on_progress = tell
         self._files = self._done = 0
         begin = file.read(len(MAGIC))
         file.seek(0)
@@ -58,7 +58,7 @@ class Archive:
         phrase = passphrase() if begin == MAGIC else None
         self._began_s = time.monotonic()
         with self._guarded():
-            source: Any = file if phrase is None else Unsealer(file, phrase)
+            source: Any = file if phrase is None else Decryptor(file, phrase)
             plain: Any = Decompressor(source)  # it has all that tarfile needs to read
             self._plain: Decompressor = plain
             cleanup.callback(self._plain.close)
@@ -68,7 +68,7 @@ class Archive:
                 self._read_to_the_end()
                 raise self._foreign() from None
             first = self._tar.next()
-        if first is None or first.name != MANIFEST or not 0 < first.size <= MOST_MANIFEST_BYTES:
+        if first is None or first.name != MANIFEST or not 0 < first.size <= MAX_MANIFEST_BYTES:
             raise self._foreign()
         self.manifest = self._read_manifest(first)
 
@@ -110,7 +110,7 @@ class Archive:
                 if not block:
                     raise EOFError
             self._done += len(block)
-            self._tell(self._done, max(self._done, self.manifest.size_bytes))
+            self._on_progress(self._done, max(self._done, self.manifest.size_bytes))
             yield block
 
     def summary(self, warnings: tuple[str, ...] = ()) -> Summary:
@@ -179,7 +179,7 @@ class Archive:
 
 @contextlib.contextmanager
 def open_archive(
-    path: Path, passphrase: Callable[[], str], tell: Tell = silently
+    path: Path, passphrase: Callable[[], str], tell: OnProgress = no_progress
 ) -> Iterator[Archive]:
     """Open an archive.
 

@@ -8,13 +8,13 @@ from typing import Any, Literal
 import msgspec
 from msgspec.structs import replace
 
-from vgd_kernel.features.mesh.history import KEEP_S
-from vgd_kernel.features.mesh.picture import Connection, Machine, Picture
+from vgd_kernel.features.mesh.history import RETENTION_S
+from vgd_kernel.features.mesh.snapshot import Connection, Machine, MeshSnapshot
 
 LEFT_S = 300.0
 """How long a machine that left gracefully stays in the snapshots."""
 
-MOST_PEERS = 20
+MAX_PEERS = 20
 """The limit of libp2p peers shown per worker; a member of a public DHT has hundreds."""
 
 KINDS = ("probe", "control", "libp2p", "wire")
@@ -22,7 +22,7 @@ STATES = ("up", "relayed", "down")
 """Among several links between two machines, the latest in `KINDS` and then `STATES` wins."""
 
 
-class Neighbour(msgspec.Struct):
+class Neighbor(msgspec.Struct):
     """One member's measurements of another; see `Discovery.measurements`."""
 
     name: str
@@ -44,15 +44,15 @@ class WireEnd(msgspec.Struct):
 class Report(msgspec.Struct):
     """A machine's report of its connections; see `WorkerMesh.report`."""
 
-    neighbours: list[Neighbour] = []
+    neighbours: list[Neighbor] = []
     wires: list[WireEnd] = []
     libp2p: list[dict[str, Any]] = []
 
 
-class Drawing:
+class SnapshotBuilder:
     """Builds a snapshot, carrying over state from the previous one."""
 
-    def __init__(self, before: Picture, time: float) -> None:
+    def __init__(self, before: MeshSnapshot, time: float) -> None:
         """Begin empty."""
         self._before = {machine.id: machine for machine in before.machines}
         self._time = time
@@ -68,12 +68,12 @@ class Drawing:
     def add_unlinked(self, member: Machine) -> None:
         """Add a machine that is known only through gossip, with its previous details."""
         was = self._before.get(member.id)
-        is_heard = member.gossip in ("alive", "suspect")
-        if member.state == "refused" or (member.role == "server" and is_heard):
+        is_reachable = member.gossip in ("alive", "suspect")
+        if member.state == "refused" or (member.role == "server" and is_reachable):
             self.add(member)
-        elif is_heard and was is not None:  # otherwise it has only just joined
+        elif is_reachable and was is not None:  # otherwise it has only just joined
             reason = "other members can reach it, but the server has no link to it"
-            self.add(_apart(replace(was, gossip=member.gossip), reason))
+            self.add(_unreachable(replace(was, gossip=member.gossip), reason))
         elif was is not None:
             self._before[was.id] = replace(was, gossip=member.gossip)
 
@@ -82,11 +82,13 @@ class Drawing:
         for was in self._before.values():
             if was.role != "worker" or was.is_own or was.state == "refused":
                 continue
-            machine = _apart(was, "no member can reach it" if was.gossip else "its link was lost")
+            machine = _unreachable(
+                was, "no member can reach it" if was.gossip else "its link was lost"
+            )
             if was.gossip == "left":
                 machine = replace(machine, state="left", reason="it has stopped", parts=())
             age_s = self._time - was.since if was.state == machine.state else 0.0
-            if age_s < (LEFT_S if machine.state == "left" else KEEP_S):
+            if age_s < (LEFT_S if machine.state == "left" else RETENTION_S):
                 self.add(machine)
 
     def link(self, link: Connection) -> None:
@@ -132,7 +134,7 @@ class Drawing:
         homes = {node["id"]: id for id, report in reports.items() for node in report.libp2p}
         for id, report in reports.items():
             connections = [each for node in report.libp2p for each in node["connections"]]
-            for connection in connections[:MOST_PEERS]:
+            for connection in connections[:MAX_PEERS]:
                 name, latency_ms = str(connection["peer"]), connection.get("latency_ms")
                 target = homes.get(name, f"peer/{name}")
                 if name not in homes:
@@ -144,7 +146,7 @@ class Drawing:
                 latency_s = None if latency_ms is None else latency_ms / 1000
                 self.link(Connection(id, target, "libp2p", latency_s=latency_s))
 
-    def finish(self, problems: Iterable[str], *, has_gossip: bool) -> Picture:
+    def finish(self, problems: Iterable[str], *, has_gossip: bool) -> MeshSnapshot:
         roles = ("server", "worker", "peer")
         machines = sorted(self._machines.values(), key=lambda m: (roles.index(m.role), m.name))
         links = (
@@ -152,7 +154,7 @@ class Drawing:
             for pair, link in self._links.items()
             if len(pair) == 2 and pair <= self._machines.keys()
         )
-        return Picture(self._time, tuple(machines), tuple(links), tuple(problems), has_gossip)
+        return MeshSnapshot(self._time, tuple(machines), tuple(links), tuple(problems), has_gossip)
 
 
 def _rank(link: Connection) -> tuple[int, int]:
@@ -163,7 +165,7 @@ def _path(via: str, *, is_up: bool) -> Literal["up", "relayed", "down"]:
     return "down" if not is_up else "relayed" if via else "up"
 
 
-def _apart(machine: Machine, reason: str) -> Machine:
+def _unreachable(machine: Machine, reason: str) -> Machine:
     parts = tuple(replace(part, state="unknown", rate=0.0) for part in machine.parts)
     return replace(
         machine,

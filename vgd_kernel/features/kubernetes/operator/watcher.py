@@ -14,7 +14,7 @@ from typing import Any
 import kopf
 
 from vgd_kernel.features.kubernetes.api import FLOW, KINDS, KubernetesError, connection_info
-from vgd_kernel.features.kubernetes.operator.reconciler import RESYNC_S, Reconciler, World
+from vgd_kernel.features.kubernetes.operator.reconciler import RESYNC_S, OperatorContext, Reconciler
 from vgd_kernel.system.tasks import TaskSet, every
 
 WATCHED = (FLOW, "StatefulSet", "Service", "ConfigMap", "Secret")
@@ -27,9 +27,9 @@ logger = logging.getLogger(__name__)
 class Reconcilers:
     """A running reconciler for each resource."""
 
-    def __init__(self, world: World, tasks: TaskSet) -> None:
+    def __init__(self, context: OperatorContext, tasks: TaskSet) -> None:
         """Begin with none."""
-        self._world = world
+        self._context = context
         self._tasks = tasks
         self._running: dict[str, Reconciler] = {}
 
@@ -44,7 +44,7 @@ class Reconcilers:
         """Start a reconciler for every resource, retrying until their kind is served."""
         while True:
             try:
-                names = await self._world.api.names(FLOW)
+                names = await self._context.api.names(FLOW)
                 break
             except KubernetesError as error:
                 logger.warning("Cannot list the flows yet: %s", error)
@@ -58,14 +58,14 @@ class Reconcilers:
             del self._running[name]
 
         if name not in self._running:
-            self._running[name] = Reconciler(name, self._world)
+            self._running[name] = Reconciler(name, self._context)
             self._tasks.spawn(run())
 
 
-async def operate(world: World, health_url: str | None) -> None:
+async def operate(context: OperatorContext, health_url: str | None) -> None:
     """Run the operator until a stop signal, serving liveness probes at ``health_url``."""
     tasks = TaskSet("operator")
-    reconcilers = Reconcilers(world, tasks)
+    reconcilers = Reconcilers(context, tasks)
     settings = kopf.OperatorSettings()
     settings.scanning.disabled = True  # that would need rights beyond the namespace
     settings.posting.enabled = False
@@ -76,7 +76,7 @@ async def operate(world: World, health_url: str | None) -> None:
         await kopf.operator(
             registry=_registry(reconcilers),
             settings=settings,
-            namespaces=[world.api.namespace],
+            namespaces=[context.api.namespace],
             standalone=True,
             liveness_endpoint=health_url,
         )

@@ -29,10 +29,10 @@ MAGIC = b"age-encryption.org/v1\n"
 WORK = 17
 """log2 of scrypt's cost: 128 MiB, as OWASP asks. age takes 18, too much for small machines."""
 
-MOST_WORK = 20
+MAX_WORK = 20
 """A file that asks for more (1 GiB) is refused."""
 
-SHORTEST_PASSPHRASE = 8
+MIN_PASSPHRASE_LENGTH = 8
 
 _CHUNK = 64 * 1024
 _TAG = 16
@@ -46,7 +46,7 @@ class WrongPassphraseError(BackupError):
     """The passphrase does not open the file."""
 
 
-class Sealer(io.RawIOBase):
+class Encryptor(io.RawIOBase):
     """Encrypts what is written to it; `finish` writes the last chunk."""
 
     def __init__(self, file: IO[bytes], passphrase: str) -> None:
@@ -78,7 +78,7 @@ class Sealer(io.RawIOBase):
         self._number += 1
 
 
-class Unsealer(io.RawIOBase):
+class Decryptor(io.RawIOBase):
     """Decrypts a file while it is read; damage is a `ValueError`."""
 
     def __init__(self, file: IO[bytes], passphrase: str) -> None:
@@ -89,7 +89,7 @@ class Unsealer(io.RawIOBase):
             ValueError: The header is damaged, or not that of a passphrase.
         """
         header = _HEADER.fullmatch(b"".join(file.readline(100) for _ in range(4)))
-        if header is None or int(header["work"]) > MOST_WORK:
+        if header is None or int(header["work"]) > MAX_WORK:
             raise ValueError("its header is not that of a passphrase-encrypted file")
         wrapping = _wrapping(passphrase, _decode(header["salt"]), int(header["work"]))
         try:
@@ -143,10 +143,10 @@ def read_passphrase(file: Path) -> str:
 
 def check_passphrase(passphrase: str) -> None:
     """Raise `BackupError` if a passphrase is too short to protect keys."""
-    if len(passphrase) < SHORTEST_PASSPHRASE:
+    if len(passphrase) < MIN_PASSPHRASE_LENGTH:
         raise BackupError(
             f"The passphrase has {len(passphrase)} characters, but needs at least "
-            f"{SHORTEST_PASSPHRASE}. Choose a longer one."
+            f"{MIN_PASSPHRASE_LENGTH}. Choose a longer one."
         )
 
 

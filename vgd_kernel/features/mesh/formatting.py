@@ -7,7 +7,7 @@ import math
 import re
 from datetime import datetime, time, timedelta
 
-from vgd_kernel.features.mesh.picture import Connection, Machine, Picture
+from vgd_kernel.features.mesh.snapshot import Connection, Machine, MeshSnapshot
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.units.times import parse_ago
 
@@ -50,9 +50,9 @@ def seconds_of(moment: Moment, now_s: float) -> float:
         ) from None
 
 
-def summary(picture: Picture) -> str:
+def summary(snapshot: MeshSnapshot) -> str:
     """Return a line with the leader and the counts of machines and problems."""
-    machines = picture.machines
+    machines = snapshot.machines
     counts = {
         f"{role}{'s' * (count != 1)}": count
         for key, role in (("server", "server"), ("worker", "worker"), ("peer", "libp2p peer"))
@@ -60,7 +60,7 @@ def summary(picture: Picture) -> str:
     }
     for state in ("suspect", "apart", "refused"):
         counts[state] = sum(machine.state == state for machine in machines)
-    counts["relayed"] = sum(link.state == "relayed" for link in picture.links)
+    counts["relayed"] = sum(link.state == "relayed" for link in snapshot.links)
     leaders = [f"{machine.name} is the leader" for machine in machines if machine.leads]
     return ", ".join(leaders + [f"{count} {what}" for what, count in counts.items() if count])
 
@@ -92,12 +92,12 @@ def link_row(link: Connection) -> dict[str, str]:
     return dict(zip(LINK_COLUMNS, texts, strict=True))
 
 
-def notable_links(picture: Picture) -> list[Connection]:
+def notable_links(snapshot: MeshSnapshot) -> list[Connection]:
     """Return all links for up to 12 machines, or else only active and unhealthy ones."""
-    if len(picture.machines) <= 12:
-        return list(picture.links)
+    if len(snapshot.machines) <= 12:
+        return list(snapshot.links)
     return [
         link
-        for link in picture.links
+        for link in snapshot.links
         if link.kind in ("wire", "libp2p") or link.state != "up" or link.loss
     ]
