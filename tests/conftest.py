@@ -16,7 +16,8 @@ import patience
 import programs
 import pytest
 from hypothesis import HealthCheck, settings
-from vgd_kernel.model.address_grammar import load_addresses_later
+
+from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
 
 pytest_plugins = ["tiers"]
 
@@ -35,7 +36,7 @@ os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 
 dialing.guard()
 
-load_addresses_later()  # nbformat compiles it at once: 2 s of each of the runs side by side
+defer_iri_grammar()  # nbformat compiles it at once: 2 s of each of the runs side by side
 
 # a busy machine is no failure: neither the time that examples take nor how long they are drawn
 settings.register_profile(

@@ -41,7 +41,11 @@ MECHANISMS = [
         ("functions/isolate_host.py",),  # it runs in the sandbox, without asyncio
     ),
     # os.networkInterfaces() of JavaScript describes an interface; it guards nothing
-    ("system.http.is_loopback", r"\.is_loopback\b|== \"localhost\"$", ("/hosts.py", "/system.py")),
+    (
+        "system.http.is_loopback",
+        r"\.is_loopback\b|== \"localhost\"$",
+        ("/loopback.py", "/system.py"),
+    ),
     ("system.http.is_own_origin", r"urlsplit\(.*\borigin\b.*\)\.(netloc|hostname)", ()),
     ("system.http.limited", r"in \w+\.a?iter_(bytes|raw)\(|\.iter_any\(\):\n +\w+ \+=", ()),
     (

@@ -11,10 +11,10 @@ from time import monotonic
 
 import pytest
 from fallbacks import use_posted_v8, use_reference_jsonata
+from vgd_kernel.testing.nodered.steady import SteadyLoop
 
 from vgd_kernel.testing.nodered import load_cases, steady
 from vgd_kernel.testing.nodered.__main__ import Verdict, main, run_cases
-from vgd_kernel.testing.nodered.steady import SteadyLoop
 
 CASES = Path(__file__).parent / "cases"
 """Given with the project."""

@@ -42,8 +42,8 @@ ARTIFACTS = Path("tests/artifacts")
 BUDGET_S = {"unit": 6 * 60, "integration": 20 * 60}
 """A longer run gets a warning, but does not fail: the machine may be slow or busy."""
 
-AT_ONCE = min((os.cpu_count() or 1) + 2, 8)
-"""Parts that run side by side."""
+AT_ONCE = {"unit": 6, "integration": min((os.cpu_count() or 1) + 2, 8)}
+"""Parts that run side by side. The unit tier has so few that all start together."""
 
 PROGRESS_S = 10.0
 GRACE_S = 20.0
@@ -192,8 +192,8 @@ def minutes(seconds: float) -> str:
 def run_parts(tier: str, parts: Sequence[Part]) -> int:
     """Run parts, show their progress and report on them; return 0 if all pass."""
     began_s = time.monotonic()
-    print(f"Running the {tier} tests in {len(parts)} parts, {AT_ONCE} at a time.", flush=True)
-    with ThreadPoolExecutor(AT_ONCE) as threads:
+    print(f"Running the {tier} tests in {len(parts)} parts, {AT_ONCE[tier]} at a time.", flush=True)
+    with ThreadPoolExecutor(AT_ONCE[tier]) as threads:
         try:
             futures = [threads.submit(run, part) for part in parts]
             pending = set(futures)

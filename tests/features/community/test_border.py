@@ -136,6 +136,7 @@ def test_circles_and_shared_parts_keep_their_shape(peer, kinds, data):
     assert shape(peer.run("value", parts), {}) == shape(parts, {})
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "code",
     [
@@ -157,6 +158,7 @@ def test_values_of_another_realm_survive_a_clone_in_python(peer, code):
     assert back == sent
 
 
+@pytest.mark.integration
 def test_python_sees_dates_buffers_errors_and_functions_as_such(peer):
     values = peer.run("[new Date(5), Buffer.from('a'), new TypeError('no'), undefined, () => 1]")
     moment = datetime.datetime(1970, 1, 1, 0, 0, 0, 5000, datetime.UTC)
@@ -165,12 +167,14 @@ def test_python_sees_dates_buffers_errors_and_functions_as_such(peer):
     assert isinstance(values[4], FunctionValue)
 
 
+@pytest.mark.integration
 def test_an_instance_that_python_changed_keeps_its_class(peer):
     point = peer.run("new (class { x = 1; twice() { return 2 * this.x; } })()")
     point["x"] = 4
     assert peer.run("value.twice()", point) == 8
 
 
+@pytest.mark.integration
 def test_objects_of_python_come_back_as_themselves(peer):
     request, response = HttpRequest({"url": "/a"}), object()
     back = peer.run("value.req.url += 'b'; value", {"req": request, "res": response})
@@ -179,12 +183,14 @@ def test_objects_of_python_come_back_as_themselves(peer):
     assert request == {"url": "/ab"}
 
 
+@pytest.mark.integration
 def test_what_python_lets_go_of_is_named_to_node(peer):
     peer.run("() => 1")
     gc.collect()
     assert peer.process._codec.let_go
 
 
+@pytest.mark.integration
 def test_a_value_that_is_too_deep_is_refused_and_the_next_one_crosses(peer):
     deep = []
     for _ in range(300):

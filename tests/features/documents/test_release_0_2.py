@@ -11,6 +11,8 @@ from releases import unpack
 
 from vgd_kernel import Flow, VectorStore
 
+pytestmark = pytest.mark.integration
+
 SCRIPT = """
 import json, sys
 from vgd_kernel import Flow, VectorStore
@@ -49,7 +51,6 @@ def old(tmp_path_factory):
         yield folder, server, json.loads((folder / "result.json").read_text())
 
 
-@pytest.mark.integration
 def test_chat_records_and_sessions_open_and_continue(old, monkeypatch):
     folder, server, result = old
     monkeypatch.chdir(folder)

@@ -26,7 +26,7 @@ from vgd_kernel.model.security.confinement import Sandboxes
 from vgd_kernel.services.confinement.service import ForkedSandboxes
 from vgd_kernel.services.confinement.zygotes import close_zygotes
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 
 VERSION = "import gauge\nreturn {'payload': gauge.VERSION}"
 WITH_HELPER = "import gauge, helper\nreturn {'payload': gauge.VERSION + helper.NAME}"
@@ -107,7 +107,6 @@ async def site(tmp_path, monkeypatch):
         await site.end_worker(name)
 
 
-@pytest.mark.integration
 async def test_each_flow_and_revision_has_its_own_packages_modules_and_files(site):
     code = f"{WITH_HELPER[:-1]} + open('unit.txt').read()}}"
 
@@ -127,7 +126,6 @@ async def test_each_flow_and_revision_has_its_own_packages_modules_and_files(sit
     assert await site.result("a") == "1aA"
 
 
-@pytest.mark.integration
 async def test_a_later_device_gets_the_locked_version_unless_it_disallows_it(site):
     for _ in range(2):
         await site.put("a", flow(WITH_HELPER, "gauge"), {"helper.py": "NAME = 'a'"}, each=True)
@@ -141,7 +139,6 @@ async def test_a_later_device_gets_the_locked_version_unless_it_disallows_it(sit
     await until(lambda: "not allow the Python packages gauge==2" in site.condition("a")["reason"])
 
 
-@pytest.mark.integration
 async def test_the_old_revision_runs_during_a_build_and_after_a_failed_one(site, monkeypatch):
     await site.put("a", flow(VERSION, "gauge==1"))
     assert await site.result("a") == "1"
@@ -180,7 +177,6 @@ async def test_a_canary_has_other_versions_than_the_stable_revision(site):
         assert value == "2new"
 
 
-@pytest.mark.integration
 async def test_a_declared_package_hides_the_workers_also_in_a_sandbox(site):
     wheel(site.index, "pydantic", "0.1")
     entries = flow(WITH_HELPER.replace("gauge", "pydantic"), "pydantic")
@@ -189,14 +185,12 @@ async def test_a_declared_package_hides_the_workers_also_in_a_sandbox(site):
         assert await site.result(name) == "0.1!"
 
 
-@pytest.mark.integration
 async def test_code_that_cannot_get_a_declared_package_is_refused(site):
     graph = {"id": "graph", "type": "langgraph", "z": "tab", "code": "import gauge", "wires": []}
     await site.put("a", [*flow(VERSION, "gauge"), graph])
     assert "Its code imports gauge, but only" in (await site.settled("a"))["reason"]
 
 
-@pytest.mark.integration
 async def test_a_deploy_is_refused_with_the_reason(site):
     for entries, options, reason in (
         (flow(VERSION, "gauge"), {"placement": Placement()}, "Deploy with --bring-packages"),
@@ -211,7 +205,6 @@ async def test_a_deploy_is_refused_with_the_reason(site):
     assert site.service.all() == []
 
 
-@pytest.mark.integration
 async def test_a_worker_without_the_capability_is_refused(site):
     endpoint = site.workers["one"][1]
     endpoint.card = replace(endpoint.card, capabilities=("faults",))
@@ -257,7 +250,6 @@ async def test_a_folder_added_to_the_path_has_the_modules_of_the_revision(site):
     assert await site.result("a") == 1
 
 
-@pytest.mark.integration
 async def test_a_worker_without_uv_installs_packages_and_their_programs(site, monkeypatch):
     monkeypatch.setattr("vgd_kernel.features.environments.prepared.has_uv", lambda: False)
     monkeypatch.delattr("vgd_kernel.features.environments.prepared.install")
@@ -271,7 +263,6 @@ async def test_a_worker_without_uv_installs_packages_and_their_programs(site, mo
     assert await site.result("a") == "3"
 
 
-@pytest.mark.integration
 async def test_printed_text_and_exit_handlers_are_not_lost(site, capsys):
     wheel(site.index, "meter", "1", requires=["gauge[not-the-flows-mistake]"])
     code = "import atexit\natexit.register(print, 'three')\nprint('one')\nprint('two', end='')\n"
@@ -281,7 +272,6 @@ async def test_printed_text_and_exit_handlers_are_not_lost(site, capsys):
     assert capsys.readouterr().out == "one\ntwo\nthree\n"
 
 
-@pytest.mark.integration
 async def test_errors_name_an_undeclared_package_and_the_state(site):
     (installed := site.folder / "site-packages").mkdir()
     (installed / "plots.py").write_text("from gauge import newer")

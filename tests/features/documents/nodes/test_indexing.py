@@ -20,6 +20,8 @@ from vgd_kernel.features.documents.nodes.chunk import split_text
 from vgd_kernel.features.documents.nodes.retrieve import Retrieve
 from vgd_kernel.model.errors import CallError, FlowError
 
+pytestmark = pytest.mark.integration
+
 LOAD = ("load", {"path": "docs"})
 
 
@@ -258,7 +260,6 @@ async def test_a_form_offers_the_collections_of_its_file(tmp_path):
     assert await node.choices("collection", runtime_services().__getitem__) == ["a", "b"]
 
 
-@pytest.mark.integration
 def test_the_whole_path_needs_no_langchain(folder):
     code = """
 import sys

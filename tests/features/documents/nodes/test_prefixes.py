@@ -11,6 +11,7 @@ CLASS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("fields", "has_embed"), [({}, False), (CLASS, False), (CLASS, True)])
 def test_a_changed_prefix_embeds_every_source_again(folder, chain, fields, has_embed):
     def call(prefix, payload, *nodes):
