@@ -12,7 +12,7 @@ import pytest
 from vgd_kernel import Flow
 from vgd_kernel.engine.execution.sandbox_guard import guard_for
 from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
-from vgd_kernel.features.nodered.runtime.holding import FlowsHold, ServedElsewhereError
+from vgd_kernel.features.nodered.runtime.files import FlowsLock, ServedElsewhereError
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.network.http_server import bind
@@ -34,10 +34,10 @@ def test_a_port_that_is_in_use_is_refused():
 
 
 def test_a_flows_file_is_served_once(tmp_path):
-    first = FlowsHold(tmp_path / "flows.json")
+    first = FlowsLock(tmp_path / "flows.json")
     first.announce("its address")
     with pytest.raises(ServedElsewhereError, match="its address"):
-        FlowsHold(tmp_path / "flows.json")
+        FlowsLock(tmp_path / "flows.json")
     with ThreadPoolExecutor() as pool:  # leaves this thread's loop alone
         pool.submit(asyncio.run, first.close()).result()
     assert list(tmp_path.iterdir()) == []

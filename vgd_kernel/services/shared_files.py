@@ -1,4 +1,4 @@
-"""Waits until a folder's changes are replicated to the other servers; see `servers/sharing`.
+"""Waits until a folder's changes are replicated to the other servers; see `servers/file_sync`.
 
 A server that shares a folder writes a file there with the folder's state as committed in etcd, so
 that other processes can wait for their changes to be committed.

@@ -10,9 +10,9 @@ from functools import partial
 from ports import closed_port, free_port
 from waiting import until
 
-from vgd_kernel.features.servers import joining
+from vgd_kernel.features.servers import enrollment
 from vgd_kernel.features.servers.errors import NoMajorityError
-from vgd_kernel.features.servers.member import Duties, Member
+from vgd_kernel.features.servers.member import Member, MemberResources
 from vgd_kernel.features.servers.records import AuthorityRecords, SecretRecords
 from vgd_kernel.features.servers.term import NoTerm
 from vgd_kernel.model.registry import Registry
@@ -45,21 +45,21 @@ class Server:
 
     async def found(self):
         Database(self.state / "vgd.sqlite", self.schema).close()
-        joining.found(self.state, self.settings, HOST)
+        enrollment.create_group(self.state, self.settings, HOST)
         await self.start()
         await leader_of(self)
         return self
 
     async def token(self):
         member = self.member
-        return await asyncio.to_thread(joining.invite, member.etcd, member.keys, lifetime_s=600)
+        return await asyncio.to_thread(enrollment.invite, member.etcd, member.keys, lifetime_s=600)
 
     async def join(self, token):
-        await joining.join(token, self.state, self.settings, HOST, trusted=[self.authority])
+        await enrollment.join(token, self.state, self.settings, HOST, trusted=[self.authority])
         return self
 
     async def start(self):
-        duties = Duties(
+        duties = MemberResources(
             ServerPlace(f"http://127.0.0.1:{closed_port()}/", ""),
             SecretRecords(self.secrets),
             AuthorityRecords(self.authority, self.identity, self.name),

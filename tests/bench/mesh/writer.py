@@ -20,8 +20,8 @@ from pathlib import Path
 from ports import closed_port
 
 from mesh.machines import host_of
-from vgd_kernel.features.servers import joining
-from vgd_kernel.features.servers.member import Duties, Member
+from vgd_kernel.features.servers import enrollment
+from vgd_kernel.features.servers.member import Member, MemberResources
 from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.services.store.store import is_replica
@@ -43,16 +43,18 @@ async def serve(folder: Path, machine: int) -> None:
     is_new = not is_replica(state)
     if is_new and machine == 0:
         Database(state / "vgd.sqlite", SCHEMA).close()
-        joining.found(state, settings, host_of(machine))
+        enrollment.create_group(state, settings, host_of(machine))
     elif is_new:
         token = (folder / f"token-{machine}").read_text()
-        await joining.join(token, state, settings, host_of(machine), trusted=[])
+        await enrollment.join(token, state, settings, host_of(machine), trusted=[])
     member = Member(
-        state, settings, Duties(ServerPlace(f"http://127.0.0.1:{closed_port()}/", ""), schema=1)
+        state,
+        settings,
+        MemberResources(ServerPlace(f"http://127.0.0.1:{closed_port()}/", ""), schema=1),
     )
     await member.start()
     for other in (1, 2) if is_new and machine == 0 else ():
-        token = await asyncio.to_thread(joining.invite, member.etcd, member.keys, lifetime_s=600)
+        token = await asyncio.to_thread(enrollment.invite, member.etcd, member.keys, lifetime_s=600)
         (folder / "token").write_text(token)
         (folder / "token").rename(folder / f"token-{other}")
     await asyncio.to_thread(write, member, folder, machine)

@@ -14,7 +14,7 @@ from vgd_kernel.features.environments.bundles import requirements_of
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.local import LocalEnvironments
 from vgd_kernel.features.environments.settings import EnvironmentSettings
-from vgd_kernel.features.nodered.processes.bonds import Bonds
+from vgd_kernel.features.nodered.processes.affinity import Bonds
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.distribution.partitions import cut
 from vgd_kernel.model.distribution.placement import Placement

@@ -16,8 +16,8 @@ from vgd_server.forwarding import ElsewhereError
 from waiting import until
 
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
-from vgd_kernel.features.servers.extension import SeatKeeper, grouping, leading
-from vgd_kernel.features.servers.joining import join
+from vgd_kernel.features.servers.enrollment import join
+from vgd_kernel.features.servers.extension import GroupPlatformKeeper, group_changes, leadership
 from vgd_kernel.features.servers.roster import Status
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import FlowError, PlatformError
@@ -33,7 +33,7 @@ pytestmark = [
 @pytest_asyncio.fixture
 async def make(tmp_path, monkeypatch):
     """Make keepers by name; the REST API of each answers every request with that name."""
-    monkeypatch.setattr(leading, "import_distributed", lambda: None)  # no worker is started here
+    monkeypatch.setattr(leadership, "import_distributed", lambda: None)  # no worker is started here
     made = []
 
     async def make(name, **variables):
@@ -59,7 +59,7 @@ async def make(tmp_path, monkeypatch):
             identity_provider=SimpleNamespace(token=f"token-{name}"),
             web_app=SimpleNamespace(settings={"last_activity_times": {}}),
         )
-        keeper = SeatKeeper(app, {}, lambda: settings)
+        keeper = GroupPlatformKeeper(app, {}, lambda: settings)
         keeper.name, keeper.store = name, settings.store
         made.append((keeper, api))
         return keeper
@@ -177,8 +177,8 @@ async def test_a_server_that_has_just_come_back_is_given_time_to_learn_of_its_re
     async def listens(address):
         return gate_is_open.pop(0)
 
-    monkeypatch.setattr(grouping, "_listens", listens)
-    monkeypatch.setattr(grouping.leaving, "remove", lambda etcd, server: None)
+    monkeypatch.setattr(group_changes, "_listens", listens)
+    monkeypatch.setattr(group_changes.leaving, "remove", lambda etcd, server: None)
     roster = SimpleNamespace(all=lambda: [back], present=lambda now_s: [])
     member = SimpleNamespace(
         campaign=SimpleNamespace(roster=roster, answered_s=math.inf),
@@ -188,12 +188,12 @@ async def test_a_server_that_has_just_come_back_is_given_time_to_learn_of_its_re
         lease_s=60,
         share=list,
     )
-    await grouping.remove_others(SimpleNamespace(member=member, is_leading=True))
+    await group_changes.remove_others(SimpleNamespace(member=member, is_leading=True))
     assert gate_is_open == []
 
 
 async def test_a_server_whose_etcd_does_not_start_goes_on_alone(make, monkeypatch):
-    monkeypatch.setattr(grouping, "FOUNDING_LIMIT_S", 0.3)
+    monkeypatch.setattr(group_changes, "FOUNDING_LIMIT_S", 0.3)
     keeper = await make("a", VGD_ETCD_PROGRAM="false")
     with pytest.raises(PlatformError, match=r"etcd did not start.*keeps running standalone"):
         await keeper.invite(600)

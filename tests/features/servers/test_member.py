@@ -14,9 +14,9 @@ import psutil
 import pytest
 from mesh.rig import HOST, add, leader_of, soon, write_on_leader
 
-from vgd_kernel.features.servers import campaign, gate, log, member, upkeep
+from vgd_kernel.features.servers import campaign, gate, log, member
 from vgd_kernel.features.servers.errors import GroupError, NotLeaderError
-from vgd_kernel.features.servers.seat import CLIENTS, MEMBERS
+from vgd_kernel.features.servers.membership import CLIENTS, MEMBERS
 from vgd_kernel.features.servers.term import Term
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.security.authority import Authority
@@ -81,7 +81,7 @@ async def test_only_a_server_or_an_unused_token_gets_in(make):
                 await post(port, path, stranger)
         for op in ("snapshot", "api"):
             with pytest.raises((PeerError, OSError)):  # noqa: PT012 - TLS may refuse at any step
-                async with gate.visit(address, stranger) as (reader, writer, _):
+                async with gate.connect_to_gate(address, stranger) as (reader, writer, _):
                     gate.send(writer, {"op": op, "at_least": 0})
                     await gate.receive(reader)
 
@@ -105,7 +105,7 @@ async def test_only_a_server_or_an_unused_token_gets_in(make):
 
 
 async def test_three_servers_lose_nothing(make, monkeypatch):
-    monkeypatch.setattr(upkeep, "SPARE_ENTRIES", 0)
+    monkeypatch.setattr(log, "SPARE_ENTRIES", 0)
     monkeypatch.setattr(member, "TRIM_S", 0.5)
     a, b, c = make("a"), make("b"), make("c")
     Authority.create(a.authority).issue("edge", "worker", a.state / "edge")

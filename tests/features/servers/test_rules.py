@@ -11,11 +11,11 @@ import pytest
 from vgd_kernel.features.servers import log
 from vgd_kernel.features.servers.election import Beat, Election
 from vgd_kernel.features.servers.errors import GroupError
+from vgd_kernel.features.servers.file_sync import digests, merge
+from vgd_kernel.features.servers.membership import choose_place
 from vgd_kernel.features.servers.records import AuthorityRecords
 from vgd_kernel.features.servers.replica import DivergedError, Replica
 from vgd_kernel.features.servers.roster import Roster, Status
-from vgd_kernel.features.servers.seat import choose_place
-from vgd_kernel.features.servers.sharing import digests, merge
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.shared_files import base_file, wait_until_shared

@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.features.upgrades.trial import Judge, Report
+from vgd_kernel.features.upgrades.trial import Report, TrialMonitor
 from vgd_kernel.features.upgrades.versions import Trial
 
 TRIAL = Trial(None, {"pump": ["broken-before"]}, timeout_s=60, soak_s=10)
@@ -14,7 +14,7 @@ def report(second, **changes):
 
 
 def verdict(report_at):
-    judge = Judge(TRIAL)
+    judge = TrialMonitor(TRIAL)
     for second in range(1000):
         judge.observe(report_at(second), second)
         if judge.has_passed or judge.failure:

@@ -35,7 +35,7 @@ from vgd_kernel.settings import (
 if TYPE_CHECKING:
     from vgd_kernel.features.nodered.admin import ServedRuntime
     from vgd_kernel.features.nodered.runtime import RuntimeFiles
-    from vgd_kernel.features.nodered.runtime.spreading import Spreading
+    from vgd_kernel.features.nodered.runtime.runtime import ProcessPool
 
 logger = logging.getLogger(__name__)
 
@@ -66,23 +66,23 @@ async def open_runtime(
     from vgd_kernel.features.nodered.admin import ServedRuntime
     from vgd_kernel.features.nodered.admin.editor_page import EditorPage
     from vgd_kernel.features.nodered.admin.package_routes import resources
-    from vgd_kernel.features.nodered.runtime import FlowsHold, Runtime, Vault
+    from vgd_kernel.features.nodered.runtime import FlowsLock, Runtime, Vault
     from vgd_kernel.features.nodered.settings_js.contexts import adopt_state
     from vgd_kernel.features.nodered.settings_js.port import PortSettings
 
     js = js or SettingsJs()
     for_nodejs = user_settings(js, settings)
-    catalogue = community_types(settings, files.folder, user_settings=for_nodejs)
-    registry = registry.with_guests(catalogue)
+    catalog = community_types(settings, files.folder, user_settings=for_nodejs)
+    registry = registry.with_guests(catalog)
     if files.project is not None:
         logger.info("Active project: %s", files.project.name)
-        files.project.warn_of_missing(catalogue.installation.folders)
+        files.project.warn_of_missing(catalog.installation.folders)
     limits = replace(settings.flows.limits(), module_folder=str(files.folder))
     policy = settings.sandbox.policy("deployments")
     services = {**make_services(settings), FlowLimits: limits, Policy: policy}
     services[ModuleRules] = function_modules(js)
-    services[StandingPackages] = StandingPackages(catalogue.own_packages)
-    if files.is_node_reds and not policy.confined and catalogue.installation.is_ready():
+    services[StandingPackages] = StandingPackages(catalog.own_packages)
+    if files.is_node_reds and not policy.confined and catalog.installation.is_ready():
         for_nodejs = replace(for_nodejs, hosts_modules=True)
     if for_nodejs.needs_node_red:
         services[NodeRedDemand] = NodeRedDemand(for_nodejs.reason)
@@ -102,7 +102,7 @@ async def open_runtime(
     )
     server: FlowHttpServer = services[HttpServer]
     files.prepare()
-    hold = FlowsHold(files.flows)
+    hold = FlowsLock(files.flows)
     stores, port = None, PortSettings(js, settings)
     try:
         await port.open(server)
@@ -111,9 +111,9 @@ async def open_runtime(
         if state is not None and js.get("contextStorage"):
             await adopt_state(files.folder / state, stores, files)
         keep = None if state is None else partial(FileKeeper, files.folder / state)
-        spreading = _spreading(settings, files, stores, js)
+        pool = _process_pool(settings, files, stores, js)
         options = stores.options(options)
-        runtime = Runtime(files, vault, registry, options, keep=keep, spreading=spreading)
+        runtime = Runtime(files, vault, registry, options, keep=keep, spreading=pool)
         store = SecretStore(secrets_folder(settings), registry)
         runtime.credentials.from_store = partial(_with_stored_secrets, store)
         served = ServedRuntime(
@@ -126,11 +126,11 @@ async def open_runtime(
             logins=port.logins,
             editor=EditorPage(settings) if settings[ServeSettings].editor else None,
             palette=cache(
-                partial(palette_manager, settings, catalogue, installs_in_user_folder=True)
+                partial(palette_manager, settings, catalog, installs_in_user_folder=True)
             ),
         )
         if server.routes.admin_root is not None:
-            server.routes.extensions.append(resources(server.routes.admin_root, catalogue.packages))
+            server.routes.extensions.append(resources(server.routes.admin_root, catalog.packages))
         await served.open()
         hold.announce(served.url)
     except BaseException:
@@ -153,16 +153,15 @@ def _with_stored_secrets(store: SecretStore, entry: Entry) -> Entry:
         return entry
 
 
-def _spreading(
+def _process_pool(
     settings: Settings, files: RuntimeFiles, stores: ContextStores, js: SettingsJs
-) -> Spreading | None:
+) -> ProcessPool | None:
     """Return the multiprocess runner, or None if all tabs run in this process."""
     if settings[ServeSettings].processes == 1:
         return None
-    from vgd_kernel.features.nodered.processes.choosing import further_processes
-    from vgd_kernel.features.nodered.processes.spread import Processes
+    from vgd_kernel.features.nodered.processes.spread import Processes, child_count
 
-    count = further_processes(settings[ServeSettings].processes, stores.backends)
+    count = child_count(settings[ServeSettings].processes, stores.backends)
     tables = settings.model_dump(
         mode="json", include={"flows", "network", "nodejs", "sandbox", "store"}
     )

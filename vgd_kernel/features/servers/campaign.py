@@ -13,10 +13,10 @@ from typing import NamedTuple
 from vgd_kernel.features.servers import etcd as steps
 from vgd_kernel.features.servers.election import Beat, Election
 from vgd_kernel.features.servers.etcd import Etcd, Outcome
+from vgd_kernel.features.servers.file_sync import SHARED
 from vgd_kernel.features.servers.log import HEAD, TERM
+from vgd_kernel.features.servers.membership import Address, Membership
 from vgd_kernel.features.servers.roster import Roster, Status
-from vgd_kernel.features.servers.seat import Address, Seat
-from vgd_kernel.features.servers.sharing import SHARED
 from vgd_kernel.features.servers.term import Term
 from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.system.clock import boot_clock
@@ -27,7 +27,7 @@ BEAT, GROUP, SERVERS = "beat", "group", "server"
 RENEWALS = 6
 """Renewals per lease, since one or two may time out on a member that has just died."""
 
-_LOOK = (
+_READ_STATE = (
     steps.get(GROUP),
     steps.get(BEAT),
     steps.get(TERM),
@@ -99,17 +99,17 @@ class Campaign:
             "others. If they are permanently lost, run `vgd servers dissolve --force` here."
         )
 
-    def step(self, seat: Seat, handicap: Callable[[], float]) -> None:
+    def step(self, membership: Membership, handicap: Callable[[], float]) -> None:
         """Poll once and act; ``handicap`` returns how many leases to wait for other servers."""
         try:
             if self.term is None:
-                self._see(seat, self._etcd.transact(then=_LOOK))
+                self._see(membership, self._etcd.transact(then=_READ_STATE))
                 if self._election.may_take(boot_clock(), handicap_s=handicap() * self._lease_s):
-                    self._take(seat)
+                    self._take(membership)
             elif self.term.ending:
                 self.resign()
             elif boot_clock() - self._renewed_s >= self._lease_s / RENEWALS:
-                self._renew(seat, self.term)
+                self._renew(membership, self.term)
         except UnwritableError as error:
             self._election.miss()
             self.failure = str(error)
@@ -125,15 +125,15 @@ class Campaign:
             with contextlib.suppress(UnwritableError):  # then they wait for the lease
                 self._etcd.transact([steps.changed_at(TERM, term.number)], [steps.put(BEAT, "{}")])
 
-    def _take(self, seat: Seat) -> None:
-        asked_s = boot_clock()
-        began_s = self._election.lapse_s(asked_s)
+    def _take(self, membership: Membership) -> None:
+        sent_s = boot_clock()
+        began_s = self._election.lapse_s(sent_s)
         outcome = self._etcd.transact(
-            [steps.changed_at(BEAT, self._election.beat.revision), is_seated(seat)],
-            [steps.put(TERM, json.dumps(asdict(self._api))), self._beat(), *_LOOK],
-            _LOOK,
+            [steps.changed_at(BEAT, self._election.beat.revision), is_member(membership)],
+            [steps.put(TERM, json.dumps(asdict(self._api))), self._beat(), *_READ_STATE],
+            _READ_STATE,
         )
-        self._see(seat, outcome)
+        self._see(membership, outcome)
         if outcome.succeeded:
             term = Term(
                 self._etcd,
@@ -142,37 +142,41 @@ class Campaign:
                 lease_s=self._lease_s,
                 why_waiting=self.why_waiting,
             )
-            term.renew(asked_s)
-            self.term, self._renewed_s = term, asked_s
+            term.renew(sent_s)
+            self.term, self._renewed_s = term, sent_s
 
-    def _renew(self, seat: Seat, term: Term) -> None:
-        asked_s = boot_clock()
+    def _renew(self, membership: Membership, term: Term) -> None:
+        sent_s = boot_clock()
         outcome = self._etcd.transact(
-            [steps.changed_at(TERM, term.number), is_seated(seat)], [self._beat(), *_LOOK], _LOOK
+            [steps.changed_at(TERM, term.number), is_member(membership)],
+            [self._beat(), *_READ_STATE],
+            _READ_STATE,
         )
         if outcome.succeeded:
-            term.renew(asked_s)
-            self._renewed_s = asked_s
+            term.renew(sent_s)
+            self._renewed_s = sent_s
         else:
             term.end("another server became the leader")
-        self._see(seat, outcome)
+        self._see(membership, outcome)
 
     def _beat(self) -> steps.Json:
         return steps.put(BEAT, json.dumps({"holder": self._name, "lease_s": self._lease_s}))
 
-    def _see(self, seat: Seat, outcome: Outcome) -> None:
-        group, beat, term, head, servers, shared = outcome.items[-len(_LOOK) :]
-        if not group or group[0].value.decode() != seat.group:
+    def _see(self, membership: Membership, outcome: Outcome) -> None:
+        group, beat, term, head, servers, shared = outcome.items[-len(_READ_STATE) :]
+        if not group or group[0].value.decode() != membership.group:
             raise UnwritableError("etcd has no data for these servers; its data was replaced")
         now_s = boot_clock()
-        said = json.loads(beat[0].value) if beat else {}
+        lease = json.loads(beat[0].value) if beat else {}
         revision = beat[0].revision if beat else 0
-        self._election.see(Beat(revision, said.get("holder", ""), said.get("lease_s", 0.0)), now_s)
+        self._election.see(
+            Beat(revision, lease.get("holder", ""), lease.get("lease_s", 0.0)), now_s
+        )
         statuses = [Status.from_text(item.value) for item in servers]
         self.roster.see(statuses, now_s, time.time())
         self.head = int(head[0].value)
         self.shared = {item.key: item.revision for item in shared}
-        self.is_removed = not any(item.created == seat.ticket for item in servers)
+        self.is_removed = not any(item.created == membership.ticket for item in servers)
         self.failure, self.answered_s = "", now_s
         name = self._election.leader(now_s)
         other = next((s for s in statuses if s.name == name and name != self._name), None)
@@ -188,6 +192,6 @@ def server_key(name: str) -> str:
     return f"{SERVERS}/{name}"
 
 
-def is_seated(seat: Seat) -> steps.Json:
+def is_member(membership: Membership) -> steps.Json:
     """Return the condition that a server has not been removed."""
-    return steps.created_at(server_key(seat.name), seat.ticket)
+    return steps.created_at(server_key(membership.name), membership.ticket)

@@ -19,11 +19,11 @@ from etcd3gw.exceptions import Etcd3Exception
 
 from vgd_kernel.features.servers.errors import EtcdRefusedError, NoMajorityError
 from vgd_kernel.features.servers.keys import Keys
-from vgd_kernel.features.servers.seat import CLIENTS, Address
+from vgd_kernel.features.servers.membership import CLIENTS, Address
 
 Json = dict[str, Any]
 
-SHUNNED_S = 5.0
+DEPRIORITIZE_S = 5.0
 """How long a member that failed is tried last."""
 
 RETRY_S = 0.05
@@ -86,7 +86,7 @@ class Etcd:
         """
         until_s, reason = time.monotonic() + patience_s, "this server is stopping"
         while not self._closed.is_set():
-            recent_s = time.monotonic() - SHUNNED_S
+            recent_s = time.monotonic() - DEPRIORITIZE_S
             for address in sorted(
                 self.addresses, key=lambda each: max(recent_s, self._failed_s.get(each, recent_s))
             ):
@@ -211,7 +211,7 @@ def _text(data: bytes | str) -> str:
 def _explain(error: Etcd3Exception) -> tuple[int, str]:
     detail = str(error.detail_text or "")
     try:
-        said = json.loads(detail)
-        return int(said["code"]), str(said["message"])
+        body = json.loads(detail)
+        return int(body["code"]), str(body["message"])
     except (ValueError, KeyError, TypeError):
         return 0, "its certificate is not accepted" if "SSL" in detail else "no response"

@@ -15,17 +15,17 @@ from vgd_kernel.features.servers.errors import EtcdRefusedError, NoMajorityError
 from vgd_kernel.features.servers.etcd import Etcd, Json
 from vgd_kernel.features.servers.keys import Keys
 from vgd_kernel.features.servers.log import MAX_ENTRY_BYTES
-from vgd_kernel.features.servers.seat import CLIENTS, MEMBERS, Address, Seat
+from vgd_kernel.features.servers.membership import CLIENTS, MEMBERS, Address, Membership
 from vgd_kernel.system.process import parent_watch, spawn, wait_or_kill
 from vgd_kernel.system.retry import backoff_s
 
-LOOK_S = 0.2
+POLL_S = 0.2
 """The process polling interval."""
 
 STOP_LIMIT_S = 3.0
 """The time for etcd to transfer its leadership and exit."""
 
-LONGEST_PAUSE_S = 5.0
+MAX_PAUSE_S = 5.0
 """The maximum restart backoff."""
 
 MAX_LOG_BYTES = 5_000_000
@@ -42,14 +42,14 @@ class EtcdProcess:
         pid: Of the process, 0 while there is none.
     """
 
-    def __init__(self, program: str, folder: Path, seat: Seat, etcd: Etcd) -> None:
+    def __init__(self, program: str, folder: Path, membership: Membership, etcd: Etcd) -> None:
         """``program`` is the etcd executable, and ``folder`` holds its keys, data and log."""
         self.problem = "its etcd is starting"
         self.pid = 0
         self._program = program
         self._folder = folder
-        self._seat = seat
-        self._address = Address.parse(seat.address)
+        self._membership = membership
+        self._address = Address.parse(membership.address)
         self._etcd = etcd
         self._log = folder / "etcd.log"
 
@@ -59,23 +59,23 @@ class EtcdProcess:
         while not stop.is_set():
             began_s = time.monotonic()
             try:
-                self._run_once(self._enrol(), stop)
+                self._run_once(self._enroll(), stop)
             except (NoMajorityError, EtcdRefusedError) as error:
                 self.problem, short_lives = f"its etcd is waiting to be admitted ({error})", 0
             except OSError as error:
                 self._report(f"its etcd failed to start: {error}")
-            has_lived = time.monotonic() - began_s > 2 * LONGEST_PAUSE_S
+            has_lived = time.monotonic() - began_s > 2 * MAX_PAUSE_S
             short_lives = 0 if has_lived else short_lives + 1
-            stop.wait(backoff_s(short_lives, LOOK_S, LONGEST_PAUSE_S))
+            stop.wait(backoff_s(short_lives, POLL_S, MAX_PAUSE_S))
 
-    def _enrol(self) -> list[str]:
+    def _enroll(self) -> list[str]:
         """Return the options that introduce a member without data to the cluster.
 
         It joins as a non-voting learner, so a member that never starts does not affect the quorum.
         """
         own = peer_url(self._address)
-        if not self._seat.ticket or (self._folder / "etcd/member/wal").exists():
-            return [f"--initial-cluster={self._seat.name}={own}"]
+        if not self._membership.ticket or (self._folder / "etcd/member/wal").exists():
+            return [f"--initial-cluster={self._membership.name}={own}"]
         members = self._etcd.call("cluster/member/list", {})["members"]
         before = member_at(members, self._address)
         if before is not None and before.get("name"):  # it ran before, but lost its data
@@ -85,7 +85,7 @@ class EtcdProcess:
             request = {"peerURLs": [own], "isLearner": True}
             members = self._etcd.call("cluster/member/add", request)["members"]
         names = {each["peerURLs"][0]: each.get("name") or each["ID"] for each in members}
-        cluster = ",".join(f"{n}={url}" for url, n in {**names, own: self._seat.name}.items())
+        cluster = ",".join(f"{n}={url}" for url, n in {**names, own: self._membership.name}.items())
         return [f"--initial-cluster={cluster}", "--initial-cluster-state=existing"]
 
     def _run_once(self, options: list[str], stop: threading.Event) -> None:
@@ -96,7 +96,7 @@ class EtcdProcess:
         self.pid, has_vote = process.pid, False
         with parent_watch(process.pid):
             try:
-                while process.poll() is None and not stop.wait(LOOK_S):
+                while process.poll() is None and not stop.wait(POLL_S):
                     has_vote = has_vote or self._claim_vote()
                     with contextlib.suppress(OSError):
                         if self._log.stat().st_size > MAX_LOG_BYTES:
@@ -124,7 +124,7 @@ class EtcdProcess:
 
     def _report(self, problem: str) -> None:
         if problem != self.problem:
-            logger.warning("Server %s: %s", self._seat.name, problem)
+            logger.warning("Server %s: %s", self._membership.name, problem)
         self.problem = problem
 
     def _options(self) -> list[str]:
@@ -137,9 +137,9 @@ class EtcdProcess:
         }
         election_ms = int(self._etcd.timeout_s * 600)  # an election fits into a takeover
         options = {
-            "name": self._seat.name,
+            "name": self._membership.name,
             "data-dir": self._folder / "etcd",
-            "initial-cluster-token": self._seat.group,
+            "initial-cluster-token": self._membership.group,
             "listen-client-urls": clients,
             "advertise-client-urls": clients,
             "listen-peer-urls": peer_url(self._address),

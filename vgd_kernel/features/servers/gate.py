@@ -25,8 +25,8 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from vgd_kernel.features.servers.keys import Keys
+from vgd_kernel.features.servers.membership import Address
 from vgd_kernel.features.servers.replica import Replica
-from vgd_kernel.features.servers.seat import Address
 from vgd_kernel.model.errors import PeerError, VgdError
 from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 
@@ -107,8 +107,8 @@ class Gate:
                 raise PeerError("this server is also behind")
             with await asyncio.to_thread(path.open, "rb") as file:
                 send(writer, {"size": os.fstat(file.fileno()).st_size})
-                while piece := await asyncio.to_thread(file.read, CHUNK_BYTES):
-                    writer.write(piece)
+                while chunk := await asyncio.to_thread(file.read, CHUNK_BYTES):
+                    writer.write(chunk)
                     async with asyncio.timeout(SILENCE_LIMIT_S):
                         await writer.drain()
 
@@ -139,7 +139,10 @@ class Tunnel:
 
     async def _carry(self, reader: StreamReader, writer: StreamWriter) -> None:
         try:
-            async with _closing(writer), visit(self._address, self._context) as (far, back, _):
+            async with (
+                _closing(writer),
+                connect_to_gate(self._address, self._context) as (far, back, _),
+            ):
                 send(back, {"op": "api"})
                 await _join_streams((reader, writer), (far, back))
         except (OSError, TimeoutError, PeerError) as error:
@@ -153,20 +156,20 @@ async def fetch_snapshot(keys: Keys, address: Address, target: Path, *, at_least
         PeerError: The server refuses, or the transfer is interrupted.
         OSError: The server is unreachable, or the file cannot be written.
     """
-    async with visit(address, keys.context(listens=False)) as (reader, writer, _):
+    async with connect_to_gate(address, keys.context(listens=False)) as (reader, writer, _):
         send(writer, {"op": "snapshot", "at_least": at_least})
         left = int((await receive(reader))["size"])
         with target.open("wb") as file:
             while left:
                 async with asyncio.timeout(SILENCE_LIMIT_S):
-                    piece = await reader.read(min(left, CHUNK_BYTES))
-                if not piece:
+                    chunk = await reader.read(min(left, CHUNK_BYTES))
+                if not chunk:
                     raise PeerError("the snapshot transfer was interrupted")
-                left -= file.write(piece)
+                left -= file.write(chunk)
 
 
 @contextlib.asynccontextmanager
-async def visit(
+async def connect_to_gate(
     address: Address, context: ssl.SSLContext
 ) -> AsyncIterator[tuple[StreamReader, StreamWriter, Json]]:
     """Connect to a gate, and yield the streams and the greeting."""
@@ -208,8 +211,8 @@ async def _join_streams(
     """Pass bytes both ways until either end closes."""
 
     async def pass_on(reader: StreamReader, writer: StreamWriter) -> None:
-        while piece := await reader.read(CHUNK_BYTES):
-            writer.write(piece)
+        while chunk := await reader.read(CHUNK_BYTES):
+            writer.write(chunk)
             await writer.drain()
 
     ways = [asyncio.ensure_future(pass_on(a[0], b[1])) for a, b in ((one, other), (other, one))]

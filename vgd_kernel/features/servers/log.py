@@ -6,7 +6,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
+import logging
 import secrets
 import zlib
 from base64 import b64decode, b64encode
@@ -14,9 +16,10 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from vgd_kernel.features.servers import etcd as steps
-from vgd_kernel.features.servers.errors import NotLeaderError
+from vgd_kernel.features.servers import log
+from vgd_kernel.features.servers.errors import EtcdRefusedError, NotLeaderError
 from vgd_kernel.features.servers.etcd import Etcd, Outcome
-from vgd_kernel.features.servers.seat import Address
+from vgd_kernel.features.servers.membership import Address
 from vgd_kernel.system.sqlite import Statement, UnwritableError
 
 HEAD, TERM = "head", "term"
@@ -112,12 +115,12 @@ def read(etcd: Etcd, first: int, *, most: int = BATCH, of: Address | None = None
     With ``of``, read only from that server's member, even without a majority.
     """
     alone: dict[str, Any] = {"serializable": of is not None}
-    wanted = [steps.get(HEAD, **alone), steps.get(_key(first), "log0", limit=most, **alone)]
+    requests = [steps.get(HEAD, **alone), steps.get(_key(first), "log0", limit=most, **alone)]
     slowness = 3 if most == BATCH else MAX_ENTRY_BYTES / BYTES_PER_TIMEOUT
     outcome: Outcome = (
-        etcd.transact(then=wanted, slowness=slowness)
+        etcd.transact(then=requests, slowness=slowness)
         if of is None
-        else steps.outcome_of(etcd.ask(of, "kv/txn", {"success": wanted}, slowness=slowness))
+        else steps.outcome_of(etcd.ask(of, "kv/txn", {"success": requests}, slowness=slowness))
     )
     (head,), entries = outcome.items
     return Tail(int(head.value), {int(each.key[4:], 16): each.value for each in entries})
@@ -148,3 +151,38 @@ def trim_point(applied: Sequence[int], *, spare: int) -> int:
 
 def _key(index: int) -> str:
     return f"log/{index:016x}"
+
+
+SPARE_ENTRIES = 5000
+"""Entries retained for an unreachable server; replaying more is slower than a snapshot."""
+
+ROOMY_BYTES = 256 * 2**20
+"""Above this size (the quota is 2 GB), no entries are retained for unreachable servers."""
+
+logger = logging.getLogger(__name__)
+
+
+def trim_log(etcd: Etcd, applied: Sequence[int]) -> None:
+    """Delete the entries that are no longer needed, given each server's applied index."""
+    size = int(etcd.call("maintenance/status", {}).get("dbSizeInUse", 0))
+    _trim(etcd, applied, spare=SPARE_ENTRIES if size < ROOMY_BYTES else 0)
+
+
+def make_room(etcd: Etcd, applied: Sequence[int]) -> None:
+    """Trim the log, defragment the local member and clear its alarm; every server does this."""
+    logger.warning("etcd is full; trimming its log and compacting its file")
+    _trim(etcd, applied, spare=0)
+    own = etcd.ask(etcd.addresses[0], "maintenance/defragment", {}, slowness=60)
+    member = own.get("header") or etcd.ask(etcd.addresses[0], "maintenance/status", {})["header"]
+    request = {"action": "DEACTIVATE", "memberID": member["member_id"], "alarm": "NOSPACE"}
+    etcd.call("maintenance/alarm", request)
+
+
+def is_full(error: Exception) -> bool:
+    """Tell whether a write was refused because of the quota."""
+    return isinstance(error, EtcdRefusedError) and "space exceeded" in str(error)
+
+
+def _trim(etcd: Etcd, applied: Sequence[int], *, spare: int) -> None:
+    with contextlib.suppress(EtcdRefusedError):  # nothing has happened since the last compaction
+        log.trim(etcd, log.trim_point(applied, spare=spare))

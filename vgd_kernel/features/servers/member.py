@@ -21,21 +21,21 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.servers import etcd as steps
-from vgd_kernel.features.servers import upkeep
-from vgd_kernel.features.servers.campaign import GROUP, Campaign, is_seated, server_key
+from vgd_kernel.features.servers import log
+from vgd_kernel.features.servers.campaign import GROUP, Campaign, is_member, server_key
+from vgd_kernel.features.servers.enrollment import admit
 from vgd_kernel.features.servers.errors import NoMajorityError
 from vgd_kernel.features.servers.etcd import Etcd
 from vgd_kernel.features.servers.etcd_process import EtcdProcess
-from vgd_kernel.features.servers.following import Following
+from vgd_kernel.features.servers.file_sync import FileSync
+from vgd_kernel.features.servers.follower import Follower
 from vgd_kernel.features.servers.gate import Gate
-from vgd_kernel.features.servers.joining import admit
 from vgd_kernel.features.servers.keys import Keys
 from vgd_kernel.features.servers.log import BATCH, HEAD
+from vgd_kernel.features.servers.membership import Address, Membership, own_folder
 from vgd_kernel.features.servers.records import AuthorityRecords, SecretRecords
 from vgd_kernel.features.servers.replica import NOTHING, Replica
 from vgd_kernel.features.servers.roster import Roster, Status
-from vgd_kernel.features.servers.seat import Address, Seat, own_folder
-from vgd_kernel.features.servers.sharing import Sharing
 from vgd_kernel.features.servers.term import Term
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.services.server_discovery import ServerPlace
@@ -44,7 +44,7 @@ from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.sqlite import UnwritableError
 
-LOOK_S = 0.2
+POLL_S = 0.2
 """How often a follower polls etcd, which bounds its replication lag."""
 
 ANNOUNCE_S = 1.0
@@ -53,7 +53,7 @@ TRIM_S = 10.0
 UNFIT_S = 30.0
 """How long a server that failed to lead yields to the others in elections."""
 
-AILING, SECOND_BEST = 0.6, 0.3
+UNHEALTHY, SECOND_BEST = 0.6, 0.3
 """Shares of a lease for which a server lets fitter ones go first. Short: there may be none."""
 
 MIN_FREE_BYTES = 32 * 2**20
@@ -63,7 +63,7 @@ logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
-class Duties:
+class MemberResources:
     """The resources that a server contributes to its group.
 
     Attributes:
@@ -90,7 +90,7 @@ class Member:
         self,
         state: Path,
         settings: StoreSettings,
-        duties: Duties,
+        resources: MemberResources,
         on_change: Callable[[], object] = lambda: None,
     ) -> None:
         """Open the state folder; a thread calls ``on_change`` after possible changes.
@@ -99,29 +99,35 @@ class Member:
             PlatformError: Its seat cannot be read.
         """
         self.state = state
-        self.seat = Seat.read(state)
+        self.membership = Membership.read(state)
         self.keys = Keys(own_folder(state))
         self.lease_s = settings.takeover_s
-        addresses = [Address.parse(text) for text in (self.seat.address, *self.seat.others)]
+        addresses = [
+            Address.parse(text) for text in (self.membership.address, *self.membership.others)
+        ]
         self.etcd = Etcd(self.keys, addresses, timeout_s=0.4 * self.lease_s)
-        self.campaign = Campaign(self.etcd, self.seat.name, duties.api, lease_s=self.lease_s)
-        self.process = EtcdProcess(settings.etcd_program, own_folder(state), self.seat, self.etcd)
+        self.campaign = Campaign(
+            self.etcd, self.membership.name, resources.api, lease_s=self.lease_s
+        )
+        self.process = EtcdProcess(
+            settings.etcd_program, own_folder(state), self.membership, self.etcd
+        )
         self._replica = Replica(state / "vgd.sqlite")
-        self.following = Following(self._replica, self.etcd, self.keys)
-        self.sharings = [
-            Sharing(source, self.etcd, self.keys, self.seat.group)
-            for source in (duties.secrets, duties.authority)
+        self.follower = Follower(self._replica, self.etcd, self.keys)
+        self.file_syncs = [
+            FileSync(source, self.etcd, self.keys, self.membership.group)
+            for source in (resources.secrets, resources.authority)
             if source is not None
         ]
-        self._duties = duties
+        self._resources = resources
         self._on_change = on_change
-        self._gate = Gate(self.keys, self._replica, duties.api.url, self._admit)
+        self._gate = Gate(self.keys, self._replica, resources.api.url, self._admit)
         self._version = version("visualgriddev")
         self._ready: Term | None = None
-        self._troubles: dict[str, str] = {}
+        self._errors: dict[str, str] = {}
         self._due_s = {"announce": 0.0, "trim": 0.0}
         self._unfit_until_s = 0.0
-        self._looked = threading.Event()
+        self._polled = threading.Event()
         self._stop, self._stop_etcd = threading.Event(), threading.Event()
         self._threads: list[threading.Thread] = []
 
@@ -141,8 +147,8 @@ class Member:
         campaign, now_s = self.campaign, boot_clock()
         roster = campaign.roster
         if not roster.all():  # it has not reached a majority since it started
-            roster = Roster(self.seat.name, away_after_s=0)
-            roster.see([self._status(), *(Status(a, a) for a in self.seat.others)], now_s, 0)
+            roster = Roster(self.membership.name, away_after_s=0)
+            roster.see([self._status(), *(Status(a, a) for a in self.membership.others)], now_s, 0)
         return roster.rows(campaign.leader_name, campaign.head, now_s, own=self._status())
 
     async def start(self) -> None:
@@ -153,14 +159,14 @@ class Member:
             await self._gate.open(self.etcd.addresses[0])
         except OSError as error:
             raise PlatformError(
-                f"Server {self.seat.name} cannot listen at {self.seat.address}, the address that "
+                f"Server {self.membership.name} cannot listen at {self.membership.address}, the address that "
                 f"it joined with: {error.strerror or error}. Free the port, or remove this server "
                 "and join again."
             ) from None
         self._spawn("etcd", lambda: self.process.run(self._stop_etcd))
-        self._spawn("campaign", lambda: self._repeat(self._look, self._pause))
-        self._spawn("following", lambda: self._repeat(self._follow, self._await_look))
-        self._spawn("chores", lambda: self._repeat(self._do_chores, self._pause))
+        self._spawn("campaign", lambda: self._repeat(self._poll, self._pause))
+        self._spawn("following", lambda: self._repeat(self._follow, self._await_poll))
+        self._spawn("chores", lambda: self._repeat(self._run_periodic_tasks, self._pause))
 
     async def close(self) -> None:
         """Resign and stop; the state folder remains in the group."""
@@ -174,12 +180,12 @@ class Member:
 
     def share(self) -> None:
         """Synchronize the shared files with the other servers."""
-        for sharing in self.sharings:
+        for sharing in self.file_syncs:
             sharing.merge()
 
     def _end(self) -> None:
         self._stop.set()
-        self._looked.set()
+        self._polled.set()
         self.campaign.resign()
         self.etcd.close()
         self._stop_etcd.set()
@@ -196,16 +202,16 @@ class Member:
             try:
                 step()
             except Exception:  # boundary: this thread must keep running
-                logger.exception("A background task of server %s failed", self.seat.name)
+                logger.exception("A background task of server %s failed", self.membership.name)
                 self._stop.wait(self.lease_s)
             pause()
 
     def _pause(self) -> None:
-        self._stop.wait(LOOK_S)
+        self._stop.wait(POLL_S)
 
-    def _await_look(self) -> None:
-        self._looked.wait(ANNOUNCE_S)
-        self._looked.clear()
+    def _await_poll(self) -> None:
+        self._polled.wait(ANNOUNCE_S)
+        self._polled.clear()
 
     def _attempt(self, duty: str, work: Callable[[], None]) -> bool:
         """Run a task, and report any failure in this server's status until it succeeds."""
@@ -215,44 +221,44 @@ class Member:
             return False
         except (VgdError, sqlite3.Error, OSError, ValueError) as error:
             trouble = f"it cannot {duty}: {error}"
-            if duty not in self._troubles and not self._stop.is_set():
-                logger.warning("Server %s: %s", self.seat.name, trouble)
-            self._troubles[duty] = trouble
+            if duty not in self._errors and not self._stop.is_set():
+                logger.warning("Server %s: %s", self.membership.name, trouble)
+            self._errors[duty] = trouble
             return False
-        self._troubles.pop(duty, None)
+        self._errors.pop(duty, None)
         return True
 
     # the election
 
-    def _look(self) -> None:
-        if self.seat.ticket or self._attempt("found the group", self._found):
+    def _poll(self) -> None:
+        if self.membership.ticket or self._attempt("found the group", self._create_group):
             if (term := self.campaign.term) is not None and term.is_unfit:
                 self._unfit_until_s = boot_clock() + UNFIT_S
-            self.campaign.step(self.seat, self._handicap)
-        self._looked.set()
+            self.campaign.step(self.membership, self._handicap)
+        self._polled.set()
         self._on_change()
 
-    def _found(self) -> None:
-        own = server_key(self.seat.name)
-        first = {GROUP: self.seat.group, HEAD: "0", own: self._status().to_text()}
+    def _create_group(self) -> None:
+        own = server_key(self.membership.name)
+        first = {GROUP: self.membership.group, HEAD: "0", own: self._status().to_text()}
         outcome = self.etcd.transact(
             [steps.changed_at(GROUP, 0)],
             [*(steps.put(key, value) for key, value in first.items()), steps.get(own)],
             [steps.get(own)],
         )
         self._replica.begin()
-        self.following.look()
-        self._keep_seat(replace(self.seat, ticket=outcome.items[-1][0].created))
+        self.follower.look()
+        self._save_membership(replace(self.membership, ticket=outcome.items[-1][0].created))
 
     def _handicap(self) -> float:
         """Return how many leases to wait for other servers; infinite if this one cannot lead."""
-        following, known = self.following, self._duties.schema
+        following, known = self.follower, self._resources.schema
         if following.applied == NOTHING or following.schema > known or self._stop.is_set():
             return math.inf
         if len(self.etcd.addresses) == 1:
-            return AILING if boot_clock() < self._unfit_until_s else 0.0
-        if self._ailments() or boot_clock() < self._unfit_until_s:
-            return AILING
+            return UNHEALTHY if boot_clock() < self._unfit_until_s else 0.0
+        if self._health_problems() or boot_clock() < self._unfit_until_s:
+            return UNHEALTHY
         migrates_too_soon = known > following.schema and not self.campaign.roster.majority_knows(
             known
         )
@@ -267,42 +273,42 @@ class Member:
     def _follow(self) -> None:
         term = self.campaign.term
         if term is not None and term is self._ready:
-            self.following.look()
+            self.follower.look()
         elif term is not None:
             self._prepare(term)
-        elif self.seat.ticket and not self.campaign.failure:
-            is_behind = self.following.applied != self.campaign.head
-            if is_behind and not self._attempt("follow", self.following.catch_up):
+        elif self.membership.ticket and not self.campaign.failure:
+            is_behind = self.follower.applied != self.campaign.head
+            if is_behind and not self._attempt("follow", self.follower.catch_up):
                 self._stop.wait(ANNOUNCE_S)
 
     def _prepare(self, term: Term) -> None:
         """Catch up before leading; no other server can append to the log now."""
-        if not self._attempt("follow", self.following.catch_up):
-            if "follow" in self._troubles:
-                term.fail(self._troubles["follow"])
-        elif self.following.schema > self._duties.schema:
+        if not self._attempt("follow", self.follower.catch_up):
+            if "follow" in self._errors:
+                term.fail(self._errors["follow"])
+        elif self.follower.schema > self._resources.schema:
             term.fail("its version is too old")
-        elif self._attempt("share files", self._share_all) or "share files" in self._troubles:
-            logger.info("Server %s is now the leader", self.seat.name)
+        elif self._attempt("share files", self._share_all) or "share files" in self._errors:
+            logger.info("Server %s is now the leader", self.membership.name)
             self._ready = term
             self._on_change()
 
     # periodic tasks
 
-    def _do_chores(self) -> None:
+    def _run_periodic_tasks(self) -> None:
         campaign = self.campaign
         if not campaign.roster.all():
             return
         if self._is_due("announce", ANNOUNCE_S):
             self._attempt("announce itself", self._announce)
             self._attempt("note the other servers", self._note_others)
-            self._make_way()
+            self._yield_if_unhealthy()
         if not campaign.failure and any(
-            sharing.is_due(campaign.shared.get(sharing.key, 0)) for sharing in self.sharings
+            sharing.is_due(campaign.shared.get(sharing.key, 0)) for sharing in self.file_syncs
         ):
             self._attempt("share files", self._share_all)
         if self.term is not None and self._is_due("trim", TRIM_S):
-            self._attempt("trim the log", lambda: upkeep.trim_log(self.etcd, self._positions()))
+            self._attempt("trim the log", lambda: log.trim_log(self.etcd, self._positions()))
 
     def _is_due(self, chore: str, every_s: float) -> bool:
         if boot_clock() < self._due_s[chore]:
@@ -312,66 +318,68 @@ class Member:
 
     def _share_all(self) -> None:
         self.share()
-        if self._duties.authority is not None:
-            self._duties.authority.provide_identity()
+        if self._resources.authority is not None:
+            self._resources.authority.provide_identity()
 
     def _announce(self) -> None:
-        status = steps.put(server_key(self.seat.name), self._status().to_text())
+        status = steps.put(server_key(self.membership.name), self._status().to_text())
         try:
-            self.etcd.transact([is_seated(self.seat)], [status])
+            self.etcd.transact([is_member(self.membership)], [status])
         except UnwritableError as error:
-            if not upkeep.is_full(error):
+            if not log.is_full(error):
                 raise
-            upkeep.make_room(self.etcd, self._positions())
+            log.make_room(self.etcd, self._positions())
 
     def _positions(self) -> Sequence[int]:
         return [status.applied for status in self.campaign.roster.all()]
 
     def _note_others(self) -> None:
-        others = tuple(s.address for s in self.campaign.roster.all() if s.name != self.seat.name)
-        if others != self.seat.others and not self.campaign.is_removed:
+        others = tuple(
+            s.address for s in self.campaign.roster.all() if s.name != self.membership.name
+        )
+        if others != self.membership.others and not self.campaign.is_removed:
             self.etcd.addresses = (self.etcd.addresses[0], *map(Address.parse, others))
-            self._keep_seat(replace(self.seat, others=others))
+            self._save_membership(replace(self.membership, others=others))
 
-    def _keep_seat(self, seat: Seat) -> None:
-        seat.write(self.state)
-        self.seat = seat
+    def _save_membership(self, membership: Membership) -> None:
+        membership.write(self.state)
+        self.membership = membership
 
-    def _make_way(self) -> None:
+    def _yield_if_unhealthy(self) -> None:
         """Resign if this server is unhealthy and another one is healthy."""
         roster = self.campaign.roster
-        if self.term is not None and (ailments := self._ailments()):
-            present = set(roster.present(boot_clock())) - {self.seat.name}
+        if self.term is not None and (ailments := self._health_problems()):
+            present = set(roster.present(boot_clock())) - {self.membership.name}
             if any(s.name in present and s.clock and not s.problem for s in roster.all()):
                 self.step_down(ailments[0])
 
-    def _ailments(self) -> list[str]:
+    def _health_problems(self) -> list[str]:
         """Return the problems that make this server a worse leader than others."""
-        ailments = [self.campaign.roster.clock_problem(boot_clock()), self._troubles.get("follow")]
+        ailments = [self.campaign.roster.clock_problem(boot_clock()), self._errors.get("follow")]
         with contextlib.suppress(OSError):
             if shutil.disk_usage(self.state).free < MIN_FREE_BYTES:
                 ailments.insert(0, f"the disk of {self.state} is full")
         return list(filter(None, ailments))
 
     def _status(self) -> Status:
-        problems = [*self._ailments(), self.process.problem, *self._troubles.copy().values()]
-        if self.following.schema > self._duties.schema:
+        problems = [*self._health_problems(), self.process.problem, *self._errors.copy().values()]
+        if self.follower.schema > self._resources.schema:
             problems.append(
                 f"its version {self._version} is older than the state, so it keeps a copy but "
                 "cannot become the leader. Upgrade it"
             )
         return Status(
-            self.seat.name,
-            self.seat.address,
+            self.membership.name,
+            self.membership.address,
             self._version,
-            self._duties.schema,
-            self.following.applied,
+            self._resources.schema,
+            self.follower.applied,
             time.time(),
-            *self._duties.addresses(),
+            *self._resources.addresses(),
             problem=". ".join(filter(None, dict.fromkeys(problems))),
-            join_address=self._duties.join_address,
+            join_address=self._resources.join_address,
         )
 
     def _admit(self, request: dict[str, Any]) -> dict[str, Any]:
-        folder = self._duties.authority.folder if self._duties.authority else None
-        return admit(self.etcd, self.keys, self.seat, request, folder)
+        folder = self._resources.authority.folder if self._resources.authority else None
+        return admit(self.etcd, self.keys, self.membership, request, folder)

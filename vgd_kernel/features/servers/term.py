@@ -57,10 +57,10 @@ class Term:
         """Whether no other server can lead now."""
         return not self.ending and boot_clock() < self._held_until_s
 
-    def renew(self, asked_s: float) -> None:
+    def renew(self, sent_s: float) -> None:
         """Record a successful renewal, given the time at which it was sent."""
         with self._changed:
-            self._held_until_s = asked_s + self._lease_s
+            self._held_until_s = sent_s + self._lease_s
             self._changed.notify_all()
 
     def end(self, reason: str) -> None:

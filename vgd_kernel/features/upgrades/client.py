@@ -80,7 +80,7 @@ class UpgradeCalls(BaseClient):
         self, id: str = "latest", on_progress: Callable[[Json], object] | None = None
     ) -> Json:
         """Return an upgrade when it has ended; ``on_progress`` is called with each change."""
-        upgrade, shown, heard_s = self.upgrade_status(id), None, time.monotonic()
+        upgrade, shown, last_response_s = self.upgrade_status(id), None, time.monotonic()
         while True:
             if on_progress is not None and upgrade != shown:
                 on_progress(shown := upgrade)
@@ -88,7 +88,10 @@ class UpgradeCalls(BaseClient):
                 return upgrade
             time.sleep(POLL_S)
             try:
-                upgrade, heard_s = self.upgrade_status(upgrade["id"]), time.monotonic()
+                upgrade, last_response_s = self.upgrade_status(upgrade["id"]), time.monotonic()
             except ServerError as error:
-                if 400 <= (error.status or 0) < 500 or time.monotonic() - heard_s > OUTAGE_S:
+                if (
+                    400 <= (error.status or 0) < 500
+                    or time.monotonic() - last_response_s > OUTAGE_S
+                ):
                     raise

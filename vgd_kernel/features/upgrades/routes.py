@@ -8,7 +8,7 @@ from vgd_server.base import Body, VGDHandler
 from vgd_kernel.features.audit.extension import note_change
 from vgd_kernel.features.upgrades.service import UpgradeRequest, Upgrades
 
-MOST_AUDITED = 40
+MAX_AUDITED = 40
 """The limit of device names in an audit entry, which reaches a hub in an HTTP header."""
 
 
@@ -31,8 +31,8 @@ class UpgradesHandler(VGDHandler):
         upgrade = await (await self.platform())[Upgrades].start(body, self.user)
         after = {key: upgrade[key] for key in ("version", "sha256")}
         after |= body.model_dump(include={"devices", "labels", "all"}, exclude_defaults=True)
-        if len(body.devices) > MOST_AUDITED:
-            after["devices"][MOST_AUDITED:] = [f"{len(body.devices) - MOST_AUDITED} more"]
+        if len(body.devices) > MAX_AUDITED:
+            after["devices"][MAX_AUDITED:] = [f"{len(body.devices) - MAX_AUDITED} more"]
         note_change(self, {"kind": "upgrade", "name": upgrade["id"], "after": after})
         self.answer(upgrade, 201)
 

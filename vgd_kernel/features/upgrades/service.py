@@ -14,7 +14,7 @@ from vgd_kernel.features.deployments.rollouts.waves import SHARES, Waves
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.devices.service import Devices
 from vgd_kernel.features.environments.cache import Cache
-from vgd_kernel.features.upgrades.driving import Driver
+from vgd_kernel.features.upgrades.driver import Driver
 from vgd_kernel.features.upgrades.progress import DeviceProgress, Upgrade
 from vgd_kernel.features.upgrades.release import Release, from_index, from_wheel
 from vgd_kernel.features.upgrades.store import HISTORY, UpgradeTable
@@ -175,6 +175,8 @@ class Upgrades:
             name for name, row in known.items() if request.labels.items() <= row["labels"].items()
         ]
         if not names:
-            wanted = f"the labels {describe_labels(request.labels)}" if request.labels else "joined"
-            raise UnknownWorkerError(f"No device has {wanted}. Check `vgd device list`.")
+            condition = (
+                f"the labels {describe_labels(request.labels)}" if request.labels else "joined"
+            )
+            raise UnknownWorkerError(f"No device has {condition}. Check `vgd device list`.")
         return {name: DeviceProgress(version=known[name]["version"]) for name in sorted(names)}

@@ -44,7 +44,7 @@ def problem_in(report: Report, trial: Trial) -> str:
     return ""
 
 
-class Judge:
+class TrialMonitor:
     """Passes a version that has reported no problem for the soak time.
 
     Attributes:
@@ -58,7 +58,7 @@ class Judge:
         self.failure = ""
         self._trial = trial
         self._last: Report | None = None
-        self._heard_s = 0.0
+        self._reported_s = 0.0
         self._healthy_since_s: float | None = None
         self._problem = "it did not finish starting"
 
@@ -69,7 +69,11 @@ class Judge:
             self.failure = "The upgrade was canceled."
             return
         if report is not None and report != self._last:
-            self._last, self._heard_s, self._problem = report, elapsed_s, problem_in(report, trial)
+            self._last, self._reported_s, self._problem = (
+                report,
+                elapsed_s,
+                problem_in(report, trial),
+            )
             if self._problem:
                 self._healthy_since_s = None
             elif self._healthy_since_s is None:
@@ -78,6 +82,6 @@ class Judge:
                 self.has_passed = elapsed_s - self._healthy_since_s >= trial.soak_s
         limit_s = trial.timeout_s + (0 if self._problem else trial.soak_s + SILENT_S)
         if not self.has_passed and elapsed_s > limit_s:
-            is_silent = self._last is not None and elapsed_s - self._heard_s > SILENT_S
+            is_silent = self._last is not None and elapsed_s - self._reported_s > SILENT_S
             cause = "it stopped responding" if is_silent or not self._problem else self._problem
             self.failure = f"The new version was not healthy within {trial.timeout_s:g} s: {cause}."

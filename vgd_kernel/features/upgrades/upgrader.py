@@ -16,8 +16,8 @@ from packaging.specifiers import SpecifierSet
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.locks import Lock
 from vgd_kernel.features.upgrades.installing import install, reusable
-from vgd_kernel.features.upgrades.needs import Metadata, find_needs, read_packages
-from vgd_kernel.features.upgrades.supervising import INTERRUPTED
+from vgd_kernel.features.upgrades.requirements import Metadata, find_needs, read_packages
+from vgd_kernel.features.upgrades.supervisor import INTERRUPTED
 from vgd_kernel.features.upgrades.trial import REPORT_S, Report, problem_in
 from vgd_kernel.features.upgrades.versions import Base, Installation, Trial, UpgradeId, Versions
 from vgd_kernel.model.errors import FlowError, VgdError

@@ -13,7 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from vgd_kernel.features.upgrades.supervising import (
+from vgd_kernel.features.upgrades.supervisor import (
     INTERRUPTED,
     RESTART_CODE,
     Supervisor,

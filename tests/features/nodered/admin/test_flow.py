@@ -4,7 +4,12 @@ import json
 
 import pytest
 
-from vgd_kernel.features.nodered.runtime.single import add_flow, change_flow, read_flow, remove_flow
+from vgd_kernel.features.nodered.runtime.single_flow import (
+    add_flow,
+    change_flow,
+    read_flow,
+    remove_flow,
+)
 
 NEW = {
     "label": "New",

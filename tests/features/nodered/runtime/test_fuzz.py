@@ -13,7 +13,12 @@ from hypothesis import strategies as st
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.features.nodered.runtime import Runtime, RuntimeFiles, Vault
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
-from vgd_kernel.features.nodered.runtime.single import add_flow, change_flow, read_flow, remove_flow
+from vgd_kernel.features.nodered.runtime.single_flow import (
+    add_flow,
+    change_flow,
+    read_flow,
+    remove_flow,
+)
 from vgd_kernel.model import installed
 from vgd_kernel.services.secrets.credentials import CredentialSet
 

@@ -2,17 +2,17 @@
 
 import pytest
 
-from vgd_kernel.features.nodered.runtime.holding import FlowsHold, ServedElsewhereError
+from vgd_kernel.features.nodered.runtime.files import FlowsLock, ServedElsewhereError
 
 pytestmark = pytest.mark.asyncio
 
 
 async def test_who_comes_second_is_told_where_the_first_one_is(tmp_path):
-    first = FlowsHold(tmp_path / "flows.json")
+    first = FlowsLock(tmp_path / "flows.json")
     first.announce("http://127.0.0.1:1880/")
     (tmp_path / "same.json").symlink_to(tmp_path / "flows.json")
     with pytest.raises(ServedElsewhereError, match=r"served by http://127\.0\.0\.1:1880/, process"):
-        FlowsHold(tmp_path / "same.json")
+        FlowsLock(tmp_path / "same.json")
     await first.close()
-    await FlowsHold(tmp_path / "flows.json").close()
+    await FlowsLock(tmp_path / "flows.json").close()
     assert [file.name for file in tmp_path.iterdir()] == ["same.json"]

@@ -28,7 +28,7 @@ ATTEMPTS = 5
 
 ATTEMPTS_WINDOW_S = 600.0
 
-MOST_LOOKED_UP = 10_000
+MAX_CACHED_USERS = 10_000
 """The size of the cache of users by token, which open WebSockets rely on."""
 
 
@@ -96,7 +96,7 @@ class Access:
         """Whether authentication is required."""
         return self._settings.is_guarded
 
-    def refuse_strangers(self, headers: Mapping[str, Any]) -> None:
+    def check_origin(self, headers: Mapping[str, Any]) -> None:
         """Without authentication, raise `RefusedError` for a foreign host or origin."""
         if self.is_guarded or self._settings.insecure:
             return
@@ -147,8 +147,8 @@ class Access:
         self._looked_up.pop(token, None)
         if user is not None:
             name = str(user.get("username", ""))
-            self._looked_up[token] = User(name, _texts(user.get("permissions")), not token)
-        if len(self._looked_up) > MOST_LOOKED_UP:
+            self._looked_up[token] = User(name, _strings(user.get("permissions")), not token)
+        if len(self._looked_up) > MAX_CACHED_USERS:
             del self._looked_up[next(iter(self._looked_up))]
 
     def user(self, token: str | None, permission: str) -> User | None:
@@ -160,15 +160,15 @@ class Access:
         """
         if not self.is_guarded:
             return None
-        found = self._user_of(token) if token else None
-        if found is None:
-            found = self._anonymous(token)
-        if permission and not allows(found.permissions, permission):
+        user = self._user_of(token) if token else None
+        if user is None:
+            user = self._anonymous(token)
+        if permission and not allows(user.permissions, permission):
             raise UnauthorizedError(
                 f"This request requires the permission {permission}, but the user has: "
-                f"{', '.join(found.permissions) or 'none'}. Log in as a user with that permission."
+                f"{', '.join(user.permissions) or 'none'}. Log in as a user with that permission."
             )
-        return found
+        return user
 
     def _anonymous(self, token: str | None) -> User:
         if self._settings.admin_default:
@@ -202,9 +202,11 @@ class Access:
 
     def _fixed(self) -> list[tuple[str, User]]:
         own = self._settings.admin_token
-        found = [(own.get_secret_value(), User("admin", ("*",)))] if own is not None else []
-        given = self._settings.admin_tokens
-        return found + [(t.token.get_secret_value(), User(t.user, t.permissions)) for t in given]
+        tokens = [(own.get_secret_value(), User("admin", ("*",)))] if own is not None else []
+        configured = self._settings.admin_tokens
+        return tokens + [
+            (t.token.get_secret_value(), User(t.user, t.permissions)) for t in configured
+        ]
 
     @property
     def has_users(self) -> bool:
@@ -229,9 +231,9 @@ class Access:
         user = await self._authenticate(username, password)
         if user is None:
             return None
-        permissions = _texts(user.get("permissions"))
+        permissions = _strings(user.get("permissions"))
         scope = scope or permissions
-        if not all(allows(permissions, wanted) for wanted in scope):
+        if not all(allows(permissions, permission) for permission in scope):
             return None
         self._attempts = [item for item in self._attempts if item[1] != username]
         token = secrets.token_urlsafe(TOKEN_BYTES)
@@ -239,7 +241,7 @@ class Access:
         if user.get("token"):  # the function `tokens` knows it
             return str(user["token"]), lifetime
         self._sessions[token] = Session(username, client, scope, now + lifetime)
-        await self._keep()
+        await self._save_sessions()
         return token, lifetime
 
     async def _authenticate(self, username: str, password: str) -> dict[str, Any] | None:
@@ -251,42 +253,42 @@ class Access:
         else:
             user = await self._functions.find("users", username)
         hashed = (user or {}).get("password")
-        matches = await asyncio.to_thread(password_matches, password, str(hashed or _NOBODY))
+        matches = await asyncio.to_thread(password_matches, password, str(hashed or _DUMMY_HASH))
         return user if matches and hashed else None
 
     async def revoke(self, token: str) -> None:
         """Delete a session, if it exists."""
         self._looked_up.pop(token, None)
         if self._sessions.pop(token, None) is not None:
-            await self._keep()
+            await self._save_sessions()
 
-    async def _keep(self) -> None:
+    async def _save_sessions(self) -> None:
         now = self._now()
         for token in [t for t, session in self._sessions.items() if session.expires < now]:
             del self._sessions[token]
             self._looked_up.pop(token, None)
-        kept = {token: asdict(session) for token, session in self._sessions.items()}
+        sessions = {token: asdict(session) for token, session in self._sessions.items()}
         async with self._writing:
-            await asyncio.to_thread(self._files.write, self._path, kept)
+            await asyncio.to_thread(self._files.write, self._path, sessions)
 
     def _read(self) -> dict[str, Session]:
         data = self._files.read(self._path)
-        found = {}
-        for token, kept in data.items() if isinstance(data, dict) else ():
-            if isinstance(kept, dict) and kept.keys() == set(Session.__slots__):
-                found[token] = Session(**{**kept, "scope": tuple(kept["scope"])})
-            elif isinstance(kept, dict) and kept.keys() >= {"accessToken", *Session.__slots__}:
-                scope, expires = _texts(kept["scope"]), kept["expires"] / 1000  # Node-RED's
-                found[token] = Session(kept["user"], kept["client"], scope, expires)
-        return found
+        sessions = {}
+        for token, fields in data.items() if isinstance(data, dict) else ():
+            if isinstance(fields, dict) and fields.keys() == set(Session.__slots__):
+                sessions[token] = Session(**{**fields, "scope": tuple(fields["scope"])})
+            elif isinstance(fields, dict) and fields.keys() >= {"accessToken", *Session.__slots__}:
+                scope, expires = _strings(fields["scope"]), fields["expires"] / 1000  # Node-RED's
+                sessions[token] = Session(fields["user"], fields["client"], scope, expires)
+        return sessions
 
 
-def _texts(value: Any) -> tuple[str, ...]:
+def _strings(value: Any) -> tuple[str, ...]:
     items = value if isinstance(value, (list, tuple)) else [value]
     return tuple(item for item in items if isinstance(item, str))
 
 
-_NOBODY = "$2b$08$nzI6AvV1yojb56jlJtR/zOpspzkQSkijREYc2jct95e1/4QaHIncC"
+_DUMMY_HASH = "$2b$08$nzI6AvV1yojb56jlJtR/zOpspzkQSkijREYc2jct95e1/4QaHIncC"
 """A dummy hash for unknown users, so that the response takes equally long."""
 
 
@@ -296,21 +298,21 @@ def common(scope: tuple[str, ...], permissions: tuple[str, ...]) -> tuple[str, .
     >>> common(("*",), ("read",)), common(("flows.read", "flows.write"), ("read",))
     (('read',), ('flows.read',))
     """
-    kept = [item for item in scope if allows(permissions, item)]
-    return tuple(dict.fromkeys([*kept, *(item for item in permissions if allows(scope, item))]))
+    retained = [item for item in scope if allows(permissions, item)]
+    return tuple(dict.fromkeys([*retained, *(item for item in permissions if allows(scope, item))]))
 
 
-def allows(permissions: tuple[str, ...], wanted: str) -> bool:
+def allows(permissions: tuple[str, ...], required: str) -> bool:
     """Tell whether permissions include one.
 
     >>> allows(("read", "inject.write"), "flows.read"), allows(("read",), "flows.write")
     (True, False)
     """
-    for given in permissions:
-        if given in ("*", wanted):
+    for granted in permissions:
+        if granted in ("*", required):
             return True
-        if given in ("read", "*.read") and (wanted == "read" or wanted.endswith(".read")):
+        if granted in ("read", "*.read") and (required == "read" or required.endswith(".read")):
             return True
-        if given in ("write", "*.write") and (wanted == "write" or wanted.endswith(".write")):
+        if granted in ("write", "*.write") and (required == "write" or required.endswith(".write")):
             return True
     return False

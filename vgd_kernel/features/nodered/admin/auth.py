@@ -47,12 +47,12 @@ async def post_token(api: AdminApi, request: AdminRequest) -> Answer:
         return _failed(400, "invalid_request", "username and password are required")
     scope = _scope(body.get("scope"))
     try:
-        found = await api.access.log_in(username, password, str(body["client_id"]), scope)
+        session = await api.access.log_in(username, password, str(body["client_id"]), scope)
     except RefusedError as error:
         return _failed(500, "server_error", str(error))
-    if found is None:
+    if session is None:
         return _failed(403, "invalid_grant", "Invalid resource owner credentials.")
-    token, lifetime = found
+    token, lifetime = session
     answer = {"access_token": token, "expires_in": int(lifetime), "token_type": "Bearer"}
     status, headers, data = json_answer(answer)
     return status, (*headers, ("Cache-Control", "no-store"), ("Pragma", "no-cache")), data
@@ -70,8 +70,8 @@ def _failed(status: int, error: str, description: str) -> Answer:
     return json_answer({"error": error, "error_description": description}, status)
 
 
-def _scope(given: Any) -> tuple[str, ...]:
+def _scope(value: Any) -> tuple[str, ...]:
     """Parse the requested permissions from a space-separated string or a list."""
-    if isinstance(given, str):
-        return tuple(given.split())
-    return tuple(str(item) for item in given) if isinstance(given, list) else ()
+    if isinstance(value, str):
+        return tuple(value.split())
+    return tuple(str(item) for item in value) if isinstance(value, list) else ()

@@ -28,7 +28,7 @@ PAUSE_S = 0.05
 
 HEARTBEAT_S = 15.0
 
-MOST_WAITING = 10_000
+MAX_QUEUED = 10_000
 """The queue limit per client; beyond it, the oldest messages are dropped."""
 
 _LEVELS = {"error": 20, "warn": 30}
@@ -52,17 +52,17 @@ class Comms:
         client = _Client(socket)
         if not self._access.is_guarded:
             self._clients.add(client)
-            self._tell_audience()
+            self._sync_debug_interest()
         try:
             async for text in socket:
-                if not await self._take(client, text):
+                if not await self._handle(client, text):
                     break
         finally:
             self._clients.discard(client)
-            self._tell_audience()
+            self._sync_debug_interest()
             client.close()
 
-    def _tell_audience(self) -> None:
+    def _sync_debug_interest(self) -> None:
         if self._runtime.spreading is not None:
             self._runtime.spreading.hear_debug(self._runtime.events.hears_debug)
 
@@ -75,7 +75,7 @@ class Comms:
         for client in self._clients:
             client.send(topic, data)
 
-    async def _take(self, client: _Client, text: str | bytes) -> bool:
+    async def _handle(self, client: _Client, text: str | bytes) -> bool:
         """Handle a client's message; return False to close the connection."""
         try:
             message = read_json(text.encode() if isinstance(text, str) else text, "the message")
@@ -92,9 +92,9 @@ class Comms:
                 client.answer({"auth": "ok"})
         topic = message.get("subscribe")
         if isinstance(topic, str):
-            wanted = _pattern(topic)
+            pattern = _pattern(topic)
             for name, data in self._retained.items():
-                if wanted.fullmatch(name):
+                if pattern.fullmatch(name):
                     client.send(name, data)
         return True
 
@@ -104,7 +104,7 @@ class Comms:
         except UnauthorizedError:
             return False
         self._clients.add(client)
-        self._tell_audience()
+        self._sync_debug_interest()
         return True
 
     def _observe(self, event: Event) -> None:
@@ -174,10 +174,10 @@ class _Client:
         self._loop = asyncio.get_running_loop()
         self._waiting: list[dict[str, Any]] = []
         self._timer: asyncio.TimerHandle | None = None
-        self._heart = self._loop.call_later(HEARTBEAT_S, self._beat)
+        self._heartbeat = self._loop.call_later(HEARTBEAT_S, self._beat)
 
     def send(self, topic: str, data: Any) -> None:
-        if len(self._waiting) >= MOST_WAITING:
+        if len(self._waiting) >= MAX_QUEUED:
             del self._waiting[0]
         self._waiting.append({"topic": topic, "data": data})
         if self._timer is None:
@@ -195,10 +195,10 @@ class _Client:
 
     def _beat(self) -> None:
         self.send("hb", int(self._loop.time() * 1000))
-        self._heart = self._loop.call_later(HEARTBEAT_S, self._beat)
+        self._heartbeat = self._loop.call_later(HEARTBEAT_S, self._beat)
 
     def close(self) -> None:
-        self._heart.cancel()
+        self._heartbeat.cancel()
         if self._timer is not None:
             self._timer.cancel()
 

@@ -52,10 +52,10 @@ async def _answer(api: AdminApi, query: ContextQuery) -> dict[str, Any]:
 
 def _stores(api: AdminApi, request: AdminRequest) -> list[str]:
     """Return the requested store, or else the default for a key and all for a context."""
-    known, asked = api.context_stores(), request.query.get("store")
-    if asked:
-        if asked not in known["stores"]:
+    known, store = api.context_stores(), request.query.get("store")
+    if store:
+        if store not in known["stores"]:
             names = ", ".join(known["stores"])
-            raise NotFoundError(f'Unknown context store "{asked}"; expected one of: {names}.')
-        return [str(asked)]
+            raise NotFoundError(f'Unknown context store "{store}"; expected one of: {names}.')
+        return [str(store)]
     return [known["default"]] if request.params.get("0") else list(known["stores"])

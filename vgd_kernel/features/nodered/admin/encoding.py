@@ -28,10 +28,10 @@ from vgd_kernel.model.values.serialize import to_jsonable
 LENGTH = 1000
 """The limit for string characters and array items, like Node-RED's ``debugMaxLength``."""
 
-_MOST_LEVELS = 200
+_MAX_DEPTH = 200
 _CUT = "..."
 
-Way = tuple[tuple[int, str], ...]
+Ancestors = tuple[tuple[int, str], ...]
 """The ID and key of each object that contains a value, outermost first."""
 
 
@@ -102,15 +102,15 @@ def _error(error: BaseException | ErrorValue) -> dict[str, Any]:
     return _mark("error", data={"name": name, "message": str(error), "stack": f"{name}: {error}"})
 
 
-def _circle(value: Any, way: Way) -> str | None:
+def _circular_marker(value: Any, ancestors: Ancestors) -> str | None:
     """Return the placeholder for a circular reference, or None if the value is not one."""
-    for level, (around, _) in enumerate(way):
+    for level, (around, _) in enumerate(ancestors):
         if around == id(value):
-            return f"[Circular {'.'.join(['~', *(key for _, key in way[:level])])}]"
+            return f"[Circular {'.'.join(['~', *(key for _, key in ancestors[:level])])}]"
     return None
 
 
-def _inner(value: Any, length: int, way: Way) -> Any:
+def _inner(value: Any, length: int, ancestors: Ancestors) -> Any:
     """Return a value inside an object or array, in the types that JSON has."""
     if value is None or isinstance(value, bool):
         return value
@@ -122,39 +122,39 @@ def _inner(value: Any, length: int, way: Way) -> Any:
         if isinstance(value, float) and not math.isfinite(value):
             return _mark("number", data=number_text(value))
         return whole(value)
-    if len(way) > _MOST_LEVELS:
+    if len(ancestors) > _MAX_DEPTH:
         return _mark("internal")
-    if (circle := _circle(value, way)) is not None:
+    if (circle := _circular_marker(value, ancestors)) is not None:
         return circle
     if isinstance(value, ErrorValue):
         return _error(value)
     if isinstance(value, ObjectValue) and value.kind != "instance":
-        return _object(value, length, way)
+        return _object(value, length, ancestors)
     own = id(value)
     if isinstance(value, Mapping):
         items = ((str(key), item) for key, item in value.items())
         return {
             key: _mark("internal")
             if key in ("_req", "_res")
-            else _inner(item, length, (*way, (own, key)))
+            else _inner(item, length, (*ancestors, (own, key)))
             for key, item in items
         }
     if isinstance(value, (list, tuple)):
         shown = [
-            _inner(item, length, (*way, (own, str(index))))
+            _inner(item, length, (*ancestors, (own, str(index))))
             for index, item in enumerate(value[:length])
         ]
         if len(value) > length:
             return _mark("array", data=shown, length=len(value))
         return shown
-    return _other(value, length, way)
+    return _other(value, length, ancestors)
 
 
-def _object(value: ObjectValue, length: int, way: Way) -> dict[str, Any]:
+def _object(value: ObjectValue, length: int, ancestors: Ancestors) -> dict[str, Any]:
     """Return a Map, a Set, a typed array or a regular expression inside of another value."""
     if value.kind == "regexp":
         return _mark("regexp", data=value.text())
-    inside = (*way, (id(value), "data"))
+    inside = (*ancestors, (id(value), "data"))
     if value.kind == "map":
         pairs = {to_text(key): _inner(item, length, inside) for key, item in value.held[:length]}
         return _mark("map", data=pairs, length=len(value.held))
@@ -163,7 +163,7 @@ def _object(value: ObjectValue, length: int, way: Way) -> dict[str, Any]:
     return _mark("array" if value.is_array else "set", data=shown, length=len(items))
 
 
-def _other(value: Any, length: int, way: Way) -> Any:
+def _other(value: Any, length: int, ancestors: Ancestors) -> Any:
     if value is UNDEFINED:
         return _mark("undefined")
     if isinstance(value, (bytes, bytearray, memoryview)):
@@ -172,7 +172,7 @@ def _other(value: Any, length: int, way: Way) -> Any:
     if isinstance(value, datetime.datetime):
         return to_iso(value)
     if isinstance(value, (set, frozenset)):
-        shown = [_inner(item, length, way) for item in list(value)[:length]]
+        shown = [_inner(item, length, ancestors) for item in list(value)[:length]]
         return _mark("set", data=shown, length=len(value))
     if isinstance(value, BaseException):
         return _error(value)
@@ -180,4 +180,4 @@ def _other(value: Any, length: int, way: Way) -> Any:
         return {"_res": _mark("internal")}
     if callable(value):
         return _mark("function")
-    return _inner(to_jsonable(value), length, way)
+    return _inner(to_jsonable(value), length, ancestors)

@@ -5,6 +5,8 @@ Source: Node-RED, ``editor-api/lib/admin/flows.js`` and ``runtime/lib/api/flows.
 
 from __future__ import annotations
 
+import logging
+import secrets
 from typing import Any, Literal
 
 from vgd_kernel.engine.lifecycle.gc_control import collector, without_collector
@@ -12,6 +14,12 @@ from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.features.nodered.runtime.runtime import DeployKind
+from vgd_kernel.features.nodered.runtime.single_flow import (
+    add_flow,
+    change_flow,
+    read_flow,
+    remove_flow,
+)
 from vgd_kernel.services.network.responses import Answer
 
 _KINDS: dict[str, DeployKind] = {"full": "full", "flows": "flows", "nodes": "nodes"}
@@ -38,12 +46,12 @@ async def _deploy(api: AdminApi, request: AdminRequest) -> Answer:
     if kind == "reload":
         revision = await api.runtime.reload()
     else:
-        given = {"flows": request.data()} if version == "v1" else request.fields()
+        body = {"flows": request.data()} if version == "v1" else request.fields()
         revision = await api.runtime.deploy(
-            given.get("flows"),
+            body.get("flows"),
             kind=_kind(kind),
-            credentials=_credentials(given.get("credentials")),
-            revision=str(given["rev"]) if "rev" in given else None,
+            credentials=_credentials(body.get("credentials")),
+            revision=str(body["rev"]) if "rev" in body else None,
         )
     return empty_answer() if version == "v1" else json_answer({"rev": revision})
 
@@ -88,7 +96,52 @@ def _kind(name: str) -> DeployKind:
     return kind
 
 
-def _credentials(given: Any) -> dict[str, Any] | None:
-    if given is None or isinstance(given, dict):
-        return given
+def _credentials(value: Any) -> dict[str, Any] | None:
+    if value is None or isinstance(value, dict):
+        return value
     raise RefusedError("credentials must be an object that maps node IDs to their credentials.")
+
+
+logger = logging.getLogger(__name__)
+
+
+async def get_flow(api: AdminApi, request: AdminRequest) -> Answer:
+    """Return one flow."""
+    return json_answer(read_flow(api.runtime.entries, request.params["id"]))
+
+
+async def post_flow(api: AdminApi, request: AdminRequest) -> Answer:
+    """Add a flow with a new ID."""
+    flow, id = _flow(request), secrets.token_hex(8)
+    await api.runtime.edit(lambda entries: add_flow(entries, id, flow))
+    logger.info("Added flow: %s", _name(flow.get("label"), id))
+    return json_answer({"id": id})
+
+
+async def put_flow(api: AdminApi, request: AdminRequest) -> Answer:
+    """Replace a flow."""
+    flow, id = _flow(request), request.params["id"]
+    label = (api.runtime.entry(id) or {}).get("label")
+    await api.runtime.edit(lambda entries: change_flow(entries, id, flow))
+    logger.info("Updated flow: %s", _name(label, id))
+    return json_answer({"id": id})
+
+
+async def delete_flow(api: AdminApi, request: AdminRequest) -> Answer:
+    """Remove a flow."""
+    id = request.params["id"]
+    label = (api.runtime.entry(id) or {}).get("label")
+    await api.runtime.edit(lambda entries: remove_flow(entries, id))
+    logger.info("Removed flow: %s", _name(label, id))
+    return empty_answer()
+
+
+def _flow(request: AdminRequest) -> dict[str, Any]:
+    body = request.data()
+    if not isinstance(body, dict):
+        raise RefusedError("The request body is an array; expected a single flow object.")
+    return body
+
+
+def _name(label: Any, id: str) -> str:
+    return f"{label} [{id}]" if label else f"[{id}]"

@@ -103,10 +103,10 @@ def _split(text: str) -> tuple[dict[str, str], list[str]]:
     lines = text.splitlines(keepends=True)
     facts: dict[str, str] = {}
     for index, line in enumerate(lines):
-        found = _FACT.match(line)
-        if found is None:
+        match = _FACT.match(line)
+        if match is None:
             return facts, lines[index:]
-        facts[found[1]] = found[2]
+        facts[match[1]] = match[2]
     return facts, []
 
 

@@ -57,17 +57,17 @@ class AdminMount:
         """Return the handler for a request, looked up by its first path segment."""
         if self._root:
             path = below(self._root, path)
-        found = self._heads.get(path[1:].partition("/")[0].lower())
-        if found is None:
+        candidates = self._heads.get(path[1:].partition("/")[0].lower())
+        if candidates is None:
             return None
-        asked = "GET" if method == "HEAD" else method
-        for route, match in found:
-            if route.method == asked:
+        route_method = "GET" if method == "HEAD" else method
+        for route, match in candidates:
+            if route.method == route_method:
                 params = match(path)
                 if params is not None:
                     return partial(self._serve, route, params)
         if method == "OPTIONS":
-            allowed = [route.method for route, match in found if match(path) is not None]
+            allowed = [route.method for route, match in candidates if match(path) is not None]
             if allowed and self._cors is not None:
                 return partial(_preflight, self._cors)
             if allowed:
@@ -88,7 +88,7 @@ class AdminMount:
         if editor is None and scope["path"] != f"{self._root}/comms":
             return None
         try:
-            self._api.access.refuse_strangers(read_headers(scope["headers"]))
+            self._api.access.check_origin(read_headers(scope["headers"]))
         except RefusedError as error:
             logger.warning("%s: %s", scope["path"], error)
             return _closed
@@ -126,7 +126,7 @@ class AdminMount:
             headers=read_headers(scope["headers"]),
         )
         try:
-            self._api.access.refuse_strangers(request.headers)
+            self._api.access.check_origin(request.headers)
             if route.permission is not None:
                 request.user = await self._api.access.authorize(
                     token_of(request), route.permission, request.headers
@@ -158,8 +158,8 @@ def token_of(request: AdminRequest) -> str | None:
     scheme, _, token = str(request.headers.get("authorization", "")).partition(" ")
     if scheme.lower() == "bearer" and token.strip():
         return token.strip()
-    given = request.query.get("access_token")
-    return given if isinstance(given, str) else None
+    in_query = request.query.get("access_token")
+    return in_query if isinstance(in_query, str) else None
 
 
 def _unauthorized(error: UnauthorizedError) -> Answer:
@@ -187,5 +187,5 @@ def _unchanged(answer: Answer, request: AdminRequest) -> Answer:
     if known is None or request.method != "GET" or answer[0] != 200:
         return answer
     tags = {tag.strip() for tag in str(known).split(",")}
-    kept = tuple((name, value) for name, value in answer[1] if name == "ETag")
-    return (304, kept, b"") if kept and (kept[0][1] in tags or "*" in tags) else answer
+    etags = tuple((name, value) for name, value in answer[1] if name == "ETag")
+    return (304, etags, b"") if etags and (etags[0][1] in tags or "*" in tags) else answer

@@ -92,7 +92,7 @@ class NodeSet:
 def node_sets(registry: Registry, core_version: str) -> list[NodeSet]:
     """Return all sets: those of Node-RED first, then each further type."""
     core = {type_name for types in _CORE_SETS.values() for type_name in types}
-    found = [NodeSet(CORE, core_version, name, types) for name, types in _CORE_SETS.items()]
+    sets = [NodeSet(CORE, core_version, name, types) for name, types in _CORE_SETS.items()]
     packages = _packages()
     guests: dict[tuple[str, str, str], list[str]] = {}
     for type_name, cls in registry.shown.items():
@@ -102,17 +102,17 @@ def node_sets(registry: Registry, core_version: str) -> list[NodeSet]:
             )
         elif type_name not in core:
             module, number = _package_of(cls, packages)
-            found.append(NodeSet(module, number, type_name, (type_name,), local=True))
-    return found + [NodeSet(*key, tuple(types), local=True) for key, types in guests.items()]
+            sets.append(NodeSet(module, number, type_name, (type_name,), local=True))
+    return sets + [NodeSet(*key, tuple(types), local=True) for key, types in guests.items()]
 
 
 def _packages() -> dict[str, tuple[str, str]]:
     """Return the distribution name and version of each package that defines nodes."""
-    found = {}
+    packages = {}
     for point in entry_points(group=GROUP):
         if point.dist is not None:
-            found[point.value] = (point.dist.name, point.dist.version)
-    return found
+            packages[point.value] = (point.dist.name, point.dist.version)
+    return packages
 
 
 def _package_of(cls: type[Node], packages: dict[str, tuple[str, str]]) -> tuple[str, str]:

@@ -37,34 +37,36 @@ async def get_module(api: AdminApi, request: AdminRequest) -> Answer:
 
 async def get_set(api: AdminApi, request: AdminRequest) -> Answer:
     """Return one set."""
-    found = _set(api, request)
+    node_set = _set(api, request)
     if _wants_json(request):
-        return json_answer(found.to_json())
-    return html_answer(set_page(found, api.runtime.registry))
+        return json_answer(node_set.to_json())
+    return html_answer(set_page(node_set, api.runtime.registry))
 
 
 async def put_module(api: AdminApi, request: AdminRequest) -> Answer:
     """Accept enabling a module, which is always enabled, and refuse to disable it."""
     enabled, module = _enabled(request), request.params["module"]
     try:
-        found = _module(api, module)
+        description = _module(api, module)
     except NotFoundError as error:
         raise RefusedError(str(error), code=error.code) from None
     if not enabled:
-        _refuse_off(api, f"the module {module}", [t for s in found["nodes"] for t in s["types"]])
-    return json_answer(found)
+        _refuse_off(
+            api, f"the module {module}", [t for s in description["nodes"] for t in s["types"]]
+        )
+    return json_answer(description)
 
 
 async def put_set(api: AdminApi, request: AdminRequest) -> Answer:
     """Accept enabling a set, which is always enabled, and refuse to disable it."""
     enabled = _enabled(request)
     try:
-        found = _set(api, request)
+        node_set = _set(api, request)
     except NotFoundError as error:
         raise RefusedError(str(error), code=error.code) from None
     if not enabled:
-        _refuse_off(api, f"the set {found.id}", found.types)
-    return json_answer(found.to_json())
+        _refuse_off(api, f"the set {node_set.id}", node_set.types)
+    return json_answer(node_set.to_json())
 
 
 async def install(api: AdminApi, request: AdminRequest) -> Answer:
@@ -150,10 +152,10 @@ def _enabled(request: AdminRequest) -> bool:
 
 
 def _module(api: AdminApi, name: str) -> dict[str, Any]:
-    found = [node_set for node_set in api.node_sets() if node_set.module == name]
-    if not found:
+    sets = [node_set for node_set in api.node_sets() if node_set.module == name]
+    if not sets:
         raise NotFoundError(f"Module not found: {name}")
-    return _shown(name, found[0].version, found)
+    return _shown(name, sets[0].version, sets)
 
 
 def _shown(name: str, version: str, sets: Iterable[NodeSet]) -> dict[str, Any]:
@@ -187,3 +189,9 @@ def _refuse_off(api: AdminApi, what: str, types: Iterable[str]) -> NoReturn:
         f"Cannot disable {what}: nodes from installed packages are always enabled. Uninstall the "
         "package to remove them."
     )
+
+
+async def get_credentials(api: AdminApi, request: AdminRequest) -> Answer:
+    """Return a node's credentials, with passwords replaced by ``has_password`` flags."""
+    kind, id = request.params["type"], request.params["id"]
+    return json_answer(api.runtime.credentials.shown(kind, id))

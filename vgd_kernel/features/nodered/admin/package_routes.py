@@ -43,7 +43,7 @@ async def identify(access: Access, scope: Any) -> dict[str, Any]:
     query = parse_query(scope["query_string"].decode("latin-1"))
     token = token_of(AdminRequest(scope["method"], scope["path"], {}, query, headers))
     try:
-        access.refuse_strangers(headers)
+        access.check_origin(headers)
         user = await access.authorize(token, "", headers)
     except UnauthorizedError as error:
         return {"challenge": error.challenge}

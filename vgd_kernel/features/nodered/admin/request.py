@@ -19,7 +19,7 @@ from vgd_kernel.services.network.responses import Answer
 LIMIT_BYTES = 200 * 1024 * 1024
 """The body size limit. Node-RED's default ``apiMaxLength`` of 5 MB is too low for big flows."""
 
-_HALF = re.compile(rb"\\u[dD][89a-fA-F]")
+_SURROGATE = re.compile(rb"\\u[dD][89a-fA-F]")
 """Matches a surrogate escape, the only way that UTF-8 JSON can contain a lone surrogate."""
 
 _HASH_CHARACTERS = 27
@@ -81,21 +81,21 @@ class AdminRequest:
         if kind != "application/json":
             return parse_query(self.body.decode("utf-8", "replace"))
         try:
-            found = read_json(self.body, "the body")
+            value = read_json(self.body, "the body")
         except FlowSyntaxError as error:
             raise RefusedError(str(error)) from None
-        if _HALF.search(self.body):
-            found = well_formed(found)
-        if not isinstance(found, (dict, list)):
+        if _SURROGATE.search(self.body):
+            value = well_formed(value)
+        if not isinstance(value, (dict, list)):
             raise RefusedError(
                 "The request body is a single JSON value; expected an object or an array."
             )
-        return found
+        return value
 
     def fields(self) -> dict[str, Any]:
         """Return the body's object, an empty one when it contains something else; see `data`."""
-        found = self.data()
-        return found if isinstance(found, dict) else {}
+        value = self.data()
+        return value if isinstance(value, dict) else {}
 
 
 def json_answer(value: Any, status: int = 200) -> Answer:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
 from vgd_kernel.features.nodered.admin.api import NODE_RED_VERSION, AdminApi
 from vgd_kernel.features.nodered.admin.library import LIBRARY
-from vgd_kernel.features.nodered.admin.request import AdminRequest, json_answer
+from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
 from vgd_kernel.services.network.responses import Answer
 
 LOCAL_LIBRARY = {
@@ -42,3 +43,49 @@ async def read(api: AdminApi, request: AdminRequest) -> Answer:
             "vgd": {"version": api.version},
         }
     )
+
+
+_ANONYMOUS = "_"
+
+
+async def get_user_settings(api: AdminApi, request: AdminRequest) -> Answer:
+    """Return the user's editor preferences from ``.config.users.json``."""
+    users = await asyncio.to_thread(_all_users, api)
+    return json_answer(users.get(_name(request)) or {})
+
+
+async def update(api: AdminApi, request: AdminRequest) -> Answer:
+    """Merge the body into the user's preferences; null deletes a value."""
+    changes, name = request.fields(), _name(request)
+
+    def merge() -> None:
+        users = _all_users(api)
+        users[name] = _merged(users.get(name) or {}, changes)
+        api.files.write(api.files.users, users)
+
+    async with api.writing:
+        await asyncio.to_thread(merge)
+    return empty_answer()
+
+
+def _all_users(api: AdminApi) -> dict[str, Any]:
+    users = api.files.read(api.files.users)
+    return users if isinstance(users, dict) else {}
+
+
+def _name(request: AdminRequest) -> str:
+    user = request.user
+    return _ANONYMOUS if user is None or user.anonymous else user.name
+
+
+def _merged(old: dict[str, Any], changes: dict[str, Any]) -> dict[str, Any]:
+    merged = dict(old)
+    for key, value in changes.items():
+        if value is None:
+            merged.pop(key, None)
+        elif isinstance(value, dict):
+            inner = merged.get(key)
+            merged[key] = _merged(inner, value) if isinstance(inner, dict) else value
+        else:
+            merged[key] = value
+    return merged

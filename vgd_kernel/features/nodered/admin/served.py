@@ -93,14 +93,14 @@ class ServedRuntime:
             PlatformError: A file cannot be read or written.
         """
         if self._serve.admin:
-            self._refuse_strangers()
+            self._check_exposure()
             mount = AdminMount(
                 self._api, self._serve.admin_root, self._serve.admin_cors, self._editor
             )
             mount.has_page = self._serve.editor or not self._server.routes.fallbacks
             self._unmount = self._server.mount(mount)
         else:
-            self._unmount = self._server.mount(_Nothing())
+            self._unmount = self._server.mount(_EmptyMount())
         if self._serve.admin:
             logger.info("Server now running at %s", self.url)
         nodes = self._url(self._api.node_root)
@@ -120,7 +120,7 @@ class ServedRuntime:
         reserved += [Claim("websocket", "", root + path) for path in ("/comms", SOCKET)]
         return Front(self._server, reserved if self._serve.admin else []).open(folder)
 
-    def _refuse_strangers(self) -> None:
+    def _check_exposure(self) -> None:
         if self._serve.is_guarded or is_loopback(self._host):
             return
         open_to = f"The admin API on {self._host} is open to anyone who can reach this machine"
@@ -140,7 +140,7 @@ class ServedRuntime:
             await close()
 
 
-class _Nothing:
+class _EmptyMount:
     """A mount without routes, which holds the port open while flows handle all requests."""
 
     def find(self, method: str, path: str) -> None:

@@ -166,7 +166,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[PrestartedServer])
     folder = Path(arguments.folder) if arguments.folder else _user_folder(file)
     settings, environment = read_settings(folder), whole_environment()
     drop_secret_variables()
-    given = {
+    overrides = {
         "network": {
             "http_host": arguments.host,
             "http_port": arguments.port,
@@ -180,7 +180,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[PrestartedServer])
             "processes": arguments.processes,
         },
     }
-    settings = settings.with_values(given)
+    settings = settings.with_values(overrides)
     _log_to_terminal(as_json=arguments.json or settings.telemetry.log_format == "json")
     if arguments.join:
         await _join(arguments.join, settings, folder.resolve(), has_file=file is not None)
@@ -224,7 +224,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[PrestartedServer])
         # uiHost does not open the REST API to the network
         settings = settings.with_values({"network": {"http_host": own_host}})
         beside = asyncio.get_running_loop().create_task(
-            _keep_platform(settings, environment, served, folder.resolve(), waiting)
+            _supervise_platform(settings, environment, served, folder.resolve(), waiting)
         )
     try:
         async with metrics_port(
@@ -252,7 +252,7 @@ def _user_folder(file: Path | None) -> Path:
 
 async def _join(invitation: str, settings: Settings, folder: Path, *, has_file: bool) -> None:
     """Join the folder's server to a server group, unless it is already a member."""
-    from vgd_kernel.features.servers.seat import require_extra
+    from vgd_kernel.features.servers.membership import require_extra
     from vgd_kernel.model.errors import FlowError
     from vgd_kernel.settings import identity_folder, security_folder, state_folder
 
@@ -262,19 +262,21 @@ async def _join(invitation: str, settings: Settings, folder: Path, *, has_file: 
             "flows file runs standalone. Omit the file and deploy it with `vgd deploy`."
         )
     require_extra()
-    from vgd_kernel.features.servers.joining import join
+    from vgd_kernel.features.servers.enrollment import join
 
-    seat = await join(
+    membership = await join(
         invitation,
         state_folder(settings, folder),
         settings.store,
         settings.cluster.listen,
         trusted=[identity_folder(settings), security_folder(settings) / "authority"],
     )
-    logging.getLogger(__name__).info("Running as server %s at %s", seat.name, seat.address)
+    logging.getLogger(__name__).info(
+        "Running as server %s at %s", membership.name, membership.address
+    )
 
 
-async def _keep_platform(
+async def _supervise_platform(
     settings: Settings,
     environment: dict[str, str],
     served: ServedRuntime,

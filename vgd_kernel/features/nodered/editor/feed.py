@@ -111,8 +111,8 @@ class Feed:
             return []
         answers = [await self._viewer.questions.answer(question, args)]
         if (spreading := self._runtime.spreading) is not None:
-            asked = (spreading.inspect(number, question, args) for number in spreading.numbers())
-            for answer in await asyncio.gather(*asked, return_exceptions=True):
+            requests = (spreading.inspect(number, question, args) for number in spreading.numbers())
+            for answer in await asyncio.gather(*requests, return_exceptions=True):
                 if isinstance(answer, dict):
                     answer.pop("debugger", None)  # only the main process has breakpoints
                 if isinstance(answer, VgdError):

@@ -24,10 +24,10 @@ from vgd_kernel.system.process import Restarts, describe_exit, kill_group, start
 
 logger = logging.getLogger(__name__)
 
-ANSWER_S = 120.0
+COMMAND_TIMEOUT_S = 120.0
 """A process that takes longer to start, deploy or stop is killed; 25,000 nodes start in 10 s."""
 
-LOOK_S = 5.0
+QUERY_TIMEOUT_S = 5.0
 """The timeout for queries; after it, the main process responds without this child."""
 
 BEAT_S, HUNG_BEATS = 1.0, 30
@@ -85,16 +85,16 @@ class Child:
 
     async def deploy(self, entries: list[Entry], kind: DeployKind, values: list[Value]) -> None:
         """Deploy new entries; a process that is down gets them when it restarts."""
-        self._take_problems(await self._order("deploy", entries, kind, values))
+        self._take_problems(await self._send_command("deploy", entries, kind, values))
 
     async def park(self, entries: list[Entry], leaving: set[str]) -> None:
         """Stop the nodes that the entries disable, and collect the ``leaving`` scopes' values."""
-        await self._order("park", entries, leaving)
+        await self._send_command("park", entries, leaving)
 
     async def look(self, *call: Any) -> dict[str, Any] | None:
         """Return the response to a query, or None if the process is down or busy."""
         try:
-            answer: dict[str, Any] = await asyncio.wait_for(self.link.ask(*call), LOOK_S)
+            answer: dict[str, Any] = await asyncio.wait_for(self.link.ask(*call), QUERY_TIMEOUT_S)
         except (LinkError, TimeoutError):
             return None
         return answer
@@ -102,20 +102,20 @@ class Child:
     async def stop(self) -> None:
         """Stop the flows, collect their final values, and stop the process."""
         self._leaving.set()
-        await self._order("stop")
+        await self._send_command("stop")
         self.link.close()
         await self._supervisor
         self.routes.settle()
 
-    async def _order(self, *call: Any) -> Any:
+    async def _send_command(self, *call: Any) -> Any:
         """Return the response to a command, or None if the process is down or was killed."""
         link = self.link
         self._orders += 1
         try:
-            return await asyncio.wait_for(link.ask(*call), ANSWER_S)
+            return await asyncio.wait_for(link.ask(*call), COMMAND_TIMEOUT_S)
         except (LinkError, TimeoutError) as error:
             if self.pid and not link.closed.done():
-                why = str(error) or f"no response within {ANSWER_S:g} s"
+                why = str(error) or f"no response within {COMMAND_TIMEOUT_S:g} s"
                 logger.error("Process %d failed to %s its flows: %s", self.number, call[0], why)
                 link.close()
             return None
@@ -175,7 +175,7 @@ class Child:
         self.link, self.pid = link, pid
         self.routes.attach(link)
         link.tell("debug", self._parent.hears_debug)
-        self._take_problems(await self._order("start", *self._parent.opening(self.number)))
+        self._take_problems(await self._send_command("start", *self._parent.opening(self.number)))
         if not link.closed.done():
             self.routes.settle(is_final=False)
         self.started.set()
@@ -193,7 +193,7 @@ class Child:
             if beat is not None and not beat.done():
                 if (missed := missed + 1) >= HUNG_BEATS:
                     return True
-            elif not self._orders:  # a deployment may hold the loop for `ANSWER_S`
+            elif not self._orders:  # a deployment may hold the loop for `COMMAND_TIMEOUT_S`
                 beat, missed = asyncio.ensure_future(ask()), 0
             await asyncio.wait([link.closed], timeout=BEAT_S)
         return False

@@ -18,7 +18,7 @@ from vgd_kernel.system.tasks import TaskSet
 
 logger = logging.getLogger(__name__)
 
-MOST_UNSENT_BYTES = 64 * 1024 * 1024
+MAX_UNSENT_BYTES = 64 * 1024 * 1024
 """Above this backlog, the other side counts as busy, and optional traffic is refused."""
 
 
@@ -36,7 +36,10 @@ class Link(asyncio.Protocol):
 
     def __init__(self, handlers: Mapping[str, Callable[..., Any]] | None = None) -> None:
         """Begin unconnected."""
-        self.handlers: dict[str, Callable[..., Any]] = {"?": self._asked, "!": self._answered}
+        self.handlers: dict[str, Callable[..., Any]] = {
+            "?": self._on_request,
+            "!": self._on_response,
+        }
         self.handlers.update(handlers or {})
         self.closed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._transport: asyncio.Transport | None = None
@@ -48,7 +51,7 @@ class Link(asyncio.Protocol):
     def is_ready(self) -> bool:
         """Whether the other side is connected and keeping up."""
         transport = self._transport
-        return transport is not None and transport.get_write_buffer_size() < MOST_UNSENT_BYTES
+        return transport is not None and transport.get_write_buffer_size() < MAX_UNSENT_BYTES
 
     def tell(self, *call: Any) -> None:
         """Call a remote handler without waiting; do nothing if the link is closed.
@@ -91,7 +94,7 @@ class Link(asyncio.Protocol):
         self._pending.fail_all(_ended)
         self.closed.set_result(None)
 
-    def _asked(self, number: int, name: str, *arguments: Any) -> None:
+    def _on_request(self, number: int, name: str, *arguments: Any) -> None:
         async def answer() -> None:
             try:
                 self.tell("!", number, "", await self.handlers[name](*arguments))
@@ -100,7 +103,7 @@ class Link(asyncio.Protocol):
 
         self._answering.spawn(answer())
 
-    def _answered(self, number: int, error: str, value: Any) -> None:
+    def _on_response(self, number: int, error: str, value: Any) -> None:
         self._pending.settle(number, value, LinkError(error) if error else None)
 
 

@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from vgd_kernel.features.nodered.processes.bonds import LOOSE, Bond, Bonds
+from vgd_kernel.features.nodered.processes.affinity import LOOSE, Bond, Bonds
 from vgd_kernel.model.distribution.shared_state import is_copied
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import has_type

@@ -37,7 +37,7 @@ VALUES_S = 0.5
 EVENTS_S = 0.02
 """The batching interval for events. Only each node's latest status is sent."""
 
-MOST_DEBUG = 1000
+MAX_DEBUG_MESSAGES = 1000
 """The limit of debug messages per batch, newest first; an editor gets 1,000 a second."""
 
 Equip = Callable[[Mapping[str, Any]], tuple[Registry, RunOptions]]
@@ -86,8 +86,8 @@ class Share:
             )
             run = await start(FlowDocument(entries), registry, options)
             collector.begin(lambda: run.queued)
-            self._tell_values()
-            return self._left_out()
+            self._send_values()
+            return self._problems()
 
     async def _deploy(
         self, entries: list[Entry], kind: DeployKind, values: list[Value]
@@ -98,25 +98,25 @@ class Share:
             stopped = (await self._run.deploy(FlowDocument(entries), kind)).stopped
             self._events.stopped(stopped)
             collector.freeze_deployed(len(stopped), self._run.node_count)
-            self._tell_values(whole=True)
-            return self._left_out()
+            self._send_values(whole=True)
+            return self._problems()
 
     async def _park(self, entries: list[Entry], leaving: set[str]) -> None:
         async with self._turn:
             self._events.stopped(await park(self._run, {entry["id"]: entry for entry in entries}))
             self._events.flush()
-            self._tell_values(whole=True, leaving=leaving)
+            self._send_values(whole=True, leaving=leaving)
 
     async def stop(self) -> None:
         """Stop the flows, and send their final values and events."""
         async with self._turn:
             if self._changes is not None:
                 await self._run.stop()
-                self._tell_values(whole=True)
+                self._send_values(whole=True)
                 self._events.flush()
                 self._changes = None
 
-    def _left_out(self) -> list[dict[str, Any]]:
+    def _problems(self) -> list[dict[str, Any]]:
         nodes = dict.fromkeys(problem.node for problem in self._run.problems)
         return [asdict(problem) for id in nodes for problem in self._run.reasons(id)]
 
@@ -127,7 +127,7 @@ class Share:
     async def _context(self, fields: dict[str, Any]) -> dict[str, Any]:
         async with self._turn:
             answer = ContextQuery(**fields).answer(self._run)
-            self._tell_values()
+            self._send_values()
             return answer
 
     async def _inspect(self, number: int, frame: dict[str, Any]) -> dict[str, Any]:
@@ -143,7 +143,7 @@ class Share:
     async def _reading(self) -> dict[str, Any]:
         return {"process": read_process(), "run": self._run.meter.read(LATENCY_BOUNDS_S)}
 
-    def _tell_values(self, *, whole: bool = False, leaving: Container[str] = ()) -> None:
+    def _send_values(self, *, whole: bool = False, leaving: Container[str] = ()) -> None:
         if self._timer is not None:
             self._timer.cancel()
         if self._changes is None:
@@ -152,7 +152,7 @@ class Share:
         if values := self._changes.look(whole=whole, leaving=leaving):
             self._link.tell("values", values)
         pause_s = max(VALUES_S, IDLE_SHARE * (time.perf_counter() - began_s))
-        self._timer = asyncio.get_running_loop().call_later(pause_s, self._tell_values)
+        self._timer = asyncio.get_running_loop().call_later(pause_s, self._send_values)
 
 
 class _Events:
@@ -163,7 +163,7 @@ class _Events:
         self._link = link
         self._statuses: dict[str, list[Any]] = {}
         self._logs: list[LogRecord] = []
-        self._debug: deque[DebugMessage] = deque(maxlen=MOST_DEBUG)
+        self._debug: deque[DebugMessage] = deque(maxlen=MAX_DEBUG_MESSAGES)
         self._timer: asyncio.TimerHandle | None = None
 
     def want_debug(self, is_wanted: bool) -> None:

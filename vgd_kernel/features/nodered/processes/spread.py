@@ -11,7 +11,7 @@ import asyncio
 import logging
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import asdict, dataclass
-from typing import Any, cast
+from typing import Any, Literal, cast
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.lifecycle.deployment import Deployed
@@ -30,7 +30,9 @@ from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.runtime.context_stores import ContextBackend
 from vgd_kernel.model.telemetry.events import Event, StatusChanged
+from vgd_kernel.system.host import CAN_PASS_SOCKETS, usable_cores
 
 logger = logging.getLogger(__name__)
 
@@ -315,3 +317,20 @@ class SpreadRun:
                     around.append(nodes[around[-1]].container)
                 if changes.everything or not restarted.isdisjoint(around):
                     self._main.contexts.forget_node(id, node.container)
+
+
+def child_count(setting: int | Literal["auto"], stores: Mapping[str, ContextBackend | None]) -> int:
+    """Return the number of child processes to use, and log the reason if it is zero."""
+    count = usable_cores() if setting == "auto" else setting
+    watched = [name for name, store in stores.items() if store and store.refresh is not None]
+    if count == 1:
+        why = "this process can use only one core" if setting == "auto" else ""
+    elif not CAN_PASS_SOCKETS:
+        why = "Windows cannot pass a socket to a new process"
+    elif watched:
+        why = f'the context store "{watched[0]}" is reread on every access'
+    else:
+        return count
+    if why:
+        logger.warning("All tabs run in one process: %s", why)
+    return 0

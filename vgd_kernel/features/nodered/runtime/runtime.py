@@ -12,7 +12,7 @@ import logging
 from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Any, Literal
+from typing import Any, Literal, Protocol
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.lifecycle.gc_control import collector
@@ -20,9 +20,8 @@ from vgd_kernel.engine.state.change_tracker import StateKeeper
 from vgd_kernel.features.community.renewals import CredentialsFile
 from vgd_kernel.features.nodered.runtime.entries import accepted, read_entries
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
+from vgd_kernel.features.nodered.runtime.events import RuntimeEvents
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
-from vgd_kernel.features.nodered.runtime.logbook import Logbook
-from vgd_kernel.features.nodered.runtime.spreading import Spreading
 from vgd_kernel.features.nodered.runtime.typed_secrets import as_credentials, runs_on_node_red
 from vgd_kernel.features.nodered.runtime.vault import Vault
 from vgd_kernel.model.errors import FlowInvalidError, FlowSyntaxError, VgdError
@@ -40,6 +39,34 @@ State = Literal["start", "stop"]
 
 STATE_KEY = "runtimeFlowState"
 """The config key that persists the desired state."""
+
+
+class ProcessPool(Protocol):
+    """Runs flows in several processes; see `vgd_kernel.features.nodered.processes`."""
+
+    async def start(self, document: FlowDocument, registry: Registry, options: RunOptions) -> Run:
+        """Start a flow, as `vgd_kernel.engine.start` does."""
+
+    async def context(self, query: Any) -> dict[str, Any] | None:
+        """Run a ``ContextQuery`` in a child; return None if the context is in this process."""
+
+    async def readings(self) -> dict[int, dict[str, Any]]:
+        """Return the ``process`` and ``run`` metrics of each child that responds."""
+
+    def numbers(self) -> list[int]:
+        """Return the numbers of the child processes."""
+
+    def number_of(self, id: str) -> int:
+        """Return the number of the process that has a node or scope; 0 for the main one."""
+
+    async def inspect(self, number: int, question: str, args: Mapping[str, Any]) -> Any:
+        """Return a child's response to an editor request, or raise `FlowError`."""
+
+    def hear_debug(self, is_wanted: bool) -> None:
+        """Set whether any client is viewing debug messages."""
+
+    def describe(self) -> dict[str, Any]:
+        """Return the child processes with their tabs, and why tabs stay together, as JSON."""
 
 
 class Runtime:
@@ -62,7 +89,7 @@ class Runtime:
         options: RunOptions,
         *,
         keep: Callable[[], StateKeeper] | None = None,
-        spreading: Spreading | None = None,
+        spreading: ProcessPool | None = None,
     ) -> None:
         """Configure the runtime, replacing the observer in ``options``; `open` starts it.
 
@@ -76,7 +103,7 @@ class Runtime:
         self.state: State = "stop"
         self.run: Run | None = None
         self.last_run: Run | None = None
-        self.events = Logbook(self)
+        self.events = RuntimeEvents(self)
         self._files = files
         self._options = replace(
             options, observer=self.events, services={**options.services, CredentialsFile: self}
@@ -375,7 +402,7 @@ class Runtime:
             return
         if not muted:
             logger.info("Starting %s", what)
-        self.events.tell_problems(p for p in self.run.problems if p not in known)
+        self.events.log_problems(p for p in self.run.problems if p not in known)
         await self.run.wait_listening()
         self.events.notify("runtime-state", {"state": "start", "deploy": True})
         if not muted:
@@ -398,7 +425,7 @@ class Runtime:
             logger.error("The flows were not started because strict mode is on:\n%s", error)
             return
         self.last_run = self.run
-        self.events.tell_problems(self.run.problems)
+        self.events.log_problems(self.run.problems)
         await self.run.wait_listening()
         self.events.notify("runtime-state", {"state": "start"})
         if not muted:

@@ -25,19 +25,23 @@ def as_credentials(entry: Entry, before: Entry, stored: Mapping[str, Any]) -> En
         before: As it was deployed last; empty if it is new.
         stored: Its present credentials.
     """
-    given = entry.get("credentials") or {}
-    if not isinstance(given, dict):
+    submitted = entry.get("credentials") or {}
+    if not isinstance(submitted, dict):
         return entry
-    if entry["type"] == "http request" and not entry.get("authType") and not any(given.values()):
+    if (
+        entry["type"] == "http request"
+        and not entry.get("authType")
+        and not any(submitted.values())
+    ):
         return _with_login(entry, had_login=before.get("authType") == "basic", stored=stored)
     variables = entry.get("env")
     if not isinstance(variables, list) or not any(map(_is_typed, variables)):
         return entry
     typed = {each["name"]: each["value"] for each in variables if _is_typed(each)}
     if entry["type"] == "global-config":
-        credentials = {"map": {**stored.get("map", {}), **typed, **(given.get("map") or {})}}
+        credentials = {"map": {**stored.get("map", {}), **typed, **(submitted.get("map") or {})}}
     elif entry["type"] in ("tab", "group") or entry["type"].startswith("subflow"):
-        credentials = {**stored, **typed, **given}
+        credentials = {**stored, **typed, **submitted}
     else:
         return entry
     env = [{**each, "value": ""} if _is_typed(each) else each for each in variables]

@@ -75,9 +75,9 @@ class Vault:
         for secret in dict.fromkeys(
             (own, self._generated(), self._configured if self._files.project else "")
         ):
-            found = decrypt(secret, data) if secret else None
-            if found is not None:
-                return found, secret != own
+            values = decrypt(secret, data) if secret else None
+            if values is not None:
+                return values, secret != own
         raise CredentialsError(
             f"The credentials in {self._files.credentials} cannot be decrypted with "
             f"{self._source()}. Set VGD_CREDENTIAL_SECRET (credentialSecret in Node-RED's "
@@ -123,10 +123,10 @@ class Vault:
 
     def _generated(self) -> str:
         files = self._files
-        found = files.remembered(GENERATED) or files.remembered_with_credentials(GENERATED)
-        return str(found or "")
+        secret = files.remembered(GENERATED) or files.remembered_with_credentials(GENERATED)
+        return str(secret or "")
 
     def _generate(self) -> str:
-        made = secrets.token_hex(32)
-        self._files.remember(GENERATED, made)
-        return made
+        secret = secrets.token_hex(32)
+        self._files.remember(GENERATED, secret)
+        return secret

@@ -18,18 +18,18 @@ from vgd_kernel.system.sqlite import lock
 from vgd_kernel.system.tasks import cancel_and_wait
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.servers.extension.leading import GroupKeeper
+    from vgd_kernel.features.servers.extension.leadership import GroupRunner
     from vgd_kernel.features.servers.member import Member
 
 
-class SeatKeeper(PlatformManager):
-    """Delegates the platform to a `GroupKeeper` while the state folder belongs to a group."""
+class GroupPlatformKeeper(PlatformManager):
+    """Delegates the platform to a `GroupRunner` while the state folder belongs to a group."""
 
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
-        self._group: GroupKeeper | None = None
-        self._grouping: asyncio.Task[None] | None = None
-        self._seat_lock: sqlite3.Connection | None = None
+        self._group: GroupRunner | None = None
+        self._group_task: asyncio.Task[None] | None = None
+        self._membership_lock: sqlite3.Connection | None = None
         self._regrouping = asyncio.Lock()
 
     async def await_leader(self, until_s: float) -> None:
@@ -50,15 +50,15 @@ class SeatKeeper(PlatformManager):
         return await (super()._current() if self._group is None else self._group.get())
 
     async def _start(self) -> None:
-        await (self._take_seat() if is_replica(self._folder) else super()._start())
+        await (self._start_member() if is_replica(self._folder) else super()._start())
 
     def _tasks(self) -> list[asyncio.Task[None] | None]:
-        return [*super()._tasks(), self._grouping]
+        return [*super()._tasks(), self._group_task]
 
     async def _close(self) -> None:
         if self._group is not None:
             note_holder(self._folder, None)
-            await self._leave_seat()
+            await self._stop_member()
         await super()._close()
 
     async def describe_servers(self) -> dict[str, Any]:
@@ -79,8 +79,8 @@ class SeatKeeper(PlatformManager):
         """
         async with self._regrouping:
             await self._open()
-            group = self._group or await self._found()
-        from vgd_kernel.features.servers.joining import invite
+            group = self._group or await self._create_group()
+        from vgd_kernel.features.servers.enrollment import invite
 
         member = group.member
         if not member.has_majority:
@@ -93,7 +93,7 @@ class SeatKeeper(PlatformManager):
             await self._open()
             if self._group is None:
                 raise FlowError(f"Server {name!r} was not found. This is the only server.")
-            from vgd_kernel.features.servers.extension.grouping import remove_server
+            from vgd_kernel.features.servers.extension.group_changes import remove_server
 
             await remove_server(self._group.member, name)
 
@@ -103,41 +103,41 @@ class SeatKeeper(PlatformManager):
             await self._open()
             if (group := self._group) is None:
                 return
-            from vgd_kernel.features.servers.extension import grouping
+            from vgd_kernel.features.servers.extension import group_changes
 
-            if force and not await grouping.reaches_majority(group.member):
-                await grouping.take_what_is_here(group.member)
+            if force and not await group_changes.reaches_majority(group.member):
+                await group_changes.apply_local_log(group.member)
             else:
-                await grouping.remove_others(group)
+                await group_changes.remove_others(group)
             async with self._lock:
-                await cancel_and_wait(self._grouping)
+                await cancel_and_wait(self._group_task)
                 self._platform = await group.release()
-                await self._leave_seat(then=grouping.forget)
+                await self._stop_member(then=group_changes.forget)
             await self._open()
 
-    async def _found(self) -> GroupKeeper:
-        from vgd_kernel.features.servers.seat import require_extra
+    async def _create_group(self) -> GroupRunner:
+        from vgd_kernel.features.servers.membership import require_extra
 
         settings, platform = self._settings(), self._platform
         assert platform is not None
         require_extra()
-        from vgd_kernel.features.servers.extension.grouping import begin_group
-        from vgd_kernel.features.servers.joining import found
+        from vgd_kernel.features.servers.enrollment import create_group
+        from vgd_kernel.features.servers.extension.group_changes import begin_group
 
-        await asyncio.to_thread(found, self._folder, settings.store, settings.cluster.listen)
-        self._hold_seat()
+        await asyncio.to_thread(create_group, self._folder, settings.store, settings.cluster.listen)
+        self._lock_membership()
         try:
             group = self._new_group()
             await begin_group(group, platform)
         except BaseException:
-            self._free_seat()
+            self._unlock_membership()
             raise
         self._platform = None
-        self._keep(group)
+        self._run_group(group)
         return group
 
-    async def _take_seat(self) -> None:
-        self._hold_seat()
+    async def _start_member(self) -> None:
+        self._lock_membership()
         try:
             group = self._new_group()
             try:
@@ -146,31 +146,31 @@ class SeatKeeper(PlatformManager):
                 await group.close()
                 raise
         except BaseException:
-            self._free_seat()
+            self._unlock_membership()
             raise
         note_holder(self._folder, self._place)
-        self._keep(group)
+        self._run_group(group)
 
-    def _new_group(self) -> GroupKeeper:
-        from vgd_kernel.features.servers.seat import require_extra
+    def _new_group(self) -> GroupRunner:
+        from vgd_kernel.features.servers.membership import require_extra
 
         require_extra()
-        from vgd_kernel.features.servers.extension.leading import GroupKeeper
+        from vgd_kernel.features.servers.extension.leadership import GroupRunner
 
-        return GroupKeeper(self._settings(), self._folder, self._place, self._make)
+        return GroupRunner(self._settings(), self._folder, self._place, self._make)
 
-    def _keep(self, group: GroupKeeper) -> None:
+    def _run_group(self, group: GroupRunner) -> None:
         async def until_removed() -> None:
-            from vgd_kernel.features.servers.extension.grouping import retire
+            from vgd_kernel.features.servers.extension.group_changes import retire
 
             await group.run()
             async with self._lock:
-                await self._leave_seat(then=retire)
+                await self._stop_member(then=retire)
 
         self._group = group
-        self._grouping = asyncio.get_running_loop().create_task(until_removed())
+        self._group_task = asyncio.get_running_loop().create_task(until_removed())
 
-    async def _leave_seat(self, then: Callable[[Member], None] | None = None) -> None:
+    async def _stop_member(self, then: Callable[[Member], None] | None = None) -> None:
         group, self._group = self._group, None
         assert group is not None
         try:
@@ -178,16 +178,16 @@ class SeatKeeper(PlatformManager):
             if then is not None:
                 await asyncio.to_thread(then, group.member)
         finally:
-            self._free_seat()
+            self._unlock_membership()
 
-    def _hold_seat(self) -> None:
-        self._seat_lock = lock(self._folder / "seat-lock.sqlite")
-        if self._seat_lock is None:
+    def _lock_membership(self) -> None:
+        self._membership_lock = lock(self._folder / "seat-lock.sqlite")
+        if self._membership_lock is None:
             raise StateInUseError(
                 f"The state folder {self._folder} is in use by another process. Use that server, "
                 "or stop it."
             )
 
-    def _free_seat(self) -> None:
-        if self._seat_lock is not None:
-            self._seat_lock.close()
+    def _unlock_membership(self) -> None:
+        if self._membership_lock is not None:
+            self._membership_lock.close()

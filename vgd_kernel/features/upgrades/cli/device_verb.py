@@ -92,8 +92,8 @@ def run(arguments: argparse.Namespace) -> int:
         say(
             f"Upgrade {upgrade['id']} to {upgrade['version']}: {upgrade['state']} ({counts}){cause}"
         )
-    wanted = "canceled" if arguments.cancel else "completed"
-    return int(upgrade["state"] not in ("running", wanted))
+    expected = "canceled" if arguments.cancel else "completed"
+    return int(upgrade["state"] not in ("running", expected))
 
 
 def _follow(client: UpgradeCalls, id: str, *, is_quiet: bool) -> dict[str, Any]:

@@ -12,7 +12,9 @@ import contextlib
 import hashlib
 import logging
 import secrets
+import shutil
 import ssl
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -23,19 +25,20 @@ from cryptography.hazmat.primitives.hashes import SHA256
 
 from vgd_kernel.features.servers import etcd as steps
 from vgd_kernel.features.servers.campaign import SERVERS, server_key
-from vgd_kernel.features.servers.errors import GroupError
+from vgd_kernel.features.servers.errors import EtcdRefusedError, GroupError, NoMajorityError
 from vgd_kernel.features.servers.etcd import Etcd
-from vgd_kernel.features.servers.gate import receive, send, visit
+from vgd_kernel.features.servers.etcd_process import member_at
+from vgd_kernel.features.servers.gate import connect_to_gate, receive, send
 from vgd_kernel.features.servers.keys import Keys
-from vgd_kernel.features.servers.leaving import forget_seat, set_aside
+from vgd_kernel.features.servers.membership import Address, Membership, choose_place, own_folder
 from vgd_kernel.features.servers.roster import Status
-from vgd_kernel.features.servers.seat import Address, Seat, choose_place, own_folder
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.security.identity import AUTHORITY
 from vgd_kernel.services.security.names import check_name
 from vgd_kernel.services.store import StoreSettings
-from vgd_kernel.services.store.store import is_replica
+from vgd_kernel.services.store.store import SEAT, is_replica
+from vgd_kernel.system.files import sync_folder
 from vgd_kernel.system.sqlite import lock, opened
 
 SECRET_BYTES = 16
@@ -44,38 +47,38 @@ FINGERPRINT_BYTES = 32
 MAX_SERVERS = 7
 """Every write waits for a majority; etcd advises against more."""
 
-PATIENCE_S = 10.0
+TIMEOUT_S = 10.0
 
 _UNUSED = "unused"
 
 logger = logging.getLogger(__name__)
 
 
-def found(state: Path, settings: StoreSettings, listen: str) -> None:
+def create_group(state: Path, settings: StoreSettings, listen: str) -> None:
     """Create a new group's keys and membership file; the server's `Member` does the rest.
 
     Raises:
         GroupError: A prerequisite is missing.
     """
     name, address = choose_place(settings, listen)
-    forget_seat(state)  # left by an earlier attempt
+    delete_membership(state)  # left by an earlier attempt
     Keys.create(own_folder(state), name, address.host)
-    Seat(secrets.token_hex(8), name, str(address)).write(state)
+    Membership(secrets.token_hex(8), name, str(address)).write(state)
 
 
 def invite(etcd: Etcd, keys: Keys, *, lifetime_s: float) -> str:
     """Return ``TOKEN@HOST:PORT``, with which one server can join."""
     secret = secrets.token_bytes(SECRET_BYTES)
-    lease = etcd.call("lease/grant", {"TTL": max(1, int(lifetime_s))}, patience_s=PATIENCE_S)["ID"]
+    lease = etcd.call("lease/grant", {"TTL": max(1, int(lifetime_s))}, patience_s=TIMEOUT_S)["ID"]
     key = _token_key(secret)
     etcd.transact(
-        [steps.changed_at(key, 0)], [steps.put(key, _UNUSED, lease=lease)], patience_s=PATIENCE_S
+        [steps.changed_at(key, 0)], [steps.put(key, _UNUSED, lease=lease)], patience_s=TIMEOUT_S
     )
     return f"{(secret + keys.fingerprint).hex()}@{etcd.addresses[0]}"
 
 
 def admit(
-    etcd: Etcd, keys: Keys, seat: Seat, request: dict[str, Any], authority: Path | None
+    etcd: Etcd, keys: Keys, membership: Membership, request: dict[str, Any], authority: Path | None
 ) -> dict[str, Any]:
     """Handle a request from `join`. The token is consumed only on success.
 
@@ -90,12 +93,12 @@ def admit(
     except (KeyError, ValueError, TypeError, AttributeError):
         raise GroupError("Invalid join request. It needs secret, name and address.") from None
     look = [steps.get(key), steps.get_below(SERVERS)]
-    token, servers = etcd.transact(then=look, patience_s=PATIENCE_S).items
+    token, servers = etcd.transact(then=look, patience_s=TIMEOUT_S).items
     _require_unused(token)
     others = [Status.from_text(item.value) for item in servers]
     _require_room(new, others)
-    ours = _workers_authority(authority)
-    if ours and request.get("authority") not in ("", ours):
+    own_authority = _workers_authority(authority)
+    if own_authority and request.get("authority") not in ("", own_authority):
         raise GroupError(
             "This machine already has its own certificate authority or identity (`vgd ca`). Set "
             "VGD_STATE_DIR to an empty folder, and join again."
@@ -106,14 +109,14 @@ def admit(
         [steps.put(key, mark, ignore_lease=True), steps.put(server_key(new.name), new.to_text()),
          *look],
         look,
-        patience_s=PATIENCE_S,
+        patience_s=TIMEOUT_S,
     ).items[-2:]  # fmt: skip
     if not token or token[0].value != mark.encode():  # lost a race
         _require_unused(token)
         _require_room(new, [new])
     logger.info("Server %s at %s is joining", new.name, new.address)
     return {
-        "group": seat.group,
+        "group": membership.group,
         "ticket": next(item.created for item in servers if item.key == server_key(new.name)),
         "others": [other.address for other in others],
         "key": keys.authority_key.read_text("ascii"),
@@ -122,7 +125,7 @@ def admit(
 
 async def join(
     invitation: str, state: Path, settings: StoreSettings, listen: str, *, trusted: list[Path]
-) -> Seat:
+) -> Membership:
     """Join a state folder to a group, unless it is already a member.
 
     Args:
@@ -143,7 +146,7 @@ async def join(
                 f"{state} already belongs to another group of servers. Remove it from that group "
                 "first (`vgd servers remove`), or set VGD_STATE_DIR."
             )
-        return Seat.read(state)
+        return Membership.read(state)
     name, address = choose_place(settings, listen)
     request = {
         "op": "join",
@@ -155,11 +158,13 @@ async def join(
     with _empty(state):
         root, answer = await _ask(gate, fingerprint, request)
         set_aside(state, "before-join")
-        forget_seat(state)
+        delete_membership(state)
         Keys.create(own_folder(state), name, address.host, (root, answer["key"].encode()))
-        seat = Seat(answer["group"], name, str(address), tuple(answer["others"]), answer["ticket"])
-        seat.write(state)
-    return seat
+        membership = Membership(
+            answer["group"], name, str(address), tuple(answer["others"]), answer["ticket"]
+        )
+        membership.write(state)
+    return membership
 
 
 async def _ask(
@@ -169,7 +174,7 @@ async def _ask(
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE  # the certificate is checked against the token, below
     try:
-        async with visit(gate, context) as (reader, writer, greeting):
+        async with connect_to_gate(gate, context) as (reader, writer, greeting):
             root = str(greeting.get("authority")).encode()
             shown = writer.get_extra_info("ssl_object").getpeercert(binary_form=True)
             if not _is_vouched_for(shown, root, fingerprint):
@@ -269,3 +274,48 @@ def _workers_authority(folder: Path | None) -> str:
 
 def _token_key(secret: bytes) -> str:
     return f"token/{hashlib.sha256(secret).hexdigest()}"
+
+
+REMOVE_TIMEOUT_S = 12.0
+"""etcd changes its membership only after the remaining members have been connected for 5 s."""
+
+
+def remove(etcd: Etcd, server: Status) -> None:
+    """Remove another server; raise `GroupError` if the rest would have no majority."""
+    until_s, address = time.monotonic() + REMOVE_TIMEOUT_S, Address.parse(server.address)
+    staying = [each for each in etcd.addresses if each != address]
+    while True:
+        try:
+            members = etcd.ask(staying[0], "cluster/member/list", {})["members"]
+            if (member := member_at(members, address)) is None:
+                break
+            etcd.ask(staying[0], "cluster/member/remove", {"ID": member["ID"]}, slowness=3)
+        except (NoMajorityError, EtcdRefusedError) as error:
+            if time.monotonic() > until_s:
+                raise GroupError(
+                    f"Cannot remove {server.name} ({error}). The remaining servers must have a "
+                    "majority. Remove unreachable servers first."
+                ) from None
+            staying.append(staying.pop(0))
+            time.sleep(0.2)
+    etcd.transact(then=[steps.delete(server_key(server.name))], patience_s=REMOVE_TIMEOUT_S)
+
+
+def delete_membership(state: Path) -> None:
+    """Delete a state folder's group files, leaving its SQLite file unchanged."""
+    folder = own_folder(state)
+    if folder.exists():
+        (state / SEAT).unlink(missing_ok=True)
+        sync_folder(folder)
+        shutil.rmtree(folder)
+
+
+def set_aside(state: Path, why: str) -> Path:
+    """Rename the SQLite file, so that nothing in it is run here; return its new path."""
+    path, aside = state / "vgd.sqlite", state / f"vgd.{why}.sqlite"
+    if path.exists():
+        with opened(path) as connection:
+            connection.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+        path.replace(aside)
+        sync_folder(state)
+    return aside

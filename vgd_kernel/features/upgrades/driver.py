@@ -25,7 +25,7 @@ STEP_S = 1.0
 TRANSFERS = 16
 """How many devices receive files at once."""
 
-MOST_INSTALLS = 3
+MAX_INSTALLS = 3
 """An installation that keeps killing the worker, such as by exhausting memory, is abandoned."""
 
 logger = logging.getLogger(__name__)
@@ -157,9 +157,9 @@ class Driver:
         def note(text: str) -> None:
             device.reason = text
 
-        if device.installs >= MOST_INSTALLS:
+        if device.installs >= MAX_INSTALLS:
             raise FlowError(
-                f"The worker ended during the installation {MOST_INSTALLS} times. Check its log."
+                f"The worker ended during the installation {MAX_INSTALLS} times. Check its log."
             )
         device.become("installing", "checking its packages")
         release = self.upgrade.release

@@ -28,23 +28,23 @@ def read_flow(entries: Iterable[Entry], id: str) -> dict[str, Any]:
     if id == GLOBAL:
         return _read_global(entries)
     tab = _tab(entries, id)
-    found: dict[str, Any] = {"id": id}
+    flow: dict[str, Any] = {"id": id}
     if tab.get("label"):
-        found["label"] = tab["label"]
-    found.update({name: tab[name] for name in ("disabled", "info", "env") if name in tab})
+        flow["label"] = tab["label"]
+    flow.update({name: tab[name] for name in ("disabled", "info", "env") if name in tab})
     nodes, configs = _inside(entries, id)
-    found["nodes"] = nodes
+    flow["nodes"] = nodes
     if configs:
-        found["configs"] = configs
-    return found
+        flow["configs"] = configs
+    return flow
 
 
 def _read_global(entries: list[Entry]) -> dict[str, Any]:
     containers = {e["id"] for e in entries if e["type"] in ("tab", "subflow")}
-    found: dict[str, Any] = {"id": GLOBAL}
+    flow: dict[str, Any] = {"id": GLOBAL}
     configs = [e for e in entries if _is_config(e) and str(e.get("z")) not in containers]
     if configs:
-        found["configs"] = configs
+        flow["configs"] = configs
     subflows = []
     for entry in entries:
         if entry["type"] == "subflow":
@@ -53,8 +53,8 @@ def _read_global(entries: list[Entry]) -> dict[str, Any]:
             others = [node for node in nodes if node["type"] != "group"]
             subflows.append({**entry, "configs": inner, "nodes": others + groups})
     if subflows:
-        found["subflows"] = subflows
-    return found
+        flow["subflows"] = subflows
+    return flow
 
 
 def _inside(entries: Iterable[Entry], container: str) -> tuple[list[Entry], list[Entry]]:
@@ -104,15 +104,15 @@ def add_flow(entries: list[Entry], id: str, flow: Mapping[str, Any]) -> list[Ent
     if not isinstance(flow.get("nodes"), list):
         raise RefusedError("The flow has no nodes; expected an object with a list of nodes.")
     taken = {entry["id"] for entry in entries}
-    made = _members(flow, id)
-    for node in made:
+    members = _members(flow, id)
+    for node in members:
         if isinstance(node.get("id"), str) and node["id"] in taken:
             raise RefusedError(f'The ID "{node["id"]}" is already in use. Use unique IDs.')
         if node.get("type") in ("tab", "subflow"):
             raise RefusedError(
                 f"The list of nodes contains a {node['type']}, which is not allowed there."
             )
-    return [*entries, _tab_of(id, flow), *made]
+    return [*entries, _tab_of(id, flow), *members]
 
 
 def change_flow(entries: list[Entry], id: str, flow: Mapping[str, Any]) -> list[Entry]:
@@ -133,13 +133,13 @@ def change_flow(entries: list[Entry], id: str, flow: Mapping[str, Any]) -> list[
 
 def _change_global(entries: list[Entry], flow: Mapping[str, Any]) -> list[Entry]:
     tabs = {entry["id"] for entry in entries if entry["type"] == "tab"}
-    kept = [e for e in entries if e["type"] == "tab" or str(e.get("z")) in tabs]
+    retained = [e for e in entries if e["type"] == "tab" or str(e.get("z")) in tabs]
     added = _list(flow, "configs")
     for subflow in _list(flow, "subflows"):
         inner = (*_list(subflow, "nodes"), *_list(subflow, "configs"))
         own = {key: value for key, value in subflow.items() if key not in ("nodes", "configs")}
         added += [*inner, own]
-    return kept + added
+    return retained + added
 
 
 def remove_flow(entries: list[Entry], id: str) -> list[Entry]:
@@ -164,10 +164,10 @@ def _members(flow: Mapping[str, Any], id: str) -> list[Entry]:
 
 
 def _list(flow: Mapping[str, Any], name: str) -> list[Entry]:
-    found = flow.get(name) or []
-    if not isinstance(found, list) or not all(isinstance(item, dict) for item in found):
+    items = flow.get(name) or []
+    if not isinstance(items, list) or not all(isinstance(item, dict) for item in items):
         raise RefusedError(f"{name} must be a list of node objects, each with an id and a type.")
-    return list(found)
+    return list(items)
 
 
 def _tab_of(id: str, flow: Mapping[str, Any]) -> Entry:

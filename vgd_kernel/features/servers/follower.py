@@ -12,14 +12,14 @@ from vgd_kernel.features.servers.errors import NoMajorityError
 from vgd_kernel.features.servers.etcd import Etcd
 from vgd_kernel.features.servers.gate import fetch_snapshot
 from vgd_kernel.features.servers.keys import Keys
+from vgd_kernel.features.servers.membership import Address
 from vgd_kernel.features.servers.replica import NOTHING, DivergedError, Replica
-from vgd_kernel.features.servers.seat import Address
 from vgd_kernel.model.errors import PeerError, PlatformError
 
 logger = logging.getLogger(__name__)
 
 
-class Following:
+class Follower:
     """Applies the log to the local replica. Use it from one thread.
 
     Attributes:
@@ -33,13 +33,13 @@ class Following:
         self._etcd = etcd
         self._keys = keys
         self._batch = log.BATCH
-        self._is_void = False
+        self._needs_snapshot = False
         self.applied, self.schema = replica.position()
 
     def look(self) -> None:
         """Reread the file's position, which the store advances while this server leads."""
         applied, self.schema = self._replica.position()
-        self.applied = NOTHING if self._is_void else applied
+        self.applied = NOTHING if self._needs_snapshot else applied
 
     def catch_up(self, *, of: Address | None = None) -> None:
         """Apply everything that was committed before this call.
@@ -79,10 +79,10 @@ class Following:
             self._replica.apply(entries)
         except DivergedError as error:
             logger.error("%s differs from the other servers: %s", self._replica.path, error)
-            self._is_void = True
+            self._needs_snapshot = True
 
     def _take_snapshot(self, *, at_least: int) -> None:
-        self._is_void, self.applied, reasons = True, NOTHING, []
+        self._needs_snapshot, self.applied, reasons = True, NOTHING, []
         with tempfile.TemporaryDirectory(dir=self._keys.key.parent, prefix="snapshot-") as folder:
             path = Path(folder, "snapshot.sqlite")
             for address in self._etcd.addresses[1:]:
@@ -92,7 +92,7 @@ class Following:
                     reasons.append(f"{address}: {error or 'no answer'}")
                     continue
                 self._replica.restore(path)
-                self._is_void = False
+                self._needs_snapshot = False
                 logger.info("Received a snapshot of %s bytes from %s", path.stat().st_size, address)
                 return
         raise PlatformError(

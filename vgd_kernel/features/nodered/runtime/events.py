@@ -21,7 +21,7 @@ Observer = Callable[[Event], None]
 NoticeObserver = Callable[[str, Mapping[str, Any]], None]
 
 
-class Logbook:
+class RuntimeEvents:
     """Observes every run of a runtime.
 
     Attributes:
@@ -39,7 +39,7 @@ class Logbook:
     @property
     def hears_debug(self) -> bool:
         """Whether an observer wants debug messages; they are never logged."""
-        return any(wanted() for wanted in self._debug_wanted)
+        return any(wants_debug() for wants_debug in self._debug_wanted)
 
     def observe(
         self, observer: Observer, *, debug: Callable[[], bool] = lambda: True
@@ -78,13 +78,13 @@ class Logbook:
         if isinstance(event, LogRecord):
             extra = about(event.to_json())
             logger.log(LEVELS[event.level], "%s%s", self._name(event.node), event.text, extra=extra)
-        self._tell(event)
+        self._dispatch(event)
 
-    def _tell(self, event: Event) -> None:
+    def _dispatch(self, event: Event) -> None:
         for observer in self._observers:
             observer(event)
 
-    def tell_problems(self, problems: Iterable[Problem]) -> None:
+    def log_problems(self, problems: Iterable[Problem]) -> None:
         """Log a run's problems, except config errors, which the nodes report themselves."""
         for problem in problems:
             if problem.code != "config":
@@ -93,7 +93,7 @@ class Logbook:
     def stopped(self, nodes: Iterable[str]) -> None:
         """Clear the statuses of nodes that a deployment stopped."""
         for id in nodes:
-            self._tell(StatusChanged(id, "", "", "", 0.0))
+            self._dispatch(StatusChanged(id, "", "", "", 0.0))
 
     def _name(self, id: str) -> str:
         if not id:

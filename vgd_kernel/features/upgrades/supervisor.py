@@ -15,7 +15,7 @@ from contextlib import suppress
 
 import msgspec
 
-from vgd_kernel.features.upgrades.trial import REPORT_S, Judge, Report
+from vgd_kernel.features.upgrades.trial import REPORT_S, Report, TrialMonitor
 from vgd_kernel.features.upgrades.versions import State, Trial, Versions
 from vgd_kernel.system import process
 from vgd_kernel.system.tasks import cancel_and_wait
@@ -68,7 +68,7 @@ class Supervisor:
             signal.signal(number, stop)
         relay = asyncio.ensure_future(self._relay_log(child))
         with process.parent_watch(child.pid):
-            if failure := await self._judge(child, relay) or self._commit():
+            if failure := await self._monitor(child, relay) or self._commit():
                 roll_back(self._versions, self._state, failure)
                 leftovers = process.descendants(child.pid)
                 await child.stop(STOP_GRACE_S)
@@ -82,9 +82,9 @@ class Supervisor:
             return 0 if self._is_stopping else None
         return code if code >= 0 else 128 - code
 
-    async def _judge(self, child: process.Process, relay: asyncio.Future[None]) -> str:
-        judge, began_s = Judge(self._trial), time.monotonic()
-        while not (judge.has_passed or judge.failure):
+    async def _monitor(self, child: process.Process, relay: asyncio.Future[None]) -> str:
+        monitor, began_s = TrialMonitor(self._trial), time.monotonic()
+        while not (monitor.has_passed or monitor.failure):
             await asyncio.sleep(REPORT_S / 4)
             if self._is_stopping or child.returncode == RESTART_CODE:
                 return INTERRUPTED
@@ -93,8 +93,8 @@ class Supervisor:
                 ending = process.describe_exit(child.returncode, explain_signal=True)
                 line = process.last_lines(self._tail)[:500]
                 return f"The new version {ending}." + (line and f" Its last output was: {line}")
-            judge.observe(self._read_report(), time.monotonic() - began_s)
-        return judge.failure
+            monitor.observe(self._read_report(), time.monotonic() - began_s)
+        return monitor.failure
 
     def _read_report(self) -> Report | None:
         with suppress(OSError, msgspec.DecodeError):

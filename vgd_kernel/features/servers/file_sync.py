@@ -56,11 +56,11 @@ def merge(base: Mapping[str, str], local: Records, shared: Records) -> tuple[Rec
         shared: Those of etcd.
     """
     merged, dropped = dict(shared), []
-    mine, theirs = digests(local), digests(shared)
-    for key in sorted(mine.keys() | base.keys()):
-        if mine.get(key) in (base.get(key), theirs.get(key)):
+    local_digests, shared_digests = digests(local), digests(shared)
+    for key in sorted(local_digests.keys() | base.keys()):
+        if local_digests.get(key) in (base.get(key), shared_digests.get(key)):
             continue
-        if theirs.get(key) != base.get(key):
+        if shared_digests.get(key) != base.get(key):
             dropped.append(key)
         elif key in local:
             merged[key] = local[key]
@@ -74,7 +74,7 @@ def digests(records: Records) -> dict[str, str]:
     return {key: hashlib.sha256(text.encode()).hexdigest() for key, text in records.items()}
 
 
-class Sharing:
+class FileSync:
     """Synchronizes one source with etcd. Thread-safe."""
 
     def __init__(self, source: Source, etcd: Etcd, keys: Keys, group: str) -> None:

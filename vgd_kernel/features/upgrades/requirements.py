@@ -69,7 +69,7 @@ def _is_met(need: Requirement, packages: Packages, path: tuple[Requirement, ...]
     return all(_is_met(each, packages, (*path, need)) for each in further)
 
 
-def _wanted(new: Metadata, running: Packages) -> set[Requirement]:
+def _new_requirements(new: Metadata, running: Packages) -> set[Requirement]:
     """Return the new version's requirements, inferring extras from the installed packages."""
     old = running.get(PROJECT, Metadata("0"))
     core = _own_requirements(old, set())
@@ -79,12 +79,12 @@ def _wanted(new: Metadata, running: Packages) -> set[Requirement]:
         if all(need.name in running for need in _own_requirements(old, {extra}) - core)
     }
     left_out = ({need.name for need in core} | omitted_names(old.requires)) - running.keys()
-    wanted = _own_requirements(new, extras - {FULL})  # which only repeats names
+    required = _own_requirements(new, extras - {FULL})  # which only repeats names
     if left_out and omitted_names(new.requires):  # the new version defines its small install
         small = new._replace(requires=small_requirements(new.requires))
         needed = {need.name for need in _own_requirements(small, extras)}
-        left_out = {need.name for need in wanted} - needed - running.keys()
-    return {need for need in wanted if need.name not in left_out}
+        left_out = {need.name for need in required} - needed - running.keys()
+    return {need for need in required if need.name not in left_out}
 
 
 def find_needs(new: Metadata, running: Packages, base: Packages) -> dict[str, list[str]]:
@@ -97,10 +97,10 @@ def find_needs(new: Metadata, running: Packages, base: Packages) -> dict[str, li
     Raises:
         FlowError: An installed package excludes the new version.
     """
-    wanted = _wanted(new, running)
-    unmet = {need for need in wanted if not _is_met(need, base)}
+    required = _new_requirements(new, running)
+    unmet = {need for need in required if not _is_met(need, base)}
     staying = base.keys() - {need.name for need in unmet} - {PROJECT}
-    limits = set(wanted)
+    limits = set(required)
     for name in sorted(staying):
         for need in _requirements(base[name]):
             if need.name != PROJECT:

@@ -21,16 +21,17 @@ from vgd_server.forwarding import ELECTION_POLL_S, ELECTION_WAIT_S, ElsewhereErr
 
 from vgd_kernel.app import Platform
 from vgd_kernel.feature import parts
+from vgd_kernel.features.deployments.control.directory import OnCards
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.servers.campaign import Leader
 from vgd_kernel.features.servers.gate import Tunnel
-from vgd_kernel.features.servers.member import Duties, Member
+from vgd_kernel.features.servers.member import Member, MemberResources
+from vgd_kernel.features.servers.membership import SCHEDULER, Address, Membership
 from vgd_kernel.features.servers.records import AuthorityRecords, SecretRecords
-from vgd_kernel.features.servers.seat import SCHEDULER, Address, Seat
-from vgd_kernel.features.servers.standby import NoCluster
 from vgd_kernel.features.servers.term import PATIENCE, NoTerm, Term
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import installed
+from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.security.identity import KEY
@@ -42,7 +43,7 @@ from vgd_kernel.system.files import write_private
 logger = logging.getLogger("vgd_server.leading")  # logging configurations name it
 
 
-class GroupKeeper:
+class GroupRunner:
     """Starts and stops the platform as leadership changes. Use it on one event loop.
 
     Attributes:
@@ -57,25 +58,25 @@ class GroupKeeper:
         self._settings = settings
         self._state = state
         self._make = make
-        self._news, self._settled = asyncio.Event(), asyncio.Event()
+        self._changed, self._settled = asyncio.Event(), asyncio.Event()
         self._lock = asyncio.Lock()
-        seat, loop = Seat.read(state), asyncio.get_running_loop()
-        self._address = Address.parse(seat.address)
+        membership, loop = Membership.read(state), asyncio.get_running_loop()
+        self._address = Address.parse(membership.address)
         authority = security_folder(settings) / "authority"
-        duties = Duties(
+        resources = MemberResources(
             place,
             SecretRecords(SecretStore(secrets_folder(settings), installed())),
-            AuthorityRecords(authority, identity_folder(settings), seat.name),
+            AuthorityRecords(authority, identity_folder(settings), membership.name),
             self._own_addresses,
             join_address=settings.cluster.join_address,
         )
         self.member = Member(
-            state, settings.store, duties, lambda: loop.call_soon_threadsafe(self._news.set)
+            state, settings.store, resources, lambda: loop.call_soon_threadsafe(self._changed.set)
         )
         self.platform: Platform | None = None
         self._term: Term | None = None
         self._standby: Platform | None = None
-        self._way: tuple[Leader, Tunnel, ServerPlace] | None = None
+        self._leader_route: tuple[Leader, Tunnel, ServerPlace] | None = None
 
     @property
     def is_leading(self) -> bool:
@@ -87,9 +88,9 @@ class GroupKeeper:
         warming = asyncio.ensure_future(asyncio.to_thread(_import_ahead))
         try:
             while not self.member.campaign.is_removed:
-                await self._news.wait()
-                self._news.clear()
-                await self._find_way()
+                await self._changed.wait()
+                self._changed.clear()
+                await self._connect_to_leader()
                 async with self._lock:
                     await self._settle()
                 settled, self._settled = self._settled, asyncio.Event()
@@ -109,8 +110,11 @@ class GroupKeeper:
                 while True:
                     if self.platform is not None and self.is_leading:
                         return self.platform
-                    if self._way is not None and self._way[0] == self.member.campaign.leader:
-                        raise ElsewhereError(self._way[2], is_leader=True)
+                    if (
+                        self._leader_route is not None
+                        and self._leader_route[0] == self.member.campaign.leader
+                    ):
+                        raise ElsewhereError(self._leader_route[2], is_leader=True)
                     if self._standby is not None or not self.member.has_majority:
                         break
                     await self._settled.wait()
@@ -122,7 +126,9 @@ class GroupKeeper:
         campaign = self.member.campaign
         while time.monotonic() < until_s and boot_clock() - campaign.answered_s < ELECTION_WAIT_S:
             leads = self._term is not None and self.is_leading and self._term.is_held
-            if leads or (self._way is not None and self._way[0] == campaign.leader):
+            if leads or (
+                self._leader_route is not None and self._leader_route[0] == campaign.leader
+            ):
                 return
             await asyncio.sleep(ELECTION_POLL_S)
 
@@ -130,8 +136,8 @@ class GroupKeeper:
         """Wait until this server leads, or raise `TimeoutError`."""
         async with asyncio.timeout(limit_s):
             while (term := self.member.term) is None or not term.is_held:
-                await self._news.wait()
-                self._news.clear()
+                await self._changed.wait()
+                self._changed.clear()
         return term
 
     def adopt(self, platform: Platform, term: Term) -> None:
@@ -160,23 +166,25 @@ class GroupKeeper:
             async with self._lock:
                 await self._stop_platforms()
         finally:
-            if self._way is not None:
-                await self._way[1].close()
+            if self._leader_route is not None:
+                await self._leader_route[1].close()
             await self.member.close()
 
-    async def _find_way(self) -> None:
+    async def _connect_to_leader(self) -> None:
         leader = self.member.campaign.leader
-        if self._way is not None and self._way[0] != leader:
-            tunnel, self._way = self._way[1], None
+        if self._leader_route is not None and self._leader_route[0] != leader:
+            tunnel, self._leader_route = self._leader_route[1], None
             await tunnel.close()
-        if self._way is None and leader is not None:
+        if self._leader_route is None and leader is not None:
             tunnel, url = Tunnel(self.member.keys, leader.address), urlsplit(leader.api.url)
             here = f"{url.scheme}://127.0.0.1:{await tunnel.open()}{url.path}"
-            self._way = leader, tunnel, ServerPlace(here, leader.api.token)
+            self._leader_route = leader, tunnel, ServerPlace(here, leader.api.token)
 
     async def _settle(self) -> None:
         term = self.member.term
-        is_outdated = self._standby is not None and (term is not None or self._way is not None)
+        is_outdated = self._standby is not None and (
+            term is not None or self._leader_route is not None
+        )
         if is_outdated or (self.platform is not None and self._term is not term):
             await self._stop_platforms()
         if term is not None and self.platform is None:
@@ -233,7 +241,7 @@ class GroupKeeper:
 
     def _of_all(self, field: str) -> list[Any]:
         """Return a status field of every server, starting with this one."""
-        name = self.member.seat.name
+        name = self.member.membership.name
         statuses = sorted(self.member.campaign.roster.all(), key=lambda each: each.name != name)
         return list(dict.fromkeys(filter(None, (getattr(each, field) for each in statuses))))
 
@@ -242,3 +250,43 @@ def _import_ahead() -> None:
     """Import what a leader needs while this server follows, so that a takeover does not wait."""
     list(parts("server"))
     import_distributed()
+
+
+class NoCluster:
+    """The empty `Cluster` of a read-only platform, while there is no leader."""
+
+    scheduler = ""
+    dashboard = ""
+    mesh = None
+
+    def __init__(self, why: Callable[[], str]) -> None:
+        """Take what gives the reason."""
+        self._why = why
+
+    @property
+    def problem(self) -> str:
+        return self._why()
+
+    async def run(self, on_cards: OnCards) -> None:
+        """Do nothing, since there are no workers to discover."""
+
+    async def open_dashboard(self) -> str:
+        raise PlatformError(self.problem)
+
+    def refused(self, card: WorkerCard, reason: str) -> None:
+        """Do nothing."""
+
+    def lost(self, card: WorkerCard) -> None:
+        """Do nothing."""
+
+    async def exit_code(self, card: WorkerCard) -> int | None:
+        return None
+
+    def grow(self) -> None:
+        """Do nothing."""
+
+    def end(self, card: WorkerCard) -> None:
+        """Do nothing."""
+
+    async def close(self) -> None:
+        """Do nothing."""

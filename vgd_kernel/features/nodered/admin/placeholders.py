@@ -8,7 +8,7 @@ unknown icons. There are no translations or editor plug-ins. Source: Node-RED,
 from __future__ import annotations
 
 from vgd_kernel.features.nodered.admin.api import AdminApi
-from vgd_kernel.features.nodered.admin.request import AdminRequest, json_answer, tagged
+from vgd_kernel.features.nodered.admin.request import AdminRequest, html_answer, json_answer, tagged
 from vgd_kernel.services.network.responses import Answer
 
 ARROW = (
@@ -20,13 +20,13 @@ ARROW = (
 
 async def get_all(api: AdminApi, request: AdminRequest) -> Answer:
     """Return the names of the icons by module."""
-    found: dict[str, set[str]] = {}
+    icons: dict[str, set[str]] = {}
     for node_set in api.node_sets():
         for type_name in node_set.types:
             cls = api.runtime.registry.get(type_name)
             if cls is not None:
-                found.setdefault(node_set.module, set()).add(f"{cls.spec.icon}.svg")
-    return json_answer({module: sorted(names) for module, names in found.items()})
+                icons.setdefault(node_set.module, set()).add(f"{cls.spec.icon}.svg")
+    return json_answer({module: sorted(names) for module, names in icons.items()})
 
 
 async def get_one(api: AdminApi, request: AdminRequest) -> Answer:
@@ -36,4 +36,15 @@ async def get_one(api: AdminApi, request: AdminRequest) -> Answer:
 
 async def get_locale(api: AdminApi, request: AdminRequest) -> Answer:
     """Return the translations of a namespace, which are none."""
+    return json_answer({})
+
+
+async def get_plugins(api: AdminApi, request: AdminRequest) -> Answer:
+    """Return an empty list of editor plug-ins, as JSON or HTML."""
+    wants_json = request.headers.get("accept") == "application/json"
+    return json_answer([]) if wants_json else html_answer("")
+
+
+async def get_plugin_messages(api: AdminApi, request: AdminRequest) -> Answer:
+    """Return the catalogue of translations, which is empty."""
     return json_answer({})

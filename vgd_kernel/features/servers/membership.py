@@ -49,7 +49,7 @@ class Address:
 
 
 @dataclass(frozen=True, slots=True)
-class Seat:
+class Membership:
     """This server's identity in its group.
 
     Attributes:
@@ -107,8 +107,8 @@ def choose_place(settings: StoreSettings, listen: str) -> tuple[str, Address]:
     address = Address(_own_ip(listen), settings.server_port)
     for port in range(address.port, address.port + SCHEDULER + 1):
         _require_free(address.host, port)
-    machine = re.sub(r"[^A-Za-z0-9._-]", "-", socket.gethostname()).strip("-._")[:50] or "server"
-    return check_name(settings.server_name or f"{machine}-{address.port}"), address
+    hostname = re.sub(r"[^A-Za-z0-9._-]", "-", socket.gethostname()).strip("-._")[:50] or "server"
+    return check_name(settings.server_name or f"{hostname}-{address.port}"), address
 
 
 def _own_ip(listen: str) -> str:
