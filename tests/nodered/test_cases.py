@@ -11,10 +11,10 @@ from time import monotonic
 
 import pytest
 from fallbacks import use_posted_v8, use_reference_jsonata
-from vgd_kernel.testing.nodered.steady import SteadyLoop
 
-from vgd_kernel.testing.nodered import load_cases, steady
+from vgd_kernel.testing.nodered import load_cases, steady_loop
 from vgd_kernel.testing.nodered.__main__ import Verdict, main, run_cases
+from vgd_kernel.testing.nodered.steady_loop import SteadyLoop
 
 CASES = Path(__file__).parent / "cases"
 """Given with the project."""
@@ -150,7 +150,7 @@ def test_time_stands_still_while_a_process_works() -> None:
 
 
 def test_a_circle_without_a_pause_does_not_stop_the_time(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(steady, "BUSY_S", 0.02)
+    monkeypatch.setattr(steady_loop, "BUSY_S", 0.02)
 
     async def play() -> None:
         circle = asyncio.ensure_future(turn())
