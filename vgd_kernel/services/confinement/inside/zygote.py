@@ -22,12 +22,11 @@ from itertools import count
 from typing import Any, NoReturn
 
 from vgd_kernel.nodes.function._python_code import compile_code
-from vgd_kernel.services.confinement.frames import JOB, MESSAGE
+from vgd_kernel.services.confinement.frames import JOB, MESSAGE, ORDER, REAP, REPLY
 from vgd_kernel.services.confinement.inside.hooks import install_audit_hook, patch_sockets
 from vgd_kernel.services.confinement.inside.jobs import FORMATTERS, Jobs
 from vgd_kernel.services.confinement.inside.link import Link
 from vgd_kernel.services.confinement.inside.lockdown import Lockdown
-from vgd_kernel.services.confinement.zygote_protocol import ORDER, REAP, REPLY
 from vgd_kernel.system import posix
 from vgd_kernel.system.signals import KILL
 
