@@ -13,6 +13,6 @@ JavaScript gets one process per node (`vgd_kernel.services.nodejs.functions`).
 - The platform's side: `service`, `zygotes`, `supervisor`, `connection`, `confined_node`.
 - `objects`: passes values for flows with their own Python packages, which use the same workers.
   Without a policy, their zygote restricts nothing.
-- `inside`: the code of the zygote and its workers. `frames`, `zygote_protocol`: the protocols.
+- `inside`: the code of the zygote and its workers. `frames`: the wire protocols.
 - Restrictions: `layers`, `view`, `landlock`, `seccomp`, and `meter`, which enforces the limits.
 """
