@@ -6,7 +6,7 @@ import pytest
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.audit.chain import link
-from vgd_kernel.features.audit.changes import ChangeQuery, answer
+from vgd_kernel.features.audit.changes import ChangeQuery, query_changes
 from vgd_kernel.features.audit.differences import MAX_BYTES, Hidden, difference
 
 API = "/services/vgd/spaces/@plant/vgd/api"
@@ -30,7 +30,7 @@ def log():
 
 
 def sentences(entries, **question):
-    changes = answer(entries, ChangeQuery(**question))["changes"]
+    changes = query_changes(entries, ChangeQuery(**question))["changes"]
     return [
         " ".join(change[key] for key in ("who", "action", "kind", "name")) for change in changes
     ]
@@ -49,13 +49,13 @@ def test_changes_are_chosen_by_time_person_thing_and_space(log):
     assert sentences(log, begin=20_003 * DAY_S, thing="JOB night") == ["eve paused job nightly"]
     assert sentences(log, end=20_002 * DAY_S, who="Ada") == ["ada deployed deployment Pump"]
     assert sentences(log, space="ada") == []
-    newest = answer(log, ChangeQuery(), most=1)
+    newest = query_changes(log, ChangeQuery(), most=1)
     assert ([change["seq"] for change in newest["changes"]], newest["more"]) == ([4], 3)
 
 
 def test_a_changed_entry_is_noticed_although_it_was_not_asked_for(log):
     log[0]["who"] = "somebody else"
-    outcome = answer(log, ChangeQuery(who="eve"))
+    outcome = query_changes(log, ChangeQuery(who="eve"))
     assert (outcome["broken"], len(outcome["changes"])) == (1, 1)
 
 

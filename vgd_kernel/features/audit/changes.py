@@ -59,7 +59,7 @@ class ChangeQuery:
         )
 
 
-def answer(
+def query_changes(
     entries: Iterable[Entry], question: ChangeQuery, *, most: int = MAX_CHANGES
 ) -> dict[str, Any]:
     """Filter and verify a log in a single pass.

@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 from vgd_kernel.features.audit.chain import Entry, link
-from vgd_kernel.features.audit.changes import ChangeQuery, answer
+from vgd_kernel.features.audit.changes import ChangeQuery, query_changes
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.files import BINARY, locked, sync_folder
 
@@ -96,7 +96,7 @@ class AuditLog:
             PlatformError: The file cannot be read.
         """
         await asyncio.wrap_future(self._writer.submit(lambda: None))
-        return await asyncio.to_thread(answer, read_entries(self._file), question)
+        return await asyncio.to_thread(query_changes, read_entries(self._file), question)
 
     def _append(self, fields: Mapping[str, Any]) -> None:
         try:

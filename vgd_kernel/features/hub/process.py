@@ -23,8 +23,8 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel.features.hub.address import PARTS, bind_url, public_url
 from vgd_kernel.features.hub.api import HubApi
-from vgd_kernel.features.hub.creating import is_free
 from vgd_kernel.features.hub.folder import HAND_OVER, SERVICE, HubFolder
+from vgd_kernel.features.hub.scaffold import is_free
 from vgd_kernel.features.hub.settings import HubSettings
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.files import write_private

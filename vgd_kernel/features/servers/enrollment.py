@@ -157,7 +157,7 @@ async def join(
     }
     with _empty(state):
         root, answer = await _ask(gate, fingerprint, request)
-        set_aside(state, "before-join")
+        move_database_aside(state, "before-join")
         delete_membership(state)
         Keys.create(own_folder(state), name, address.host, (root, answer["key"].encode()))
         membership = Membership(
@@ -280,7 +280,7 @@ REMOVE_TIMEOUT_S = 12.0
 """etcd changes its membership only after the remaining members have been connected for 5 s."""
 
 
-def remove(etcd: Etcd, server: Status) -> None:
+def remove_member(etcd: Etcd, server: Status) -> None:
     """Remove another server; raise `GroupError` if the rest would have no majority."""
     until_s, address = time.monotonic() + REMOVE_TIMEOUT_S, Address.parse(server.address)
     staying = [each for each in etcd.addresses if each != address]
@@ -310,7 +310,7 @@ def delete_membership(state: Path) -> None:
         shutil.rmtree(folder)
 
 
-def set_aside(state: Path, why: str) -> Path:
+def move_database_aside(state: Path, why: str) -> Path:
     """Rename the SQLite file, so that nothing in it is run here; return its new path."""
     path, aside = state / "vgd.sqlite", state / f"vgd.{why}.sqlite"
     if path.exists():

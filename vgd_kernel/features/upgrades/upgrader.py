@@ -15,7 +15,7 @@ from packaging.specifiers import SpecifierSet
 
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.locks import Lock
-from vgd_kernel.features.upgrades.installing import install, reusable
+from vgd_kernel.features.upgrades.installer import install, reusable
 from vgd_kernel.features.upgrades.requirements import Metadata, find_needs, read_packages
 from vgd_kernel.features.upgrades.supervisor import INTERRUPTED
 from vgd_kernel.features.upgrades.trial import REPORT_S, Report, problem_in

@@ -15,7 +15,7 @@ import pytest
 from traitlets.config import PyFileConfigLoader
 
 from vgd_kernel.cli.main import main
-from vgd_kernel.features.hub import creating
+from vgd_kernel.features.hub import scaffold
 from vgd_kernel.features.hub.api import HubApi
 from vgd_kernel.features.hub.folder import ADMIN_SERVICE, SERVICE, TOKENS, HubFolder
 from vgd_kernel.features.hub.rotation import rotate_tokens
@@ -175,7 +175,7 @@ def test_what_cannot_be_done_says_what_to_do(hub, capsys, monkeypatch, command, 
 
 
 def test_only_root_gives_people_accounts(tmp_path, capsys, monkeypatch):
-    monkeypatch.setattr(creating, "is_root", lambda: False)
+    monkeypatch.setattr(scaffold, "is_root", lambda: False)
     assert main(["hub", "init", str(tmp_path), "--accounts", "system"]) == 2
     assert "--accounts one" in capsys.readouterr().err
 

@@ -18,8 +18,7 @@ from vgd_kernel.features.hub.web_service.space_pods import (
     user_claims,
 )
 from vgd_kernel.features.kubernetes.operator import manifests
-from vgd_kernel.features.kubernetes.operator.document import deployment_request
-from vgd_kernel.features.kubernetes.operator.needs import Needs
+from vgd_kernel.features.kubernetes.operator.document import Needs, deployment_request
 from vgd_kernel.features.kubernetes.operator.spec import FlowSpec, ResourceError, read_spec
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.checks.validation import check

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from vgd_kernel.features.deployments.planner import Candidate, Requirements, plan
-from vgd_kernel.features.kubernetes.operator.needs import Needs
+from vgd_kernel.features.kubernetes.operator.document import Needs
 from vgd_kernel.features.kubernetes.operator.status import (
     Condition,
     Observation,

@@ -9,7 +9,7 @@ import pytest
 
 from vgd_kernel.features.edge.files import LocalFiles
 from vgd_kernel.features.kubernetes.operator import home_transfer
-from vgd_kernel.features.kubernetes.operator.needs import needs_of
+from vgd_kernel.features.kubernetes.operator.document import needs_of
 
 STORING = ("table", "vgd:table", "outbox", "cache", "chat in", "file", "vector store", "report")
 

@@ -15,7 +15,7 @@ from vgd_kernel.cli.hub_option import add_hub, client_of, local_spaces
 from vgd_kernel.cli.remote import print_rows
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.audit.chain import Entry, first_break
-from vgd_kernel.features.audit.changes import FILTERS, Change, ChangeQuery, answer
+from vgd_kernel.features.audit.changes import FILTERS, Change, ChangeQuery, query_changes
 from vgd_kernel.features.audit.log import FILE, read_entries
 from vgd_kernel.model.errors import FlowSyntaxError, PlatformError
 from vgd_kernel.model.units.times import local_time
@@ -98,7 +98,7 @@ def _changes(
     arguments: argparse.Namespace, filters: dict[str, str], question: ChangeQuery
 ) -> tuple[list[Any], int | None]:
     if (entries := _in_a_file(arguments)) is not None:
-        outcome = answer(entries, question, most=len(entries))
+        outcome = query_changes(entries, question, most=len(entries))
     else:
         # Send seconds, because the phrases refer to the client's time zone.
         times = {"since": question.begin, "until": question.end}

@@ -117,7 +117,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _init(arguments: argparse.Namespace) -> int:
-    from vgd_kernel.features.hub.creating import create_hub
+    from vgd_kernel.features.hub.scaffold import create_hub
     from vgd_kernel.settings import Settings
     from vgd_kernel.system.host import is_root
 

@@ -42,7 +42,7 @@ Key = tuple[str, str]
 
 
 @dataclass(slots=True)
-class Reading:
+class UsageSample:
     """One usage sample.
 
     Attributes:
@@ -85,7 +85,7 @@ class Meter:
         """Measure a run from now on."""
         self._active_runs[run] = None
 
-    async def read(self) -> Reading:
+    async def read(self) -> UsageSample:
         """Take a sample."""
         await asyncio.sleep(self._at_s + MIN_INTERVAL_S - time.monotonic())
         cards = list(self._deployments.controller.machine.workers.values())
@@ -93,7 +93,7 @@ class Meter:
         workers = {card.pid: card.name for card in cards if card.embedded}
         measured = await asyncio.to_thread(self._measure, runs, workers) if workers or runs else {}
         now_s = time.monotonic()
-        reading = Reading(max(now_s - self._at_s, 1e-3), Use("space", self.space))
+        reading = UsageSample(max(now_s - self._at_s, 1e-3), Use("space", self.space))
         self._at_s, before, self._cpu_s = now_s, self._cpu_s, {}
         for each in runs:
             self._add_run(reading, each, measured.get(each.pid), before)
@@ -119,7 +119,7 @@ class Meter:
 
     def _add_run(
         self,
-        reading: Reading,
+        reading: UsageSample,
         run: ActiveRun,
         family: ProcessTree | None,
         before: dict[object, float],
@@ -142,7 +142,7 @@ class Meter:
                 reading.processes[owner] += family.members
 
     def _add_workers(
-        self, reading: Reading, measured: dict[int, ProcessTree], before: dict[object, float]
+        self, reading: UsageSample, measured: dict[int, ProcessTree], before: dict[object, float]
     ) -> None:
         controller, snapshot = self._deployments.controller, self._snapshot()
         busy: defaultdict[str, defaultdict[str, float]] = defaultdict(lambda: defaultdict(float))

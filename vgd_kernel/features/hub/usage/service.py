@@ -31,7 +31,7 @@ from vgd_kernel.features.hub.usage.limits import (
     Table,
     effective_limits,
 )
-from vgd_kernel.features.hub.usage.meter import Key, Meter, Reading
+from vgd_kernel.features.hub.usage.meter import Key, Meter, UsageSample
 from vgd_kernel.features.hub.usage.policy import Kind, LimitPolicy, StopDecision, Use
 from vgd_kernel.features.hub.usage.throttle import Throttle
 from vgd_kernel.features.jobs.model import Job
@@ -94,7 +94,7 @@ class Usage:
         self._policy, self._throttle = LimitPolicy(), Throttle(store.folder)
         self._ledger = Ledger(store.folder / "usage.sqlite")
         self._unwritten: dict[tuple[str, Key], Day] = {}
-        self._reading = Reading(0.0, Use("space", self._space))
+        self._reading = UsageSample(0.0, Use("space", self._space))
         self._disk = disk.DiskUse()
         self._walk: asyncio.Task[None] | None = None
         self._walked_s, self._walk_took_s = -math.inf, 0.0
@@ -257,7 +257,7 @@ class Usage:
         if starts and (complaint := self._full_disk("deployment", name)):
             raise LimitError(f"{complaint} Nothing was changed.")
 
-    def _explain_waits(self, reading: Reading) -> None:
+    def _explain_waits(self, reading: UsageSample) -> None:
         """Record the limit that makes each run wait or throttles each process."""
 
         def reason(job: str) -> str:
@@ -275,7 +275,7 @@ class Usage:
                 day = self._day(use.kind, use.name)
                 day["note"] = day["note"] or f"throttled by a limit: {use.complaint('cpu')}"
 
-    async def _stop_flow(self, ruling: StopDecision, reading: Reading) -> None:
+    async def _stop_flow(self, ruling: StopDecision, reading: UsageSample) -> None:
         flow = ruling.flow
         logger.warning("the %s %s was %s", flow.kind, flow.name, ruling.text)
         for run in reading.runs[flow.kind, flow.name]:
@@ -312,7 +312,7 @@ class Usage:
         empty = new_day(day, "", kind, "" if kind == "space" else name)
         return self._unwritten.setdefault((day, (kind, name)), empty)
 
-    def _count(self, use: Use, reading: Reading) -> None:
+    def _count(self, use: Use, reading: UsageSample) -> None:
         ended = [
             took_s
             for key, runs in reading.ended.items()

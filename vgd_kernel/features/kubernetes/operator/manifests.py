@@ -10,8 +10,7 @@ from collections.abc import Mapping
 
 from vgd_kernel.features.deployments.planner import REPLICA_LABEL, WORKER_LABEL
 from vgd_kernel.features.kubernetes.api import FLOW, KINDS, Json, manifest
-from vgd_kernel.features.kubernetes.operator.document import secret_variable
-from vgd_kernel.features.kubernetes.operator.needs import Needs
+from vgd_kernel.features.kubernetes.operator.document import Needs, secret_variable
 from vgd_kernel.features.kubernetes.operator.spec import FlowSpec, ResourceError
 
 FLOW_LABEL = "visualgriddev.io/flow"

@@ -19,9 +19,8 @@ from vgd_kernel.features.deployments.planner import missing_modules
 from vgd_kernel.features.kubernetes.api import FLOW, Json, KubernetesApi, KubernetesError
 from vgd_kernel.features.kubernetes.operator import identities, manifests, migration, scaling
 from vgd_kernel.features.kubernetes.operator.deployer import Deployer
-from vgd_kernel.features.kubernetes.operator.document import deployment_request
+from vgd_kernel.features.kubernetes.operator.document import Needs, deployment_request, needs_of
 from vgd_kernel.features.kubernetes.operator.fetcher import Fetcher
-from vgd_kernel.features.kubernetes.operator.needs import Needs, needs_of
 from vgd_kernel.features.kubernetes.operator.objects import Objects
 from vgd_kernel.features.kubernetes.operator.platform import Platform
 from vgd_kernel.features.kubernetes.operator.scaling import Autoscaler

@@ -5,12 +5,17 @@ from __future__ import annotations
 import locale
 import os
 import platform
+import socket
 import time
 from typing import Any
 
 from vgd_kernel.features.nodered.admin.api import NODE_RED_VERSION, AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, json_answer
+from vgd_kernel.features.nodered.runtime import Runtime
 from vgd_kernel.services.network.responses import Answer
+from vgd_kernel.services.telemetry.exposition import CONTENT_TYPE, expose
+from vgd_kernel.services.telemetry.readings import process_samples, run_samples, served_samples
+from vgd_kernel.services.telemetry.snapshot import Sample
 from vgd_kernel.system.host import PLATFORM
 
 
@@ -67,3 +72,19 @@ def _machine() -> dict[str, Any]:
         "version": platform.version(),
         "cpus": os.cpu_count(),
     }
+
+
+async def runtime_samples(flow: str, runtime: Runtime) -> list[Sample]:
+    """Return the samples of a flows file, from all processes that run it."""
+    samples, spreading = served_samples(flow, runtime.run), runtime.spreading
+    for number, reading in ({} if spreading is None else await spreading.readings()).items():
+        labels = {"flow": flow, "copy": f"{flow}#{number}", "revision": ""}
+        samples += process_samples(f"{socket.gethostname()}#{number}", reading["process"])
+        samples += run_samples(labels, reading["run"])
+    return samples
+
+
+async def get_metrics(api: AdminApi, request: AdminRequest) -> Answer:
+    """Return the current metrics, labeled with the flows file's name."""
+    samples = await runtime_samples(api.files.flows.name, api.runtime)
+    return 200, (("Content-Type", CONTENT_TYPE),), expose(samples)

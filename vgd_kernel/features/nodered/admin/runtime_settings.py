@@ -54,7 +54,7 @@ async def get_user_settings(api: AdminApi, request: AdminRequest) -> Answer:
     return json_answer(users.get(_name(request)) or {})
 
 
-async def update(api: AdminApi, request: AdminRequest) -> Answer:
+async def update_user_settings(api: AdminApi, request: AdminRequest) -> Answer:
     """Merge the body into the user's preferences; null deletes a value."""
     changes, name = request.fields(), _name(request)
 

@@ -13,7 +13,6 @@ from vgd_kernel.features.nodered.admin import (
     flows,
     inject,
     library,
-    metrics,
     nodes,
     placeholders,
     runtime_settings,
@@ -76,7 +75,7 @@ ROUTES = (
     AdminRoute("DELETE", "/context/:scope(node|flow)/:id/*", "context.write", context.delete),
     AdminRoute("GET", "/settings", "settings.read", runtime_settings.read),
     AdminRoute("GET", "/settings/user", "settings.read", runtime_settings.get_user_settings),
-    AdminRoute("POST", "/settings/user", "settings.write", runtime_settings.update),
+    AdminRoute("POST", "/settings/user", "settings.write", runtime_settings.update_user_settings),
     AdminRoute("GET", "/diagnostics", "diagnostics.read", diagnostics.report),
     AdminRoute("GET", "/credentials/:type/:id", "credentials.read", nodes.get_credentials),
     AdminRoute("GET", "/icons", "nodes.read", placeholders.get_all),
@@ -94,5 +93,5 @@ ROUTES = (
 WELCOME = AdminRoute("GET", "/", None, welcome.show)
 """A fallback if no flow handles the path. It reveals nothing that needs a login."""
 
-METRICS = AdminRoute("GET", "/metrics", "diagnostics.read", metrics.report)
+METRICS = AdminRoute("GET", "/metrics", "diagnostics.read", diagnostics.get_metrics)
 """Only a fallback, because many flows serve their own metrics at this path."""

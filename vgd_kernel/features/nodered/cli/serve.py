@@ -152,7 +152,7 @@ def _spawn_early(arguments: argparse.Namespace) -> list[PrestartedServer]:
 
 async def _serve(arguments: argparse.Namespace, waiting: list[PrestartedServer]) -> None:
     from vgd_kernel.engine.lifecycle.gc_control import collector
-    from vgd_kernel.features.nodered.admin.metrics import runtime_samples
+    from vgd_kernel.features.nodered.admin.diagnostics import runtime_samples
     from vgd_kernel.features.nodered.flows_file import open_runtime
     from vgd_kernel.features.nodered.runtime import RuntimeFiles
     from vgd_kernel.features.nodered.runtime.projects import find_project

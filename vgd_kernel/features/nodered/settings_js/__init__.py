@@ -5,7 +5,7 @@ those that do not apply. `port` puts the guards and static files on the flows' p
 `contexts` moves the values of a ``--state`` file into the stores of ``contextStorage``.
 """
 
-from vgd_kernel.features.nodered.settings_js.reading import SettingsJs, read_settings_js
+from vgd_kernel.features.nodered.settings_js.reader import SettingsJs, read_settings_js
 from vgd_kernel.features.nodered.settings_js.translation import apply_settings_js
 
 __all__ = ("SettingsJs", "apply_settings_js", "read_settings_js")

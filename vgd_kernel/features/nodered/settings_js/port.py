@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.community.installed import installation
 from vgd_kernel.features.nodered.settings import LoginFunctions, ServeSettings
-from vgd_kernel.features.nodered.settings_js.reading import (
+from vgd_kernel.features.nodered.settings_js.reader import (
     CODE,
     GuardError,
     SettingsJs,

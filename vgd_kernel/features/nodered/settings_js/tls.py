@@ -8,7 +8,7 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.features.nodered.settings_js.reading import as_list
+from vgd_kernel.features.nodered.settings_js.reader import as_list
 from vgd_kernel.system.files import write_private
 
 _OPTIONS = frozenset({

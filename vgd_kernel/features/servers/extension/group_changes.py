@@ -59,7 +59,7 @@ async def remove_server(member: Member, name: str) -> None:
     if name not in servers:
         raise GroupError(f"Server {name!r} was not found. Available servers: {', '.join(servers)}.")
     _require_state(member)
-    await asyncio.to_thread(enrollment.remove, member.etcd, servers[name])
+    await asyncio.to_thread(enrollment.remove_member, member.etcd, servers[name])
     with contextlib.suppress(TimeoutError):  # so that the next listing omits it
         async with asyncio.timeout(member.lease_s):
             while any(each.name == name for each in member.campaign.roster.all()):  # noqa: ASYNC110 - a thread writes it
@@ -74,7 +74,7 @@ async def remove_others(group: GroupRunner) -> None:
     present = member.campaign.roster.present(boot_clock())
     others = [s for s in member.campaign.roster.all() if s.name != member.membership.name]
     for server in sorted(others, key=lambda each: each.name in present):  # unreachable ones first
-        await asyncio.to_thread(enrollment.remove, member.etcd, server)
+        await asyncio.to_thread(enrollment.remove_member, member.etcd, server)
     until_s = time.monotonic() + 4 * member.lease_s
     for server in others:  # they learn of it from our etcd, and then close their gates
         # Probe the gate, because the roster may miss a server that has just returned.
@@ -112,7 +112,9 @@ def forget(member: Member) -> None:
 
 def retire(member: Member) -> None:
     """Empty the state folder of a member that was removed."""
-    aside = enrollment.set_aside(member.state, "removed")  # first, so that it is never run here
+    aside = enrollment.move_database_aside(
+        member.state, "removed"
+    )  # first, so that it is never run here
     forget(member)
     logger.warning(
         "Server %s was removed from the group and now runs standalone, without deployments and "
