@@ -22,7 +22,7 @@ Parcel = tuple[Any, ...]
 """The packed message, then bytes or buffers."""
 
 PORTABLE = "strings, numbers, lists, objects, dates, buffers, arrays or tables"
-"""What can be packed, for error messages."""
+"""The serializable types, for error messages."""
 
 APART_BYTES = 8192
 """Binary values of this size are sent out of band; copying smaller ones is cheaper."""

@@ -1,6 +1,7 @@
-"""The wire protocol between the platform and a worker: MessagePack frames, with Arrow tables.
+"""The platform's wire protocols with workers and with the zygote.
 
-Decoding never runs code. A frame has a kind, a job number and an object.
+Workers exchange MessagePack frames, with tables as Arrow. A frame has a kind, a job number and an
+object. Decoding never runs code.
 """
 
 from __future__ import annotations

@@ -27,7 +27,7 @@ _FOLDERS = {
     "url": ("url",),
     "zlib": ("stream", "zlib"),
 }
-"""What a module needs besides ``base`` and ``library``, in the order of loading."""
+"""The folders that each module needs besides ``base`` and ``library``, in load order."""
 
 _BUNDLES = {"assert": ("url", "inspect"), "fs": ("url",), "url": ("url",)}
 
