@@ -157,8 +157,8 @@ def problems_of(
     """Return warnings about a peer's mismatched keys and clock skew."""
     problems = [
         (
-            f"Table {name} has the key ({key}) on {peer} but ({cursors[name][0]}) here, so they are "
-            "not merged. Rename one of them."
+            f"Table {name} has the key ({key}) on {peer} but ({cursors[name][0]}) here, so they "
+            "are not merged. Rename one of them."
         )
         for name, key in response["keys"].items()
         if key != cursors[name][0]
