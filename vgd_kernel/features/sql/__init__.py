@@ -8,7 +8,7 @@ only when a database needs it.
 - `session`: transactions and limits. `sqlite`, `duck`, `remote`: the drivers.
 - `statements`: splits SQL, binds placeholders and analyzes column usage.
 - `incoming`: the tables of a message. `results`: converts result rows for messages.
-- `times`: time zones and time comparison.
+- `duck_bulk`: bulk inserts for DuckDB. `times`: time zones and time comparison.
 - `functions`: the SQL functions ``embed``, ``similar`` and ``complete``, which call models.
 """
 

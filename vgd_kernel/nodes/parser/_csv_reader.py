@@ -123,7 +123,7 @@ class CsvInput:
             self._send_rows(msg, parsed)
             return True
         if is_line:
-            self.pending += parsed.kept
+            self.pending += parsed.to_buffer
         if is_line and index + 1 != count:
             if isinstance(self._reader, LegacyReader):
                 msg["payload"] = parsed.rows
@@ -201,14 +201,14 @@ class Rows:
         rows: One object per non-empty line.
         columns: The column names as a CSV line.
         damaged: A quote was not closed, so the rows are probably wrong.
-        kept: The rows to buffer if the text is one line of a sequence. As in Node-RED, legacy mode
+        to_buffer: The rows to buffer if the text is one line of a sequence. As in Node-RED, legacy mode
             omits rows that end with a line break.
     """
 
     rows: list[dict[str, Any]]
     columns: str
     damaged: bool = False
-    kept: list[dict[str, Any]] = field(default_factory=list)
+    to_buffer: list[dict[str, Any]] = field(default_factory=list)
 
 
 # The column names of a csv node in Node-RED's older mode.
@@ -326,7 +326,7 @@ class LegacyReader:
                 if row:
                     rows.append(row)
                 row, column = {}, 0
-        return Rows(rows, names.line, damaged=not closed, kept=rows[ended:])
+        return Rows(rows, names.line, damaged=not closed, to_buffer=rows[ended:])
 
     def _without_skipped(self, text: str, skipped: int) -> str:
         for _ in range(max(self._options.skip - skipped, 0)):
@@ -504,7 +504,7 @@ def read_rows(text: str, names: list[Cell], options: CsvOptions, *, start: int) 
     if names in ([], [""]) and lines:
         names = [f"col{number}" for number in range(1, len(lines[0]) + 1)]
     rows = [row for line in lines if (row := _row(line, names, options))]
-    return Rows(rows, join_names(names), kept=rows)
+    return Rows(rows, join_names(names), to_buffer=rows)
 
 
 def _row(line: list[Cell], names: list[Cell], options: CsvOptions) -> dict[str, Any]:

@@ -223,8 +223,8 @@ const normaliseNodeTypeName = name => {
     .join('');
 };
 const parseContextStore = key => {
-  const found = /^#:\((\S+?)\)::(.*)$/.exec(key);
-  return found ? { store: found[1], key: found[2] } : { key };
+  const result = /^#:\((\S+?)\)::(.*)$/.exec(key);
+  return result ? { store: result[1], key: result[2] } : { key };
 };
 // The functions of RED.util that call the host on behalf of a node.
 function utilOf(self) {
@@ -259,19 +259,19 @@ function utilOf(self) {
         return;
       }
       if (node && (type === 'flow' || type === 'global')) {
-        const found = contextValue(value, type, node, msg, done);
-        return done ? undefined : found;
+        const result = contextValue(value, type, node, msg, done);
+        return done ? undefined : result;
       }
       if (!done) return propertyValue(self, value, type, node, msg);
-      let failed, found;
+      let failed, result;
       try {
-        found = propertyValue(self, value, type, node, msg);
+        result = propertyValue(self, value, type, node, msg);
       } catch (error) {
         if (type !== 'msg') throw error;
         failed = error;
       }
       if (failed) done(failed);
-      else done(null, found);
+      else done(null, result);
     }
   };
 }

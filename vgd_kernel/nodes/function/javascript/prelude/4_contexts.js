@@ -97,24 +97,24 @@ function store(self, scope) {
       const done = callback(args);
       const [key, wanted] = args;
       const several = Array.isArray(key);
-      let found;
+      let result;
       try {
         check(key);
         if (several) {
           const place = locate(0, wanted);
-          found = key.map(path => read(place, path));
+          result = key.map(path => read(place, path));
         } else {
           const [place, path] = find(key, wanted) ?? [];
           if (!place) return done?.(undefined);
-          found = read(place, path);
+          result = read(place, path);
         }
       } catch (error) {
         if (!done) throw error;
         return done(error);
       }
-      if (!done) return found;
-      if (several) done(undefined, ...found);
-      else done(undefined, found);
+      if (!done) return result;
+      if (several) done(undefined, ...result);
+      else done(undefined, result);
     },
     set(...args) {
       const quick = args.length <= 3 && quickPlace(args[0], args[2]);
@@ -155,16 +155,16 @@ function store(self, scope) {
       const done = typeof args[0] === 'function' ? args.shift() : args[1];
       if (done && typeof done !== 'function') throw new Error('Callback must be a function');
       const { place, seed } = locate(0, args[0]);
-      let found = Object.keys(place.values);
+      let result = Object.keys(place.values);
       if (seed !== null)
-        found = [
+        result = [
           ...new Set([
             ...Object.keys(seed),
-            ...found.filter(key => key !== 'get' && key !== 'set' && key !== 'keys')
+            ...result.filter(key => key !== 'get' && key !== 'set' && key !== 'keys')
           ])
         ];
-      if (!done) return found;
-      done(null, found);
+      if (!done) return result;
+      done(null, result);
     }
   };
 }

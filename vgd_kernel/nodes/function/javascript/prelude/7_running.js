@@ -75,7 +75,7 @@ Object.assign(vgd, {
   // Runs messages speculatively, and returns the effects of each separately.
   ahead(self, { parts, first }) {
     const end = Date.now() + SLICE_MS,
-      found = [];
+      result = [];
     alone = true;
     for (let i = 0; i < parts.length && Date.now() <= end; i++) {
       const msg = parts[i];
@@ -84,11 +84,11 @@ Object.assign(vgd, {
       running = { self, token: first + i, msg };
       this.run(self, first + i, msg);
       write();
-      found.push('[' + written.join(',') + ']');
+      result.push('[' + written.join(',') + ']');
       written = [];
     }
     running = null;
-    return '[' + found.join(',') + ']';
+    return '[' + result.join(',') + ']';
   },
   init(self) {
     companion?.runAs(self.key);
