@@ -201,8 +201,8 @@ class Rows:
         rows: One object per non-empty line.
         columns: The column names as a CSV line.
         damaged: A quote was not closed, so the rows are probably wrong.
-        to_buffer: The rows to buffer if the text is one line of a sequence. As in Node-RED, legacy mode
-            omits rows that end with a line break.
+        to_buffer: The rows to buffer if the text is one line of a sequence. As in Node-RED, legacy
+            mode omits rows that end with a line break.
     """
 
     rows: list[dict[str, Any]]
