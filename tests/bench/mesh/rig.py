@@ -129,5 +129,5 @@ async def add(first, server):
     await server.join(await first.token())
     await server.start()
     member = server.member
-    await soon(lambda: not member.process.problem and member.following.applied >= 0)
+    await soon(lambda: not member.process.problem and member.follower.applied >= 0)
     return server

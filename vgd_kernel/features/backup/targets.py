@@ -76,7 +76,7 @@ def targets_of(
         targets.append(Target(part, (path or Path(part.path)).resolve(), role))
     if unplaced:
         raise BackupError(
-            f"The archive contains folders that were outside {before}: {_abbreviate(sorted(unplaced))}. "
+            f"The archive contains folders that were outside {before}: {_brief(sorted(unplaced))}. "
             "Add --same-paths to restore them to their original paths, or --move OLD=NEW, such as "
             "--move /home=/srv/home."
         )
@@ -119,7 +119,7 @@ def refuse_occupied(targets: list[Target], *, replace: bool) -> None:
         if not replace and (occupants := target.occupants()):
             what = "the state folder " if target.part.name == "state" else ""
             raise BackupError(
-                f"{what}{target.path} is not empty ({_abbreviate([each.name for each in occupants])}). "
+                f"{what}{target.path} is not empty ({_brief([each.name for each in occupants])}). "
                 "Restore to a new or empty folder, or add --replace to move its contents "
                 "to a sibling folder (--dry-run shows which deployments that would revert). "
                 "Nothing was changed."
@@ -149,6 +149,6 @@ def _has_account(name: str) -> bool:
     return is_root() and find_account(name) is not None
 
 
-def _abbreviate(names: list[str]) -> str:
+def _brief(names: list[str]) -> str:
     more = f" and {len(names) - MAX_NAMED} more" if names[MAX_NAMED:] else ""
     return ", ".join(names[:MAX_NAMED]) + more

@@ -160,6 +160,6 @@ def _check_label(key: str, value: str) -> None:
     is_pair = re.fullmatch(r"[^=,\s]+", key) and "," not in value and value == value.strip()
     if not (is_pair and value and text.isprintable() and len(text) <= MAX_LABEL_LENGTH):
         raise FlowError(
-            f"Invalid label {text[:80]!r}. Use KEY=VALUE with at most {MAX_LABEL_LENGTH} characters, "
-            "no commas and no spaces in the key, such as site=plant-1."
+            f"Invalid label {text[:80]!r}. Use KEY=VALUE with at most {MAX_LABEL_LENGTH} "
+            "characters, no commas and no spaces in the key, such as site=plant-1."
         )

@@ -2,11 +2,11 @@
 
 ::
 
-    jupyterhub_config.py   log-in, TLS, further services
+    jupyterhub_config.py   login, TLS, additional services
     vgd.toml               settings
-    keys/                  tokens, the secret of cookies, the shared password
-    jupyterhub.sqlite      people, groups, their tokens
-    spaces/  homes/        what people have made
+    keys/                  tokens, the cookie secret, the shared password
+    jupyterhub.sqlite      users, groups, their tokens
+    spaces/  homes/        users' files and state
     guide/                 the notebooks of the guide
     run/                   the running process and its log
 """

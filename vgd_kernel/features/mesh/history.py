@@ -38,9 +38,9 @@ class History:
         """Name the file."""
         self._path = path
 
-    def add(self, picture: MeshSnapshot, events: Iterable[tuple[Level, str]]) -> None:
+    def add(self, snapshot: MeshSnapshot, events: Iterable[tuple[Level, str]]) -> None:
         """Store a snapshot with its change events, and delete expired ones."""
-        data, time = zlib.compress(msgspec.json.encode(picture)), picture.time
+        data, time = zlib.compress(msgspec.json.encode(snapshot)), snapshot.time
         with opened(self._path, SCHEMA) as connection:
             execute = connection.execute
             execute("INSERT OR REPLACE INTO pictures VALUES (?, ?, ?)", (time, len(data), data))

@@ -113,7 +113,7 @@ async def open_runtime(
         keep = None if state is None else partial(FileKeeper, files.folder / state)
         pool = _process_pool(settings, files, stores, js)
         options = stores.options(options)
-        runtime = Runtime(files, vault, registry, options, keep=keep, spreading=pool)
+        runtime = Runtime(files, vault, registry, options, keep=keep, pool=pool)
         store = SecretStore(secrets_folder(settings), registry)
         runtime.credentials.from_store = partial(_with_stored_secrets, store)
         served = ServedRuntime(

@@ -159,9 +159,9 @@ class Member:
             await self._gate.open(self.etcd.addresses[0])
         except OSError as error:
             raise PlatformError(
-                f"Server {self.membership.name} cannot listen at {self.membership.address}, the address that "
-                f"it joined with: {error.strerror or error}. Free the port, or remove this server "
-                "and join again."
+                f"Server {self.membership.name} cannot listen at {self.membership.address}, the "
+                f"address that it joined with: {error.strerror or error}. Free the port, or remove "
+                "this server and join again."
             ) from None
         self._spawn("etcd", lambda: self.process.run(self._stop_etcd))
         self._spawn("campaign", lambda: self._repeat(self._poll, self._pause))

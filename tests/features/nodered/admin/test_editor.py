@@ -114,7 +114,7 @@ async def test_counters_messages_and_data_come_from_the_process_of_the_node(serv
         )
     ]
     server = await serve(flows, serve={"processes": processes})
-    assert processes == 1 or server.runtime.spreading.number_of("in-b")
+    assert processes == 1 or server.runtime.pool.number_of("in-b")
     async with frames(server) as until:
         await until(lambda frame: "in-b" in frame.get("nodes", ()))
         await ask(server, "node.send", node="in-b", msg={"payload": "hello"})

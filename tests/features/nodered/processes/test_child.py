@@ -17,7 +17,7 @@ async def test_a_process_that_answers_no_heartbeat_is_killed_and_started_again(m
     async def obeyed(self, *call):
         return None
 
-    monkeypatch.setattr(Child, "_order", obeyed)
+    monkeypatch.setattr(Child, "_send_command", obeyed)
     monkeypatch.setattr(child, "BEAT_S", 0.001)
     events = asyncio.Queue()
     parent = SimpleNamespace(hears_debug=False, opening=lambda _: (), observe=events.put_nowait)

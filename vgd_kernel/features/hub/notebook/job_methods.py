@@ -14,7 +14,7 @@ class JobSharing(BaseJob):
         """Share the job with a hub user or ``@GROUP``, within the limits of their role.
 
         Args:
-            to: Who gets it.
+            to: The user or ``@GROUP`` to share with.
             may: The access level. ``look`` allows viewing runs, logs and reports. ``run`` also
                 allows running, canceling and pausing the job. ``edit`` also allows changing its
                 schedule, parameters and notifications, but not its file.

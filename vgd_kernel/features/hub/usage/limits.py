@@ -124,8 +124,8 @@ class LimitFile:
         """
         if not all(name.split("/", 1)) or len(name) > MAX_NAME_LENGTH or not name.isprintable():
             raise LimitError(
-                f"Invalid name {name[:80]!r}. Use up to {MAX_NAME_LENGTH} characters, such as pump, "
-                "ada, @plant, ada/pump or '*'."
+                f"Invalid name {name[:80]!r}. Use up to {MAX_NAME_LENGTH} characters, such as "
+                "pump, ada, @plant, ada/pump or '*'."
             )
         with self._changing() as table:
             before = table.pop(name, Limits())

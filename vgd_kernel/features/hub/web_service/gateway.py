@@ -199,7 +199,7 @@ class SpaceHandler(_ProxyHandler, websocket.WebSocketHandler):
         elif (method, path) == ("POST", "moves") and (move := json.loads(response))["path"]:
             await self.sharing.follow_move(person.space, move["path"], move["to"], who=who)
 
-    post = put = patch = delete = _hand_on
+    post = put = patch = delete = _proxy
 
     async def _enter(self, name: str) -> Person:
         self._space = name

@@ -42,7 +42,7 @@ class _SpaceApiHandler(HubHandler):
         return user, person
 
     def on_finish(self) -> None:
-        """Audit a rejected change; `Sharing` audits the others."""
+        """Audit a rejected change; `ShareManager` audits the others."""
         if self.request.method != "GET" and self.get_status() >= 400:
             running: RunningSpaces = self.settings["vgd_spaces"]
             running.audit.note(

@@ -152,7 +152,7 @@ def _text(share: Share) -> str:
 
 FILE = "shares.json"
 
-MAX_SHARES_PER_SPACE = 1000
+MAX_PER_SPACE = 1000
 """Every change rewrites the file, and every guest request scans the list."""
 
 
@@ -192,9 +192,9 @@ class ShareStore:
         with self._turn:
             before = next((each for each in self._all if _key(each) == _key(share)), None)
             others = [each for each in self._all if each is not before]
-            if sum(each.space == share.space for each in others) >= MAX_SHARES_PER_SPACE:
+            if sum(each.space == share.space for each in others) >= MAX_PER_SPACE:
                 raise FlowError(
-                    f"The space {share.space} has reached the limit of {MAX_SHARES_PER_SPACE} shares. "
+                    f"The space {share.space} has reached the limit of {MAX_PER_SPACE} shares. "
                     "Revoke some, or share with a group instead of its members."
                 )
             self._write((*others, share))

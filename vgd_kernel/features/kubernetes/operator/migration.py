@@ -30,20 +30,20 @@ LEAVE_SERVICE_S = 5.0
 logger = logging.getLogger(__name__)
 
 
-def may_be_due(stored: Json | None, wanted: Json) -> bool:
-    """Return whether pods may lack the volumes of the wanted StatefulSet."""
-    if manifests.claim_in(wanted) is None:
+def may_be_due(stored: Json | None, desired: Json) -> bool:
+    """Return whether pods may lack the volumes of the desired StatefulSet."""
+    if manifests.claim_in(desired) is None:
         return False
     if stored is None or manifests.claim_in(stored) is None:
         return True
     return bool(stored["spec"]["updateStrategy"]["type"] == "OnDelete")
 
 
-def keeps_image(stored: Json | None, wanted: Json) -> bool:
+def keeps_image(stored: Json | None, desired: Json) -> bool:
     """Return whether a migration is about to begin that does not change the pods' image."""
-    if stored is None or manifests.claim_in(stored) or not manifests.claim_in(wanted):
+    if stored is None or manifests.claim_in(stored) or not manifests.claim_in(desired):
         return False
-    return _image(stored) == _image(wanted)
+    return _image(stored) == _image(desired)
 
 
 def _image(workers: Json) -> str:
@@ -64,10 +64,10 @@ async def delete_transfers(api: KubernetesApi, flow: str, keep: str = "") -> Non
 
 
 async def advance(
-    api: KubernetesApi, objects: Objects, resource: Json, wanted: Json
+    api: KubernetesApi, objects: Objects, resource: Json, desired: Json
 ) -> Condition | None:
-    """Take the next step and describe it; return None when ``wanted`` can be applied."""
-    flow, name = resource["metadata"]["name"], wanted["metadata"]["name"]
+    """Take the next step and describe it; return None when ``desired`` can be applied."""
+    flow, name = resource["metadata"]["name"], desired["metadata"]["name"]
     pods = {
         ordinal: pod
         for pod in await api.items("Pod", f"{manifests.FLOW_LABEL}={flow}")
@@ -78,7 +78,7 @@ async def advance(
     pod = pods[old[0]] if old else None
     has_data = pod is not None and _is_alive(pod) and pod["status"]["phase"] == "Running"
     source = pod["metadata"]["name"] if pod and has_data else ""
-    claim, transfer = manifests.transfer_objects(resource, wanted, source)
+    claim, transfer = manifests.transfer_objects(resource, desired, source)
     await delete_transfers(api, flow, keep=transfer["metadata"]["name"])
     if source and not await _is_mounted(api, claim, transfer):
         return Condition(
@@ -96,13 +96,13 @@ async def advance(
         return progress
     if pod is None:
         return None
-    replicas = max(wanted["spec"]["replicas"], old[-1] + 1)
+    replicas = max(desired["spec"]["replicas"], old[-1] + 1)
     changes = {"replicas": replicas, "updateStrategy": {"type": "OnDelete"}}
-    await objects.apply({**wanted, "spec": wanted["spec"] | changes})
+    await objects.apply({**desired, "spec": desired["spec"] | changes})
     if source:
-        moved = range(min(old[0], wanted["spec"]["replicas"]))
+        moved = range(min(old[0], desired["spec"]["replicas"]))
         if not all(ordinal in pods and _is_ready(pods[ordinal]) for ordinal in moved):
-            await _delete_outdated(api, [p for n, p in pods.items() if n < old[0]], wanted)
+            await _delete_outdated(api, [p for n, p in pods.items() if n < old[0]], desired)
             return progress
         try:
             await _copy(api, flow, pod, transfer["metadata"]["name"])
@@ -117,9 +117,9 @@ async def advance(
     return progress
 
 
-async def _delete_outdated(api: KubernetesApi, pods: list[Json], wanted: Json) -> None:
+async def _delete_outdated(api: KubernetesApi, pods: list[Json], desired: Json) -> None:
     """Let a corrected image reach the pods that have moved and do not start."""
-    image = _image(wanted)
+    image = _image(desired)
     for pod in pods:
         if not _is_ready(pod) and not pod["spec"]["containers"][0]["image"].endswith(image):
             await api.delete("Pod", pod["metadata"]["name"])

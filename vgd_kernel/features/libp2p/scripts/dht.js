@@ -2,13 +2,13 @@
 'use strict';
 
 /** A record must fit in one DHT message; IPNS has the same limit. */
-const MOST_VALUE_BYTES = 10240;
-const MOST_PROVIDERS = 20;
+const MAX_VALUE_BYTES = 10240;
+const MAX_PROVIDERS = 20;
 
 function checkSize(value) {
-  if (value.length > MOST_VALUE_BYTES)
+  if (value.length > MAX_VALUE_BYTES)
     throw new Error(
-      `The value is ${value.length} bytes, which exceeds the limit of ${MOST_VALUE_BYTES}. Become its provider, and send it over a stream.`
+      `The value is ${value.length} bytes, which exceeds the limit of ${MAX_VALUE_BYTES}. Become its provider, and send it over a stream.`
     );
 }
 
@@ -95,7 +95,7 @@ async function dhtVerbs(load, node, { namespaces }) {
       for await (const event of dht().findProviders(await contentId(key), { signal })) {
         if (event.name === 'PROVIDER')
           for (const peer of event.providers) providers.set(String(peer.id), described(peer));
-        if (providers.size >= MOST_PROVIDERS) break;
+        if (providers.size >= MAX_PROVIDERS) break;
       }
       return providers.size ? [...providers.values()] : null;
     },

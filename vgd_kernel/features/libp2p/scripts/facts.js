@@ -1,9 +1,9 @@
 // Reports a peer's status and connections to Python.
 'use strict';
 
-const MOST_CONNECTIONS = 200;
-const MOST_TOPICS = 20;
-const MOST_CHARACTERS = 200;
+const MAX_CONNECTIONS = 200;
+const MAX_TOPICS = 20;
+const MAX_CHARACTERS = 200;
 /** Changes within this interval are reported together. */
 const SETTLE_MS = 50;
 /** Latencies change without an event. */
@@ -27,9 +27,9 @@ function watchFacts(node, tell) {
     for (const [topic, peers] of pubsub.topics)
       for (const peer of peers) {
         const own = topics.get(peer) ?? topics.set(peer, []).get(peer);
-        if (own.length < MOST_TOPICS) own.push(topic.slice(0, MOST_CHARACTERS));
+        if (own.length < MAX_TOPICS) own.push(topic.slice(0, MAX_CHARACTERS));
       }
-    const connections = node.getConnections().slice(0, MOST_CONNECTIONS);
+    const connections = node.getConnections().slice(0, MAX_CONNECTIONS);
     const facts = {
       id: String(node.peerId),
       addresses: node.getMultiaddrs().map(String),
@@ -50,7 +50,7 @@ function watchFacts(node, tell) {
   const soon = () => (timer ??= setTimeout(look, SETTLE_MS));
   node.addEventListener('peer:identify', ({ detail }) => {
     if (detail.agentVersion)
-      agents.set(String(detail.peerId), detail.agentVersion.slice(0, MOST_CHARACTERS));
+      agents.set(String(detail.peerId), detail.agentVersion.slice(0, MAX_CHARACTERS));
   });
   node.addEventListener('peer:disconnect', ({ detail }) => agents.delete(String(detail)));
   for (const event of ['connection:open', 'connection:close', 'peer:identify', 'self:peer:update'])

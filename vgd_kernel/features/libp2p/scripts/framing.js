@@ -4,7 +4,7 @@
 
 const NEWLINE = 10;
 /** A varint of this length can exceed any size limit. */
-const MOST_VARINT_BYTES = 5;
+const MAX_VARINT_BYTES = 5;
 
 function frame(framing, data) {
   if (framing === 'lines') return Buffer.concat([data, Buffer.of(NEWLINE)]);
@@ -25,7 +25,7 @@ function bounds(framing, bytes) {
   for (let at = 0; at < bytes.length; at++) {
     size += (bytes[at] & 127) * 2 ** (7 * at);
     if (bytes[at] < 128) return [at + 1, at + 1 + size, at + 1 + size];
-    if (at + 1 === MOST_VARINT_BYTES) return [0, Infinity, Infinity];
+    if (at + 1 === MAX_VARINT_BYTES) return [0, Infinity, Infinity];
   }
   return null;
 }
@@ -50,7 +50,7 @@ async function* messages(stream, framing, mostBytes) {
       yield bytes.subarray(start, end);
       bytes = bytes.subarray(after);
     }
-    if (bytes.length > mostBytes + (framing === 'length' ? MOST_VARINT_BYTES : 0)) throw tooLong();
+    if (bytes.length > mostBytes + (framing === 'length' ? MAX_VARINT_BYTES : 0)) throw tooLong();
   }
   if (framing === 'length' && bytes.length)
     throw new Error('The stream ended in the middle of a message.');

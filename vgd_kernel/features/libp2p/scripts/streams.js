@@ -8,7 +8,7 @@ const { frame, messages } = require('./framing');
 /** How long a flow may reply after the other side has finished sending. */
 const REPLY_MS = 60000;
 /** The limit of concurrent streams per protocol, connection and direction. */
-const MOST_STREAMS = 256;
+const MAX_STREAMS = 256;
 
 const shown = text => JSON.stringify(text.slice(0, 200));
 
@@ -51,8 +51,8 @@ class Streams {
         what.protocol,
         (stream, { remotePeer }) => void this.#read(route, stream, what.framing, remotePeer),
         {
-          maxInboundStreams: MOST_STREAMS,
-          maxOutboundStreams: MOST_STREAMS,
+          maxInboundStreams: MAX_STREAMS,
+          maxOutboundStreams: MAX_STREAMS,
           runOnLimitedConnection: true
         }
       );
@@ -130,7 +130,7 @@ class Streams {
     }
     try {
       const connection = await this.node.dial(address, { signal });
-      const options = { signal, runOnLimitedConnection: true, maxOutboundStreams: MOST_STREAMS };
+      const options = { signal, runOnLimitedConnection: true, maxOutboundStreams: MAX_STREAMS };
       const stream = await connection.newStream(protocol, options);
       return { stream, peer: String(connection.remotePeer) };
     } catch (error) {

@@ -63,8 +63,8 @@ class Comms:
             client.close()
 
     def _sync_debug_interest(self) -> None:
-        if self._runtime.spreading is not None:
-            self._runtime.spreading.hear_debug(self._runtime.events.hears_debug)
+        if self._runtime.pool is not None:
+            self._runtime.pool.hear_debug(self._runtime.events.hears_debug)
 
     def publish(self, topic: str, data: Any, *, retain: bool = False) -> None:
         """Send a message to all clients."""

@@ -44,7 +44,7 @@ def _query(api: AdminApi, request: AdminRequest) -> ContextQuery | None:
 
 async def _answer(api: AdminApi, query: ContextQuery) -> dict[str, Any]:
     runtime = api.runtime
-    far = None if runtime.spreading is None else await runtime.spreading.context(query)
+    far = None if runtime.pool is None else await runtime.pool.context(query)
     if far is not None:
         return far
     return {} if runtime.last_run is None else query.answer(runtime.last_run)

@@ -25,7 +25,7 @@ async def report(api: AdminApi, request: AdminRequest) -> Answer:
 
     now = time.time()
     modules = {node_set.module: node_set.version for node_set in api.node_sets()}
-    state, spreading = api.runtime.state, api.runtime.spreading
+    state, pool = api.runtime.state, api.runtime.pool
     return json_answer(
         {
             "report": "diagnostics",
@@ -43,7 +43,7 @@ async def report(api: AdminApi, request: AdminRequest) -> Answer:
                 "memoryUsage": {"rss": psutil.Process().memory_info().rss},
             },
             "os": _machine(),
-            **({} if spreading is None else {"processes": spreading.describe()}),
+            **({} if pool is None else {"processes": pool.describe()}),
             "runtime": {
                 "version": NODE_RED_VERSION,
                 "vgd": api.version,
@@ -76,8 +76,8 @@ def _machine() -> dict[str, Any]:
 
 async def runtime_samples(flow: str, runtime: Runtime) -> list[Sample]:
     """Return the samples of a flows file, from all processes that run it."""
-    samples, spreading = served_samples(flow, runtime.run), runtime.spreading
-    for number, reading in ({} if spreading is None else await spreading.readings()).items():
+    samples, pool = served_samples(flow, runtime.run), runtime.pool
+    for number, reading in ({} if pool is None else await pool.readings()).items():
         labels = {"flow": flow, "copy": f"{flow}#{number}", "revision": ""}
         samples += process_samples(f"{socket.gethostname()}#{number}", reading["process"])
         samples += run_samples(labels, reading["run"])

@@ -116,15 +116,15 @@ class EditorBackend:
 
     async def _route(self, question: str, args: Mapping[str, Any]) -> Any:
         """Send a request to the process that owns its node, context or value."""
-        node, spreading = str(args.get("node", "")), self._runtime.spreading
+        node, pool = str(args.get("node", "")), self._runtime.pool
         if (question, args.get("name")) == ("node.do", "admin") and (run := self._runtime.run):
             request = args.get("args") or {}
             return await Questions({"admin": run.ask_packages}).answer("admin", request)
         if question == "node.send" and self._runtime.entry(node) is None:
             raise RefusedError("This node is not deployed yet. Deploy the flows first.")
-        if spreading is not None and not question.startswith(("table.", "editor.", "run.http")):
+        if pool is not None and not question.startswith(("table.", "editor.", "run.http")):
             ref, scope = args.get("ref"), str(args.get("scope", "")).partition(":")[0]
-            number = spreading.number_of(node or scope)
+            number = pool.number_of(node or scope)
             number = ref // REFS_PER_PROCESS if isinstance(ref, int) else number
             if question in ("debug.set", "debug.pause", "record.start", "trace.follow"):
                 raise RefusedError(
@@ -132,7 +132,7 @@ class EditorBackend:
                     "without --processes."
                 )
             if number:
-                return await spreading.inspect(number, question, args)
+                return await pool.inspect(number, question, args)
         return await self._questions.answer(question, args)
 
     def _session(self, user: User | None) -> dict[str, Any]:

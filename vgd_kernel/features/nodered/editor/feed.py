@@ -110,8 +110,8 @@ class Feed:
         if self._viewer.run is None:
             return []
         answers = [await self._viewer.questions.answer(question, args)]
-        if (spreading := self._runtime.spreading) is not None:
-            requests = (spreading.inspect(number, question, args) for number in spreading.numbers())
+        if (pool := self._runtime.pool) is not None:
+            requests = (pool.inspect(number, question, args) for number in pool.numbers())
             for answer in await asyncio.gather(*requests, return_exceptions=True):
                 if isinstance(answer, dict):
                     answer.pop("debugger", None)  # only the main process has breakpoints

@@ -78,7 +78,7 @@ class Runtime:
         run: The current run; None when stopped.
         last_run: The current or last run, whose contexts remain readable after it stops.
         events: Dispatches the events of all runs.
-        spreading: Runs the flows in several processes; None for a single process.
+        pool: Runs the flows in several processes; None for a single process.
     """
 
     def __init__(
@@ -89,7 +89,7 @@ class Runtime:
         options: RunOptions,
         *,
         keep: Callable[[], StateKeeper] | None = None,
-        spreading: ProcessPool | None = None,
+        pool: ProcessPool | None = None,
     ) -> None:
         """Configure the runtime, replacing the observer in ``options``; `open` starts it.
 
@@ -97,7 +97,7 @@ class Runtime:
         """
         self.registry = registry
         self.vault = vault
-        self.spreading = spreading
+        self.pool = pool
         self.credentials = CredentialSet(registry)
         self._flows = HeldFlows([])
         self.state: State = "stop"
@@ -415,7 +415,7 @@ class Runtime:
         self.last_run = None  # its memory is needed
         keeper = None if self._keep is None else await asyncio.to_thread(self._keep)
         options = replace(self._options, snapshot=self._snapshot, keeper=keeper)
-        begin = start if self.spreading is None else self.spreading.start
+        begin = start if self.pool is None else self.pool.start
         try:
             self.run = await begin(self._flows.document(self.credentials), self.registry, options)
         except FlowInvalidError as error:
