@@ -30,11 +30,9 @@ class ChangeQuery:
     """A case-insensitive filter for changes. An empty field matches everything.
 
     Attributes:
-        begin: Seconds since the epoch.
-        end: Not included.
-        who: The person's name.
-        thing: A part of its kind and name, as ``pump`` or ``job nightly``; ``*`` stands for any.
-        space: Its name.
+        begin: The inclusive start, in epoch seconds.
+        end: The exclusive end.
+        thing: Part of a resource's kind and name, such as ``job nightly``; ``*`` is a wildcard.
     """
 
     begin: float = -math.inf
@@ -134,8 +132,8 @@ class Subject:
     """A resource and the action performed on it.
 
     Attributes:
-        kind: ``job``, ``deployment``, ``secret`` …; empty: the entry is no request.
-        key: Its name or id in the path; empty: it has none yet.
+        kind: Such as ``job`` or ``secret``; empty if the entry is not a request.
+        key: The resource's name or ID in the path; empty if it has none yet.
         action: In the past tense.
     """
 
@@ -145,7 +143,7 @@ class Subject:
 
 
 def subject_of(what: str) -> Subject:
-    """Return what an entry's ``what`` is about.
+    """Parse an entry's method and path, which even entries from older releases have.
 
     >>> subject_of("POST /user/ada/vgd/api/deployments/pump/stop")
     Subject(kind='deployment', key='pump', action='stopped')

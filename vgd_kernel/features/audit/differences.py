@@ -46,12 +46,9 @@ class Hidden:
 def difference(
     before: Facts | None, after: Facts | None, secrets: Collection[str] = ()
 ) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Return the fields that differ, as they were and as they are.
+    """Return the old and new values of the fields that differ, with ``secrets`` hidden.
 
-    Args:
-        before: None: the thing was not there.
-        after: None: it is gone.
-        secrets: Texts that are hidden wherever they stand.
+    ``before`` or ``after`` is None if the resource did not exist at that point.
 
     >>> difference({"paused": False, "token": "a"}, {"paused": True, "token": "b"})
     ({'paused': False, 'token': '[hidden]'}, {'paused': True, 'token': '[hidden, new value]'})

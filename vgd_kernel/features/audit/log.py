@@ -40,7 +40,6 @@ class AuditLog:
     """The audit log of a state folder."""
 
     def __init__(self, folder: Path) -> None:
-        """Take a state folder; the file is made by the first entry."""
         self._file = folder / FILE
         self._lock = folder / "audit.lock"
         self._writer = ThreadPoolExecutor(max_workers=1, thread_name_prefix="audit")
@@ -90,11 +89,7 @@ class AuditLog:
         return await asyncio.wrap_future(reading)
 
     async def changes(self, question: ChangeQuery) -> dict[str, Any]:
-        """Flush the queue, and return the changes that match a query; see `answer`.
-
-        Raises:
-            PlatformError: The file cannot be read.
-        """
+        """Flush the queue, and run `query_changes`; raise `PlatformError` on a read error."""
         await asyncio.wrap_future(self._writer.submit(lambda: None))
         return await asyncio.to_thread(query_changes, read_entries(self._file), question)
 

@@ -28,13 +28,10 @@ Period = tuple[datetime, datetime]
 
 
 def period(words: str, now: datetime) -> Period:
-    """Return the span of time that some words mean.
+    """Parse a phrase into a time range; raise `FlowError` if it is invalid.
 
     >>> [f"{moment:%a %d %b}" for moment in period("last week", datetime(2026, 12, 26, 9))]
     ['Mon 14 Dec', 'Mon 21 Dec']
-
-    Raises:
-        FlowError: They mean none.
     """
     try:
         if re.search(r"\d ?M\b", words):  # among calendar words it may well mean months

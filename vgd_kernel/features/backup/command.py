@@ -21,7 +21,6 @@ class BackupCommand:
     """Implements `Backups` for a folder or a hub."""
 
     def __init__(self, folder: Path, environment: Mapping[str, str]) -> None:
-        """Take the folder, and the variables that say where its state is."""
         self._folder = folder
         self._environment = environment
 

@@ -27,7 +27,6 @@ class Compressor:
     """A gzip sink for `tarfile`; `finish` flushes it, and `close` stops the threads."""
 
     def __init__(self, file: IO[bytes]) -> None:
-        """Take the file."""
         self._file = file
         self._threads = ThreadPoolExecutor(THREADS, thread_name_prefix="gzip")
         self._members: deque[Future[bytes]] = deque()
@@ -63,7 +62,6 @@ class Decompressor:
     """
 
     def __init__(self, file: IO[bytes]) -> None:
-        """Take the file, and begin to read ahead."""
         self._thread = ThreadPoolExecutor(1, thread_name_prefix="gunzip")
         self._blocks = _inflated(file)
         self._ahead = deque(self._thread.submit(next, self._blocks, b"") for _ in range(4))

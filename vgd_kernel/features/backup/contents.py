@@ -144,7 +144,7 @@ def places_in_home(account: Account) -> Places:
 
 
 def _spaces(note: HubNote) -> Iterator[tuple[str, Places]]:
-    """Yield the spaces of a hub; the rule is that of `home_of`, but no folder is made."""
+    """Yield a hub's spaces, resolved as in `home_of` but without creating folders."""
     in_folder = {state.parent.name for state in note.spaces.glob("*/state")}
     listed = (read_names(note.spaces / name) for name in (KNOWN, RUNNING))
     people = _usernames(note) if is_root() and not note.files else ()

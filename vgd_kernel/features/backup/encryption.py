@@ -27,10 +27,10 @@ from vgd_kernel.features.backup.manifest import BackupError
 MAGIC = b"age-encryption.org/v1\n"
 
 WORK = 17
-"""log2 of scrypt's cost: 128 MiB, as OWASP asks. age takes 18, too much for small machines."""
+"""log2 of scrypt's cost: 128 MiB, as OWASP advises. age's 18 is too much for small machines."""
 
 MAX_WORK = 20
-"""A file that asks for more (1 GiB) is refused."""
+"""A file that requires more (1 GiB) is rejected."""
 
 MIN_PASSPHRASE_LENGTH = 8
 
@@ -50,7 +50,6 @@ class Encryptor(io.RawIOBase):
     """Encrypts what is written to it; `finish` writes the last chunk."""
 
     def __init__(self, file: IO[bytes], passphrase: str) -> None:
-        """Write the header."""
         key, salt, nonce = os.urandom(16), os.urandom(16), os.urandom(16)
         wrapped = _wrapping(passphrase, salt, WORK).encrypt(bytes(12), key, None)
         signed = MAGIC + b"-> scrypt %s %d\n%s\n---" % (_encode(salt), WORK, _encode(wrapped))
@@ -79,15 +78,10 @@ class Encryptor(io.RawIOBase):
 
 
 class Decryptor(io.RawIOBase):
-    """Decrypts a file while it is read; damage is a `ValueError`."""
+    """Decrypts a file as it is read; raises `ValueError` if it is corrupt."""
 
     def __init__(self, file: IO[bytes], passphrase: str) -> None:
-        """Read the header.
-
-        Raises:
-            WrongPassphraseError: It does not fit.
-            ValueError: The header is damaged, or not that of a passphrase.
-        """
+        """Read the header; raise `WrongPassphraseError`, or `ValueError` if it is invalid."""
         header = _HEADER.fullmatch(b"".join(file.readline(100) for _ in range(4)))
         if header is None or int(header["work"]) > MAX_WORK:
             raise ValueError("its header is not that of a passphrase-encrypted file")

@@ -24,7 +24,7 @@ restored as a standalone server."""
 _DERIVED = frozenset({".cache", ".npm", "__pycache__", STAGE})
 
 _DERIVED_IF_IT_HAS = frozenset({"CACHEDIR.TAG", "conda-meta", "pyvenv.cfg"})
-"""Marks of caches and of Python environments, which work at no other path."""
+"""Marker files of caches and of Python environments, which cannot be relocated."""
 
 
 class FileWalk:

@@ -43,7 +43,7 @@ OnProgress = Callable[[int, int], None]
 
 
 class BackupError(PlatformError):
-    """A backup cannot be made or restored; nothing of it is left behind."""
+    """A backup or restore failed, and its partial results were removed."""
 
 
 class Part(BaseModel):

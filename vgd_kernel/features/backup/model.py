@@ -41,7 +41,7 @@ class Backups(Protocol):
     """Backs up the folder that this process works in."""
 
     async def make(self, order: BackupOrder) -> dict[str, Any]:
-        """Return what ``vgd backup --json`` prints; cancelled, it leaves no archive.
+        """Return the result of ``vgd backup --json``; cancellation leaves no archive.
 
         Raises:
             PlatformError: No backup was written.

@@ -55,10 +55,10 @@ class HubPlan(BaseModel):
     since: float
 
     def due(self) -> float | None:
-        """Return when the next backup is due; in the past when the service missed it.
+        """Return the next backup's time, which is in the past if it was missed.
 
         Raises:
-            CronError: The text or the zone cannot be read.
+            CronError: The schedule or the time zone is invalid.
         """
         return next_cron(self.cron, self.timezone, self.since)
 

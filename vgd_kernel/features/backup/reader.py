@@ -114,7 +114,6 @@ class Archive:
             yield block
 
     def summary(self, warnings: tuple[str, ...] = ()) -> Summary:
-        """Return what has been read."""
         seconds = time.monotonic() - self._began_s
         return Summary(self.path, self.manifest, self._files, self._done, seconds, warnings)
 
@@ -203,11 +202,7 @@ def open_archive(
 
 
 def check_archive(archive: Archive) -> Summary:
-    """Read all of an archive and write nothing.
-
-    Raises:
-        BackupError: It is damaged.
-    """
+    """Verify an archive without writing anything; raise `BackupError` if it is corrupt."""
     for _, _, member in archive.members():
         for _ in archive.blocks(member) if member.isreg() else ():
             pass

@@ -98,12 +98,7 @@ class Stage:
         self._is_discarded = True
 
     def fill(self, archive: Archive) -> None:
-        """Unpack all of an archive, and correct the paths in it.
-
-        Raises:
-            BackupError: It is damaged.
-            OSError: The disk refuses.
-        """
+        """Unpack an archive and update its paths; raise `BackupError` or `OSError` on failure."""
         places = {target.part.name: self.path_of(target.path) for target in self._targets}
         for place in places.values():
             place.mkdir(parents=True, exist_ok=True)

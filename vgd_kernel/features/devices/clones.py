@@ -24,7 +24,7 @@ DISMISSAL_S = 20.0
 
 
 async def is_alive(link: Link, newcomer: WorkerCard) -> bool:
-    """Tell whether the process behind an earlier link is still running."""
+    """Return whether the process behind an earlier link is still running."""
     while not link.is_lost:
         try:
             async with awake_timeout(ANSWER_S if _looks_alike(link, newcomer) else DISMISSAL_S):

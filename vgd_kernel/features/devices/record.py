@@ -103,12 +103,12 @@ class DeviceRecord:
             self.original, self.moved = self.card.fingerprint, None
 
     def is_known_clone(self, card: WorkerCard) -> bool:
-        """Tell whether a machine stays refused even while the original is offline."""
+        """Return whether a machine stays refused even while the original is offline."""
         is_other = card.fingerprint not in ("", self.original)
         return is_other and card.fingerprint in self.clones and shares_identity(card, self.card)
 
     def outranks(self, newcomer: WorkerCard, connected: WorkerCard) -> bool:
-        """Tell whether the original has returned to find a clone in its place."""
+        """Return whether the original has returned to find a clone in its place."""
         return (
             bool(self.original) and newcomer.fingerprint == self.original != connected.fingerprint
         )
@@ -151,7 +151,7 @@ def is_standalone(card: WorkerCard) -> bool:
 
 
 def shares_identity(one: WorkerCard, other: WorkerCard) -> bool:
-    """Tell whether two workers have the same private key."""
+    """Return whether two workers have the same private key."""
     return one.secure and one.wires_key == other.wires_key
 
 

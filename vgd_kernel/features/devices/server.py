@@ -1,4 +1,4 @@
-"""Sets up the device registry in a server."""
+"""Sets up the device registry and its metrics in a server."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def setup(platform: Platform) -> Hooks:
 
 
 def device_samples(devices: Iterable[Mapping[str, Any]]) -> Iterator[Sample]:
-    """Yield the samples of what `Devices.all` returned."""
+    """Convert the result of `Devices.all` to metric samples."""
     for device in devices:
         labels = {"device": device["name"]}
         about = {key: device[key] for key in ("version", "connection")}

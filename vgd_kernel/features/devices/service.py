@@ -48,7 +48,6 @@ class DeviceTable:
     """The table of devices, with one JSON document for each."""
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def all(self) -> dict[str, DeviceRecord]:
@@ -203,7 +202,7 @@ class Devices:
         return sorted(flows)
 
     async def observe(self, snapshot: Snapshot) -> None:
-        """Take disk and backlog from a snapshot of the metrics, and store what has changed."""
+        """Update disk usage and backlog from a metrics snapshot, and store the changes."""
         readings: defaultdict[str, dict[str, float]] = defaultdict(dict)
         for sample in snapshot.samples:
             if sample.name in (_DISK, _DISK_LIMIT, _OUTBOX):
@@ -270,7 +269,7 @@ class Devices:
         return False
 
     async def _reclaim_wires(self, name: str) -> None:
-        """Undo what a clone did by resuming the copied flows; its last frames may arrive late."""
+        """Reopen the wires that a clone took over; repeat, since its frames may arrive late."""
         for delay_s in (0.0, clones.DISMISSAL_S):
             await asyncio.sleep(delay_s)
             for link in self._open_links(name):
@@ -331,7 +330,7 @@ class Devices:
         return [str(line) for line in await link.request(WORKER_LOG, lines=lines)]
 
     async def restart(self, name: str) -> Json:
-        """Have a device's worker drain and restart; return when it has agreed."""
+        """Tell a device's worker to drain and restart; return when it acknowledges."""
         described = self.describe(name)
         await self._able_link(name, RESTART, "be restarted from the server").request(RESTART)
         return described

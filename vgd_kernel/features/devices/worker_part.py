@@ -1,4 +1,4 @@
-"""The device's side: its fingerprint and its log, and stopping when it is a clone."""
+"""The worker side of a device: reports its fingerprint and log, and stops if it is a clone."""
 
 from __future__ import annotations
 

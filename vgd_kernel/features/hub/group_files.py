@@ -41,7 +41,6 @@ class GroupFiles:
     """
 
     def __init__(self, root: Path) -> None:
-        """Take the folder of the space's files."""
         self._root = root.resolve()
 
     def listing(self, folder: str) -> dict[str, Any]:

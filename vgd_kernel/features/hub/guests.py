@@ -29,10 +29,9 @@ _REVEALING = ("job", "file", "topic")
 
 
 class GuestRoutes:
-    """The routes that shares open. Paths are below ``vgd/api/``, as they were sent."""
+    """The routes that are open to guests. Paths are URL-encoded and below ``vgd/api/``."""
 
     def __init__(self, templates: Iterable[tuple[str, type]]) -> None:
-        """Read the declarations of handlers, given with their path templates."""
         self._open: dict[str, str] = {}
         self._forms: set[str] = set()
         self._about_one: list[tuple[re.Pattern[str], Kind]] = []
@@ -49,7 +48,7 @@ class GuestRoutes:
                     self._about_one.append((re.compile(pattern), share))
 
     def is_form(self, method: str, path: str) -> bool:
-        """Tell whether a request is one that the form of a job makes."""
+        """Return whether a request comes from the job form."""
         return f"{method} {path}" in self._forms
 
     def thing_of(self, method: str, path: str) -> Thing | None:
@@ -63,7 +62,7 @@ class GuestRoutes:
         return None
 
     def permissions_for(self, grants: Grants, method: str, path: str) -> frozenset[str]:
-        """Return the permissions with which a guest's request goes to the space; none: refused."""
+        """Return the permissions for a guest's request; an empty set rejects it."""
         if grants and (permission := self._open.get(f"{method} {path}")):
             return frozenset({permission})
         thing = self.thing_of(method, path)

@@ -74,7 +74,6 @@ class HubProcess:
     def __init__(
         self, folder: HubFolder, settings: HubSettings, spaces: Path, environment: Mapping[str, str]
     ) -> None:
-        """Take its folder, its settings, the folder of its spaces, and its variables."""
         self._folder = folder
         self._settings = settings
         self._hand_over = spaces / HAND_OVER
@@ -105,11 +104,7 @@ class HubProcess:
             yield api
 
     def start(self) -> RunningHub:
-        """Start it unless it runs, and wait until it serves.
-
-        Raises:
-            PlatformError: It does not start; with the end of its log.
-        """
+        """Start the hub if needed and wait for it; raise `PlatformError` with its log tail."""
         if (hub := self.running()) is not None:
             return hub
         section = read_configuration(self._folder)
@@ -190,10 +185,10 @@ class HubProcess:
 
 
 def read_configuration(folder: HubFolder) -> Mapping[str, Any]:
-    """Read the configuration as the hub will, and return its section ``JupyterHub``.
+    """Load the configuration as the hub will, and return its ``JupyterHub`` section.
 
     Raises:
-        PlatformError: The hub would not start with it, or would listen where it was not told to.
+        PlatformError: The hub would not start, or would listen on an unintended address.
     """
     from traitlets.config import PyFileConfigLoader
 

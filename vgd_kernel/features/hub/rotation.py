@@ -77,7 +77,7 @@ def _has_settled(space: Client) -> bool:
 
 
 def await_joining(space: Client, port: int) -> str:
-    """Wait until workers of other machines can join a space; return why not, if they cannot."""
+    """Wait until remote workers can join a space; return the reason if they cannot."""
     problem = ""
 
     def is_decided() -> bool:

@@ -82,10 +82,10 @@ class Share(SharePlan):
     """A stored share.
 
     Attributes:
-        id: Unique, 16 hex digits.
-        space: Where the thing is.
-        title: What people call the thing: a job's name when it was shared, else ``name``.
-        by: Who shared it.
+        id: 16 random hex digits.
+        space: The space that contains the item.
+        title: The display name: a job's name at the time of sharing, or else ``name``.
+        by: The user who shared it.
         created: Seconds since the epoch.
         deployment: For a flow that was renamed since, the deployment that it ran as when it was
             shared; otherwise empty, and absent from the JSON.

@@ -51,7 +51,6 @@ class KubernetesError(PeerError):
     """
 
     def __init__(self, text: str, status: int = 0) -> None:
-        """Keep the text and the status."""
         super().__init__(text)
         self.status = status
 

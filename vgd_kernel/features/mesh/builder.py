@@ -53,7 +53,6 @@ class SnapshotBuilder:
     """Builds a snapshot, carrying over state from the previous one."""
 
     def __init__(self, before: MeshSnapshot, time: float) -> None:
-        """Begin empty."""
         self._before = {machine.id: machine for machine in before.machines}
         self._time = time
         self._machines: dict[str, Machine] = {}

@@ -35,7 +35,6 @@ class History:
     """The snapshot database, created on first write. All calls may raise `sqlite3.Error`."""
 
     def __init__(self, path: Path) -> None:
-        """Name the file."""
         self._path = path
 
     def add(self, snapshot: MeshSnapshot, events: Iterable[tuple[Level, str]]) -> None:

@@ -61,7 +61,6 @@ class Campaign:
     """
 
     def __init__(self, etcd: Etcd, name: str, api: ServerPlace, *, lease_s: float) -> None:
-        """Prepare for the server of a name, with its REST API."""
         self.term: Term | None = None
         self.leader: Leader | None = None
         self.head = 0

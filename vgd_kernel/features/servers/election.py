@@ -37,7 +37,6 @@ class Election:
     """One server's observations of the leader's lease."""
 
     def __init__(self, name: str) -> None:
-        """Begin to watch, as the server of a name."""
         self.beat = Beat(revision=-1)
         self._name = name
         self._changed_s = math.inf
@@ -54,7 +53,7 @@ class Election:
         self._reachable_s = math.inf
 
     def leader(self, now_s: float) -> str:
-        """Return the name of the server whose lease may still run, empty when there is none."""
+        """Return the server whose lease may still be valid, or an empty string."""
         return self.beat.holder if now_s < self._changed_s + self.beat.lease_s else ""
 
     def lapse_s(self, now_s: float) -> float:

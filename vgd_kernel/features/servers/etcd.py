@@ -191,7 +191,7 @@ def changed_at(key: str, revision: int) -> Json:
 
 
 def created_at(key: str, revision: int) -> Json:
-    """Return the condition that a key was made at a revision."""
+    """Return the condition that a key was created at a revision."""
     return {"key": _text(key), "target": "CREATE", "create_revision": revision}
 
 

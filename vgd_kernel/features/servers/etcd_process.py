@@ -35,11 +35,11 @@ logger = logging.getLogger(__name__)
 
 
 class EtcdProcess:
-    """Keeps one member running.
+    """Supervises one etcd member.
 
     Attributes:
-        problem: Why it does not run or has no vote yet; empty when all is well.
-        pid: Of the process, 0 while there is none.
+        problem: The reason that it is not running or cannot vote; empty if it is healthy.
+        pid: 0 while no process is running.
     """
 
     def __init__(self, program: str, folder: Path, membership: Membership, etcd: Etcd) -> None:

@@ -48,12 +48,9 @@ class Source(Protocol):
 
 
 def merge(base: Mapping[str, str], local: Records, shared: Records) -> tuple[Records, list[str]]:
-    """Return the records after a merge, and the keys whose local change was dropped.
+    """Return the merged records, and the keys whose local change was dropped.
 
-    Args:
-        base: Digests of the records at the last merge.
-        local: Those of this server.
-        shared: Those of etcd.
+    ``base`` has the digests from the last merge, and ``shared`` has etcd's records.
     """
     merged, dropped = dict(shared), []
     local_digests, shared_digests = digests(local), digests(shared)
@@ -78,7 +75,6 @@ class FileSync:
     """Synchronizes one source with etcd. Thread-safe."""
 
     def __init__(self, source: Source, etcd: Etcd, keys: Keys, group: str) -> None:
-        """Prepare, for the group of a name."""
         self.key = f"{SHARED}/{source.kind}"
         self._source = source
         self._etcd = etcd

@@ -28,7 +28,6 @@ class Follower:
     """
 
     def __init__(self, replica: Replica, etcd: Etcd, keys: Keys) -> None:
-        """Begin where the file is."""
         self._replica = replica
         self._etcd = etcd
         self._keys = keys

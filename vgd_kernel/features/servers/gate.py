@@ -117,7 +117,6 @@ class Tunnel:
     """A local port that forwards to another server's REST API over TLS."""
 
     def __init__(self, keys: Keys, address: Address) -> None:
-        """Prepare for the server at an address."""
         self._context = keys.context(listens=False)
         self._address = address
         self._tasks = TaskSet("tunnel")

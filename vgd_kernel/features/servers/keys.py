@@ -40,7 +40,6 @@ class Keys:
     """
 
     def __init__(self, folder: Path) -> None:
-        """Name the files in a folder."""
         self.authority = folder / "authority.pem"
         self.authority_key = folder / "authority-key.pem"
         self.certificate = folder / "certificate.pem"

@@ -179,7 +179,7 @@ def make_room(etcd: Etcd, applied: Sequence[int]) -> None:
 
 
 def is_full(error: Exception) -> bool:
-    """Tell whether a write was refused because of the quota."""
+    """Return whether a write was refused because of the quota."""
     return isinstance(error, EtcdRefusedError) and "space exceeded" in str(error)
 
 

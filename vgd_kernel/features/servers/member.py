@@ -54,7 +54,7 @@ UNFIT_S = 30.0
 """How long a server that failed to lead yields to the others in elections."""
 
 UNHEALTHY, SECOND_BEST = 0.6, 0.3
-"""Shares of a lease for which a server lets fitter ones go first. Short: there may be none."""
+"""Fractions of a lease to wait for healthier servers; short, because there may be none."""
 
 MIN_FREE_BYTES = 32 * 2**20
 """With less free disk space, a server yields the leadership."""
@@ -96,7 +96,7 @@ class Member:
         """Open the state folder; a thread calls ``on_change`` after possible changes.
 
         Raises:
-            PlatformError: Its seat cannot be read.
+            PlatformError: The membership file cannot be read.
         """
         self.state = state
         self.membership = Membership.read(state)

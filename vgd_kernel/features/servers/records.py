@@ -31,7 +31,6 @@ class SecretRecords:
     kind = "secrets"
 
     def __init__(self, store: SecretStore) -> None:
-        """Share a store."""
         self.folder = store.folder
         self._store = store
 

@@ -30,7 +30,6 @@ class Replica:
     """A dedicated, thread-safe connection to the file."""
 
     def __init__(self, path: Path) -> None:
-        """Open the file, made when it is not there."""
         self.path = path
         self._lock = threading.Lock()
         self._must_erase = False

@@ -59,7 +59,6 @@ class Roster:
     """The known servers and their liveness. One thread writes it, and any may read it."""
 
     def __init__(self, name: str, *, away_after_s: float) -> None:
-        """Begin empty, as the server of a name."""
         self._name = name
         self._away_after_s = away_after_s
         self._sightings: dict[str, _Sighting] = {}
@@ -109,7 +108,7 @@ class Roster:
         )
 
     def majority_knows(self, schema: int) -> bool:
-        """Tell whether most servers could still lead after a migration to a version."""
+        """Return whether most servers could still lead after a migration to a version."""
         statuses = self.all()
         return 2 * sum(status.schema >= schema for status in statuses) > len(statuses)
 

@@ -48,7 +48,7 @@ class TokensHandler(VGDHandler):
 
     @allowed("servers:change")
     async def post(self) -> None:
-        """Make a token with which one server can join; the first one starts etcd here."""
+        """Create a one-time join token; the first one starts etcd here."""
         lifetime_s = self.body(TokenBody).hours * 3600
         self.answer({"token": await self.settings["vgd_platform"].invite(lifetime_s)}, 201)
 

@@ -23,13 +23,13 @@ PATIENCE = 3
 
 
 class Term:
-    """A `Sequencer` for the store, and a `LeaderTerm` for the controller; thread-safe.
+    """A `Sequencer` for the store, and a `LeaderTerm` for the controller. Thread-safe.
 
     Attributes:
-        number: etcd's revision of the election; a later term has a higher one.
-        began_s: When the terms before it had lapsed at the latest.
-        ending: Why it has ended; empty before.
-        is_unfit: It has ended because this server cannot write its file.
+        number: The etcd revision of the election, which increases with each term.
+        began_s: The time by which all earlier terms had lapsed.
+        ending: The reason that it ended; empty until then.
+        is_unfit: Whether it ended because this server cannot write its file.
     """
 
     def __init__(
@@ -115,7 +115,6 @@ class NoTerm:
     is_held = False
 
     def __init__(self, why_waiting: Callable[[], str]) -> None:
-        """Take what gives the sentence for writes."""
         self._why_waiting = why_waiting
 
     def admit(self) -> None:

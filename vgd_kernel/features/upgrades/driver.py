@@ -37,7 +37,6 @@ class Driver:
     def __init__(
         self, upgrade: Upgrade, deployments: Deployments, table: UpgradeTable, cache: Cache
     ) -> None:
-        """Prepare; `run` does the work."""
         self.upgrade = upgrade
         self._controller, self._table, self._cache = deployments.controller, table, cache
         self._saved: object = None

@@ -66,7 +66,6 @@ class Upgrades:
     def __init__(
         self, deployments: Deployments, devices: Devices, table: UpgradeTable, cache: Cache
     ) -> None:
-        """Prepare; `resume` reads the store."""
         self._deployments, self._devices = deployments, devices
         self._table, self._cache = table, cache
         self._drivers: list[Driver] = []

@@ -11,7 +11,6 @@ class UpgradeTable:
     """Reads and writes upgrades. Every method is one transaction."""
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def all(self) -> list[str]:

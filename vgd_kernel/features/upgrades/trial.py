@@ -53,7 +53,6 @@ class TrialMonitor:
     """
 
     def __init__(self, trial: Trial) -> None:
-        """Begin at the start of the process."""
         self.has_passed = False
         self.failure = ""
         self._trial = trial

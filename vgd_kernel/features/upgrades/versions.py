@@ -1,8 +1,8 @@
-"""The versions that a server has installed in a worker's data directory. Everything blocks.
+"""Tracks the versions installed in a worker's data directory. All calls block.
 
-versions/state.json     which one runs, which one is on trial, and how the last trial ended
-versions/report.json    what the version on trial reports
-versions/ID/            a virtual environment, named after its upgrade
+- ``versions/state.json``: the active version, the one on trial, and the last rollback.
+- ``versions/report.json``: the health report of the version on trial.
+- ``versions/ID/``: a virtual environment, named after its upgrade.
 """
 
 from __future__ import annotations
@@ -87,7 +87,6 @@ class Versions:
     """The installed versions in one worker's data directory."""
 
     def __init__(self, home: Path) -> None:
-        """Create nothing yet."""
         self.folder = home / "versions"
         self.report_file = self.folder / "report.json"
         self._state_file = self.folder / "state.json"

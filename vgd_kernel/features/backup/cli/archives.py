@@ -61,11 +61,7 @@ def require_hub(folder: Path) -> HubNote:
 
 
 def typed_passphrase(prompt: str = "Passphrase: ") -> str:
-    """Ask for a passphrase.
-
-    Raises:
-        PlatformError: There is no terminal to ask at.
-    """
+    """Prompt for a passphrase; raise `PlatformError` if there is no terminal."""
     if not sys.stdin.isatty():
         raise PlatformError(
             "A passphrase is required, but there is no terminal to prompt for it. Use "

@@ -168,7 +168,7 @@ def _restore(archive: Archive, arguments: argparse.Namespace) -> Summary:
 
 
 def _misplaced_homes(targets: list[Target]) -> list[str]:
-    """Name the accounts whose files are not in their homes, where the hub will look for them."""
+    """Return a warning for each account whose files were restored outside its home."""
     from vgd_kernel.features.hub.spaces.home import find_account
 
     homes = ((find_account(t.part.account), t.path) for t in targets if t.role == "home")

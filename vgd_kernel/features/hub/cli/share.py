@@ -58,7 +58,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Carry out one verb, and print the shares that it is about."""
+    """Run the verb, and print the affected shares."""
     with server() as client:
         match arguments.verb:
             case "add":

@@ -1,4 +1,4 @@
-"""``vgd space list|unlock|rm``: spaces of a JupyterHub whose owner has left."""
+"""``vgd space list|unlock|rm``: manage the locked spaces of removed hub users and groups."""
 
 from __future__ import annotations
 

@@ -40,7 +40,7 @@ class FilesHandler(_Handler):
 
     @allowed("flows:read")
     async def get(self) -> None:
-        """Return what is in a folder."""
+        """List a folder."""
         folder = self.get_query_argument("folder", "")
         self.answer(await asyncio.to_thread(self.files().listing, folder))
 

@@ -33,7 +33,7 @@ class UsageHandler(VGDHandler):
 
     @allowed("workers:read")
     async def get(self) -> None:
-        """Return what the server and each flow use now, and have used."""
+        """Return the current and past usage of the server and each flow."""
         span, fresh = span_of(self), self.get_query_argument("fresh", "true") != "false"
         self.answer(await (await self.platform())[Usage].report(*span, fresh=fresh))
 

@@ -10,7 +10,7 @@ from vgd_kernel.model.units.times import Seconds
 
 
 class SpaceSettings(BaseModel):
-    """Where JupyterHub spaces are stored, and which accounts run them."""
+    """The storage locations and accounts of JupyterHub spaces."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 

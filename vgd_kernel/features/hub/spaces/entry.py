@@ -19,13 +19,9 @@ ROLE_GROUPS = {role: f"vgd-{role}" for role in ROLES}
 def permissions_in(
     space: str, username: str, groups: Collection[str], own: frozenset[str]
 ) -> frozenset[str]:
-    """Return what somebody may do in a space; nothing: they may not even know that it is there.
+    """Return a user's permissions in a space; with none, even its existence is hidden.
 
-    Args:
-        space: Its name: a user's, or ``@`` and a group's.
-        username: Who asks.
-        groups: That they are in.
-        own: What their roles allow them.
+    ``own`` has the permissions of the user's roles.
 
     >>> permissions_in("ada", "ben", ["plant"], ROLES["operator"])
     frozenset()

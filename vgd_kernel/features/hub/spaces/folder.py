@@ -1,4 +1,4 @@
-"""Where a hub keeps the spaces of people without an account."""
+"""Resolves the folder for the spaces of users who have no system account."""
 
 from __future__ import annotations
 
@@ -9,6 +9,5 @@ from vgd_kernel.settings import Settings, user_state_folder
 
 
 def spaces_folder(settings: Settings) -> Path:
-    """Return the folder for spaces whose owners have no system account."""
     folder = settings[SpaceSettings].spaces_dir
     return user_state_folder() / "spaces" if folder is None else folder.expanduser().resolve()

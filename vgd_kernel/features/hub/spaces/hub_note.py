@@ -25,10 +25,10 @@ class HubNote:
     """The locations of a hub and its spaces.
 
     Attributes:
-        folder: In which JupyterHub runs.
-        spaces: Folder of the service.
-        files: See ``spaces_files`` of `SpaceSettings`; absolute or empty.
-        account: See ``spaces_account`` there.
+        folder: JupyterHub's working directory.
+        spaces: The service's folder.
+        files: `SpaceSettings.spaces_files`; absolute or empty.
+        account: `SpaceSettings.spaces_account`.
     """
 
     folder: Path

@@ -13,20 +13,15 @@ from vgd_kernel.system.files import locked, write_private
 
 
 class SpaceLocks:
-    """The locked spaces of a service: a file in its folder, which `vgd space` changes, too."""
+    """The list of locked spaces, in a file that the service and `vgd space` both change."""
 
     def __init__(self, folder: Path) -> None:
-        """Take the folder of the spaces."""
         self._folder = folder
         self._file = folder / "locked.json"
         self._turns = folder / "locked.lock"
 
     def all(self) -> dict[str, float]:
-        """Return the names of locked spaces, each with when it was locked, in epoch seconds.
-
-        Raises:
-            PlatformError: The file cannot be read, so that nobody knows.
-        """
+        """Return each space's lock time in epoch seconds; raise `PlatformError` if unreadable."""
         try:
             return {str(k): float(v) for k, v in json.loads(self._file.read_text("utf-8")).items()}
         except FileNotFoundError:

@@ -65,7 +65,6 @@ class HubUsage:
     """Hub-wide usage and limits. Methods block, and raise `PlatformError` on file errors."""
 
     def __init__(self, folder: Path) -> None:
-        """Take the folder of the service."""
         self._folder = folder
         self.limits = LimitFile(folder / FILE)
         self._ledger = Ledger(folder / "usage.sqlite")
@@ -82,7 +81,7 @@ class HubUsage:
             write_private(self._present, json.dumps([time.time(), present]).encode())
 
     def report(self, begin_s: float, end_s: float) -> dict[str, Any]:
-        """Return the answer of ``/usage`` for all spaces."""
+        """Return the ``/usage`` response for all spaces."""
         now_s, (asked_s, present) = time.time(), self._read()
         if now_s - asked_s > 4 * COLLECT_EVERY_S:  # the service does not run
             present = [_at_rest(row) for row in present]

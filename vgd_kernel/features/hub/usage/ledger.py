@@ -31,8 +31,8 @@ _MIGRATIONS = (
 )
 
 Day = dict[str, Any]
-"""``day`` (local, ISO), ``space``, ``kind`` and ``name``; `SUMS` and `PEAKS`; and ``note``, the
-last thing that a limit did to it on that day."""
+"""A ledger row: ``day`` (local, ISO), ``space``, ``kind``, ``name``, `SUMS`, `PEAKS`, and ``note``,
+which describes the day's last limit enforcement."""
 
 
 def day_of(moment_s: float) -> str:
@@ -41,7 +41,7 @@ def day_of(moment_s: float) -> str:
 
 
 def days_of(begin_s: float, end_s: float, now_s: float) -> tuple[str, str]:
-    """Return the first and the last day that a span of time touches; it may have no end."""
+    """Return the first and last day of a time range, which may be open-ended."""
     return day_of(begin_s), day_of(now_s if math.isinf(end_s) else max(begin_s, end_s - 1))
 
 
@@ -55,7 +55,6 @@ class Ledger:
     """Daily usage of a server or hub. Methods block, and raise `PlatformError` on failure."""
 
     def __init__(self, path: Path) -> None:
-        """Take the file; the first day makes it."""
         self._path = path
 
     def add(self, days: Iterable[Day]) -> None:

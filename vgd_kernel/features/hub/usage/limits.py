@@ -75,7 +75,7 @@ Table = Mapping[str, Limits]
 
 
 def amount_text(resource: str, amount: float) -> str:
-    """Return an amount of a resource for people.
+    """Format an amount of a resource for display.
 
     >>> amount_text("memory", 2e9), amount_text("cpu", 0.456), amount_text("workers", 3)
     ('2 GB', '0.46', '3')
@@ -100,7 +100,6 @@ class LimitFile:
     """A table of limits. Every method raises `PlatformError` when the file cannot be used."""
 
     def __init__(self, path: Path) -> None:
-        """Take the file; there need not be one."""
         self.path = path
 
     def read(self) -> dict[str, Limits]:

@@ -1,4 +1,4 @@
-"""Samples the CPU and memory usage of a server's runs and deployments.
+"""Samples the CPU, memory and disk usage of a server's runs and deployments.
 
 Runs and embedded workers are measured as process trees. Deployments on one worker split its memory
 equally. Each is charged the CPU time of its nodes, plus an equal share of the remainder. Remote
@@ -74,7 +74,7 @@ class Meter:
     def __init__(
         self, space: str, store: Store, deployments: Deployments, snapshot: Callable[[], Snapshot]
     ) -> None:
-        """Take the name of the space, what it runs, and what returns its newest metrics."""
+        """``snapshot`` returns the server's latest metrics."""
         self.space, self._store = space, store
         self._deployments, self._snapshot = deployments, snapshot
         self._active_runs: dict[ActiveRun, str | None] = {}
@@ -192,12 +192,11 @@ _OF_JOBS = """
 
 @dataclass(frozen=True, slots=True)
 class DiskUse:
-    """Bytes on the disk.
+    """Disk usage in bytes.
 
     Attributes:
-        total: Of the server's folder and its state folder.
-        flows: By kind and name: the folders of a job's runs, and what the store has of a
-            deployment (revisions, messages, state).
+        total: The server's folder and its state folder.
+        flows: By kind and name: a job's run folders, or a deployment's data in the store.
     """
 
     total: int = 0

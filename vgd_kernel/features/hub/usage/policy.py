@@ -61,7 +61,7 @@ class Use:
     neighbours: set[str] = field(default_factory=set)
 
     def is_over(self, resource: str, share: float = 1.0) -> bool:
-        """Tell whether it uses more than a share of its limit."""
+        """Return whether the usage exceeds ``share`` times the limit."""
         limit = getattr(self.limits, resource)
         return limit is not None and getattr(self, resource) > limit * share
 
@@ -92,7 +92,6 @@ class LimitPolicy:
     """Applies the limits, and tracks how long each flow has exceeded them."""
 
     def __init__(self) -> None:
-        """Begin with nobody."""
         self._busy_since: dict[str, float] = {}
         self._settled_s = -float("inf")
 

@@ -46,13 +46,13 @@ if TYPE_CHECKING:
     from vgd_kernel.services.store import Store
 
 SAMPLE_S, IDLE_SAMPLE_S = 1.0, 5.0
-"""Between two looks: while there are limits, and without."""
+"""The sampling intervals with and without limits."""
 
 WRITE_S = 60.0
 """The ledger's flush interval; at most this much is lost if the server is killed."""
 
 DISK_S, IDLE_DISK_S = 2.0, 600.0
-"""Between two walks through the files: with a limit of the disk, and in a hub without one."""
+"""The disk scan intervals with a disk limit, and in a hub without one."""
 
 DISK_WAIT_S = 5.0
 """A request waits this long for a disk scan, and then gets the previous result."""
@@ -136,12 +136,10 @@ class Usage:
         return self._own, self._of_hub
 
     async def report(self, begin_s: float, end_s: float, *, fresh: bool = True) -> dict[str, Any]:
-        """Return what is used now, and what was in a span of time; see `ledger.report`.
+        """Return the current and past usage; see `ledger.report`.
 
-        Args:
-            begin_s: Seconds since the epoch; whole days count.
-            end_s: Likewise; infinite: until now.
-            fresh: Measure the disk for this.
+        The range is in epoch seconds, rounded to whole days; an infinite end means now. ``fresh``
+        scans the disk first.
         """
         await self.refresh()
         if fresh:

@@ -27,7 +27,7 @@ TICK_S = 0.02
 MAX_PAUSE_S = 0.5
 
 SAVED_S = 1.0
-"""A group may save up, or owe, what it is allowed in this time, times `_OWED`."""
+"""A group may save this many seconds of its allowance, and owe `_OWED` times as much."""
 
 _OWED = 10
 

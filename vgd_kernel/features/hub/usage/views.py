@@ -59,7 +59,7 @@ def numbers(report: Report) -> list[dict[str, Any]]:
 
 
 def texts(report: Report) -> list[dict[str, str]]:
-    """Return a row for each space and flow as people read it: ``1.2 GB / 2 GB``."""
+    """Return a display row for each space and flow, with cells such as ``1.2 GB / 2 GB``."""
     rows = []
     for row in report["rows"]:
         used, cells = row["used"], {"name": label_of(row, indented=True), "kind": row["kind"]}

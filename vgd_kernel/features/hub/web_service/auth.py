@@ -22,7 +22,7 @@ from vgd_kernel.services.rights import RightsSettings
 from vgd_kernel.services.server_discovery import ServerPlace
 
 User = dict[str, Any]
-"""A user as the hub describes them: ``name``, ``groups``, ``scopes``."""
+"""JupyterHub's user model: ``name``, ``groups`` and ``scopes``."""
 
 ROLE_GROUPS = "vgd-"
 """The prefix of groups that represent roles; they have no space."""
@@ -94,7 +94,7 @@ class HubHandler(HubOAuthenticated, web.RequestHandler):  # type: ignore[misc]  
         return [share for share in self.sharing.all() if share.is_for(name, groups)]
 
     def grants_in(self, space: str, user: User) -> Grants:
-        """Return what shares allow the sender of this request in a space."""
+        """Return the permissions that shares grant this request in a space."""
         role = self.role_of(user)
         shares = (share for share in self.shares_for(user) if share.space == space)
         return granted_by(shares, role if self.has_token else frozenset(read_only(role)))

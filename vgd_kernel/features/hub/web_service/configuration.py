@@ -102,7 +102,7 @@ def _vgd_roles(roles: Sequence[Mapping[str, Any]]) -> dict[str, list[str]]:
 
 
 def _reachable(address: str) -> str:
-    """Return a listening address as people type it, for the links in notifications."""
+    """Convert a bind address to a reachable URL, for the links in notifications."""
     url = urlsplit(address)
     place = url.netloc
     if url.hostname in (None, "0.0.0.0", "::"):  # noqa: S104 - nothing is bound here

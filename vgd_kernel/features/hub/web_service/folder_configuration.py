@@ -29,19 +29,19 @@ START_S = 120
 def configure_folder(
     c: Any, path: Path, *, groups: Mapping[str, Sequence[str]] | None = None, gateway: str = ""
 ) -> None:
-    """Set addresses, log-in, spawner and roles, and add the service; call this last.
+    """Configure the addresses, login, spawner and roles, and add the service. Call this last.
 
-    What the file has set before stays. Each role is given to the group ``vgd-ROLE``, and the role
-    ``admin`` may use the hub's admin page.
+    Values that the file has already set are preserved. Each role is assigned to the group
+    ``vgd-ROLE``, and the role ``admin`` may use the hub's admin page.
 
     Args:
-        c: What ``get_config()`` returned.
+        c: The result of ``get_config()``.
         path: The hub's folder.
-        groups: Further groups that have a role, by the role: those of an identity provider.
+        groups: Additional groups for each role, such as those of an identity provider.
         gateway: See `vgd_server.hub.configuration.configure`.
 
     Raises:
-        PlatformError: The folder is not that of a hub, or a setting is wrong.
+        PlatformError: The folder is not a hub's, or a setting is invalid.
     """
     folder = HubFolder.at(path)
     variables = whole_environment()

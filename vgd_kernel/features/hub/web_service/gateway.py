@@ -36,7 +36,7 @@ from vgd_kernel.services.server_discovery import ServerPlace
 GUEST_ROUTES = guests.GuestRoutes(templates())
 
 WITHDRAWN = 4403
-"""Code with which a WebSocket is closed when the rights of its user change."""
+"""The WebSocket close code for a change in the user's permissions."""
 
 
 class SpacesHandler(HubHandler):
@@ -191,7 +191,7 @@ class SpaceHandler(_ProxyHandler, websocket.WebSocketHandler):
         await self.forward(person, on_success=partial(self._update_shares, person))
 
     async def _update_shares(self, person: Person, response: bytes) -> None:
-        """Let shares follow what the space has deleted or moved."""
+        """Update the shares of items that the space has deleted or moved."""
         method, path, who = self.request.method, self._path, person.username
         thing = GUEST_ROUTES.thing_of("GET", path) if method == "DELETE" else None
         if thing and (thing[0] == "flow" or path.count("/") == 1):
@@ -208,7 +208,7 @@ class SpaceHandler(_ProxyHandler, websocket.WebSocketHandler):
         return self._person
 
     def select_subprotocol(self, subprotocols: list[str]) -> str | None:
-        """Answer with what the space has chosen."""
+        """Use the subprotocol that the space selected."""
         return None if self._source is None else self._source.protocol
 
     def open(self, *arguments: str) -> None:

@@ -27,7 +27,7 @@ from vgd_kernel.services.server_discovery import ServerPlace
 ANSWER_S = 30.0
 
 _ssl_context = cache(httpx.create_ssl_context)
-"""A client would read the certificates anew, which costs more than all its requests."""
+"""Cached, because loading certificates costs more than all of a client's requests."""
 
 logger = logging.getLogger("vgd_server.hub.lost_roles")  # logging configurations name it
 

@@ -41,7 +41,7 @@ class PeriodicTasks:
     """Runs the hub's periodic tasks. Call all methods on the event loop that called `begin`."""
 
     def __init__(self, folder: Path, settings: SpaceSettings) -> None:
-        """Take the folder of the spaces; the hub's own is the working directory."""
+        """``folder`` holds the spaces; the hub's folder is the working directory."""
         hub = Path.cwd()
         files = settings.spaces_files and str(hub / Path(settings.spaces_files).expanduser())
         self._note = HubNote(hub, folder, files, settings.spaces_account)

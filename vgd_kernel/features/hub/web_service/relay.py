@@ -1,9 +1,9 @@
-"""The relay: the service uses the mail server, the job broker and Vault on behalf of the spaces.
+"""The relay, which uses the mail server, the job broker and Vault on behalf of the spaces.
 
-A space runs under a person's account, so that person can read all that the space has. Instead of
-the credentials it gets one address for each purpose, with a token for that space and purpose. A
-person's space is served only while the person may run jobs or deployments. The routes are outside
-the service's prefix, so the hub's proxy does not lead to them.
+A space runs under a user's account, so that user can read everything in it. Instead of credentials,
+it gets one URL per purpose, with a token for that space and purpose. A personal space is served
+only while its owner may run jobs or deployments. The routes are outside the service's prefix, so
+the hub's proxy does not expose them.
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ class Grant:
     identity: str
 
     def purposes(self) -> list[str]:
-        """Return what the space may ask for."""
+        """Return the relay purposes that are configured for the space."""
         schedule = self.schedule
         uses = {"mail": schedule.mail_server, "broker": schedule.job_broker, "vault": self.vault}
         return [purpose for purpose, target in uses.items() if target]
@@ -247,7 +247,7 @@ class Relay:
 
 
 def _identity(space: str, home: SpaceHome | None) -> str:
-    """Return the state folder of a space, by which the broker knew it when it connected itself."""
+    """Return a space's state folder, which identified it to the broker before the relay."""
     if home is None:
         return space
     if home.state:

@@ -22,7 +22,7 @@ from vgd_kernel.system.tasks import TaskSet
 CONNECT_TIMEOUT_S = 20.0
 
 MAX_PACKET_BYTES = 2**17
-"""Of a packet from a space; the longest one is a subscription to a topic of 64 KiB."""
+"""The limit for a space's packets; the longest is a subscription to a 64 KiB topic."""
 
 RECHECK_S = 15.0
 """How often an open connection is checked against the owner's rights."""
@@ -65,7 +65,7 @@ class BrokerHandler(RelayHandler, websocket.WebSocketHandler):
         return "mqtt" if "mqtt" in subprotocols else None
 
     def open(self, *arguments: str) -> None:
-        """Start passing on what the broker sends."""
+        """Start forwarding the broker's packets."""
         self._tasks.spawn(self._pump())
         self._tasks.spawn(self._recheck(arguments[0]))
 
@@ -83,7 +83,7 @@ class BrokerHandler(RelayHandler, websocket.WebSocketHandler):
         self.close()
 
     async def on_message(self, message: str | bytes) -> None:
-        """Pass on what a subscriber may send; anything else ends the connection."""
+        """Forward subscriber packets, and close the connection on any other."""
         assert self._writer is not None
         data = message.encode() if isinstance(message, str) else message
         self._pending_bytes += len(data)

@@ -236,11 +236,10 @@ def _has_work(place: ServerPlace) -> bool:
 
 
 def palette_variables(settings: Settings, variables: Mapping[str, str]) -> dict[str, str]:
-    """Return further variables for a space, whatever its owner's ``vgd.toml`` says.
+    """Return the variables that enforce the administrator's community node rules in a space.
 
-    Args:
-        settings: Of the service; its table ``[palette]`` applies to all spaces.
-        variables: What the space gets so far; they take precedence over that table.
+    They override the space's ``vgd.toml``. The service's ``[palette]`` table applies to all spaces,
+    but a space's existing ``variables`` take precedence.
     """
     own = {
         name: variables.get(f"VGD_{name.upper()}") or None for name in PaletteSettings.model_fields

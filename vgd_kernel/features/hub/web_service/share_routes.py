@@ -93,7 +93,7 @@ class SharesHandler(_SpaceApiHandler):
         self.finish({"shares": shares})
 
     async def post(self, space: str) -> None:
-        """Share something, or change what its receiver may do."""
+        """Create a share, or change its access level."""
         _, person = await self.member(space, "spaces:share")
         plan = self._plan()
         if missing := sorted(plan.permissions() - set(person.permissions)):

@@ -34,10 +34,10 @@ class Watcher(Protocol):
     """An open WebSocket that closes when its user's permissions change."""
 
     def check_shares(self) -> None:
-        """Look at the shares again."""
+        """Recheck the permissions against the current shares."""
 
     async def check_user(self) -> None:
-        """Ask the hub again for the user."""
+        """Recheck the permissions against the hub's current user data."""
 
 
 class ShareManager:
@@ -80,7 +80,7 @@ class ShareManager:
         )
 
     async def follow_move(self, space: str, old: str, new: str | None, *, who: str) -> None:
-        """Let shares of flow files follow a file or folder; without ``new``, withdraw them.
+        """Update the shares of a moved flow file or folder; without ``new``, revoke them.
 
         Both paths are relative to the space's folder.
         """
@@ -160,11 +160,7 @@ class ShareStore:
     """Stores shares in a file that no space can write. Changes block until they are on disk."""
 
     def __init__(self, folder: Path) -> None:
-        """Read those of a service's folder.
-
-        Raises:
-            PlatformError: The file cannot be read.
-        """
+        """Load the shares; raise `PlatformError` if the file is unreadable."""
         self._file = folder / FILE
         self._format = TypeAdapter(tuple[Share, ...])
         self._turn = threading.Lock()
@@ -215,9 +211,9 @@ class ShareStore:
     def change(
         self, matches: Callable[[Share], bool], changed: Callable[[Share], Share]
     ) -> list[tuple[Share, Share]]:
-        """Change some shares, and return each before and after.
+        """Update the matching shares, and return each before and after.
 
-        As in `put`, a changed share replaces one of the same thing and receiver.
+        As in `put`, a changed share replaces any for the same item and recipient.
 
         Raises:
             PlatformError: The file cannot be written.

@@ -1,7 +1,7 @@
-"""Spaces as pods: a StatefulSet of one pod for each, with a volume, a Service and a Secret.
+"""Runs spaces as pods: a single-pod StatefulSet for each, with a volume, Service and Secret.
 
-Kubernetes starts such a pod again when it ends, and it outlives the service: an upgrade of the hub
-stops no flow. A space that rests has no StatefulSet; its volume stays.
+Kubernetes restarts such a pod when it exits, and it outlives the service, so a hub upgrade stops no
+flow. An idle space has no StatefulSet, but retains its volume.
 
 By default, Zero to JupyterHub gives each user a ReadWriteOnce volume, which two pods can share only
 on one node. So a space that mounts it and the user's server have the same labels, and each requires
@@ -56,7 +56,7 @@ class SpacePod:
     user_claim: str = ""
 
     def close(self) -> None:
-        """End the pod; its volume stays."""
+        """Delete the pod, but not its volume."""
 
         async def delete() -> None:
             async with KubernetesApi() as api:
@@ -242,7 +242,7 @@ def _is_ready(stateful_set: Json | None) -> bool:
 
 
 async def _answers(url: str) -> bool:
-    """Tell whether the Service leads to the pod yet."""
+    """Return whether the Service routes to the pod yet."""
     try:
         async with httpx.AsyncClient(trust_env=False) as http:
             return (await http.get(f"{url}api")).is_success

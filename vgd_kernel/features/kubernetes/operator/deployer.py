@@ -19,7 +19,6 @@ class Deployer:
     """Deploys one resource's flow, and caches the outcome to avoid repeated requests."""
 
     def __init__(self, name: str, platform: Platform) -> None:
-        """Prepare."""
         self._name = name
         self._platform = platform
         self._settled: tuple[tuple[object, ...], Condition] | None = None

@@ -1,4 +1,4 @@
-"""Converts a resource into the request that deploys its flow. No I/O.
+"""Converts a resource into its deployment request, and derives its pods' needs. No I/O.
 
 The flow gets a comment that names the resource and holds a digest of the request's other fields.
 So the flow of a revision alone tells whether the server has what the resource asks for. The server
@@ -49,17 +49,13 @@ _NOTE = "kubernetes-note"
 def deployment_request(
     name: str, spec: FlowSpec, file_text: str | None, *, limit_bytes: int, salt: str = ""
 ) -> dict[str, Any]:
-    """Return the body of ``PUT /deployments/NAME``.
+    """Return the body of ``PUT /deployments/NAME`` for a resource.
 
-    Args:
-        name: Of the resource.
-        spec: Of the resource.
-        file_text: What ``flowFrom`` refers to; None when the nodes stand in the resource.
-        limit_bytes: Largest flow.
-        salt: Unknown to readers of revisions, so that they cannot guess secrets from the digest.
+    ``file_text`` is the content of ``flowFrom``, or None for inline nodes. ``salt`` is unknown to
+    readers of revisions, so that they cannot guess secrets from the digest.
 
     Raises:
-        ResourceError: Names what is wrong with the flow.
+        ResourceError: The flow is invalid, or larger than ``limit_bytes``.
     """
     text = json.dumps([node.config for node in spec.nodes], ensure_ascii=False)
     if (size_bytes := len((file_text or text).encode())) > limit_bytes:
@@ -182,7 +178,7 @@ def _find(entries: Sequence[Entry], mention: Any, reason: str, where: str) -> En
 
 
 def _refer_to(use: SecretUse, entries: Sequence[Entry]) -> None:
-    """Have a credential, or a variable of every tab, take its value from the pod's variable."""
+    """Bind a credential, or a variable on every tab, to the pod's environment variable."""
     variable = secret_variable(use)
     if use.variable:
         row = {"name": use.variable, "type": "env", "value": variable}

@@ -138,7 +138,7 @@ class _Git:
     limit_bytes: int
 
     async def run(self, *arguments: str) -> bytes:
-        """Return what git prints; it is ended when the repository outgrows its limit."""
+        """Return git's output, killing git if the repository exceeds its size limit."""
         try:
             process = await start(
                 ("git", *arguments), cwd=self.folder, env=self.variables, stdout=PIPE, stderr=PIPE

@@ -19,13 +19,10 @@ from vgd_kernel.services.security.identity import AUTHORITY, REVOKED
 def due(
     pods: Iterable[str], data: Mapping[str, str], authority: Mapping[str, str], now_s: float
 ) -> list[str]:
-    """Return the pods whose certificate is missing, half over, revoked or of another authority.
+    """Return the pods whose certificate is missing, past its half-life, revoked or foreign.
 
-    Args:
-        pods: Their names.
-        data: Of the Secret.
-        authority: The server's ``authority`` and ``revoked``, as PEM.
-        now_s: Wall-clock time.
+    ``data`` is the Secret's data. ``authority`` has the server's ``authority`` and ``revoked`` as
+    PEM.
     """
     root = x509.load_pem_x509_certificate(authority["authority"].encode())
     revoked = {each.serial_number for each in x509.load_pem_x509_crl(authority["revoked"].encode())}

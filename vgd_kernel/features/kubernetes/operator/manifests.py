@@ -212,7 +212,7 @@ def _owned(kind: str, resource: Json, **fields: Json) -> Json:
 
 
 def reference_to(resource: Json) -> Json:
-    """Return what names a resource as an owner, or as the subject of an event."""
+    """Return an object reference to a resource, for owners and events."""
     metadata = resource["metadata"]
     version = KINDS[FLOW][0]
     return {"apiVersion": version, "kind": FLOW, "name": metadata["name"], "uid": metadata["uid"]}

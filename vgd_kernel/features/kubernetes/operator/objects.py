@@ -17,7 +17,6 @@ class Objects:
     """A caching API client for use by a single task."""
 
     def __init__(self, api: KubernetesApi) -> None:
-        """Remember nothing yet."""
         self._api = api
         self._objects: dict[Key, Json | None] = {}
         self._in_flight: Key | None = None
@@ -72,6 +71,6 @@ class Objects:
 
 
 def _version(stored: Json | None) -> Any:
-    """Return what changes with an object, but not with its status where it has one."""
+    """Return a version marker that ignores status changes where possible."""
     metadata = {} if stored is None else stored["metadata"]
     return metadata.get("uid"), metadata.get("generation") or metadata.get("resourceVersion")

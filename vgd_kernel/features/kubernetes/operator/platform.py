@@ -24,7 +24,7 @@ class Platform:
     """A REST client. Every method raises `ServerError` if the request fails."""
 
     def __init__(self, http: httpx.AsyncClient) -> None:
-        """Take a client that has the server's ``/vgd/api/`` as its base, and the token."""
+        """``http`` must have the token, and the server's ``/vgd/api/`` as its base URL."""
         self._http = http
         self._listing = asyncio.Lock()
         self._workers: list[Json] = []

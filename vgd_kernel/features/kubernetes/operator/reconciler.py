@@ -77,7 +77,6 @@ class Reconciler:
     """Reconciles one resource. Its state is only a cache that saves requests."""
 
     def __init__(self, name: str, context: OperatorContext) -> None:
-        """Prepare; `run` does the work."""
         self._name = name
         self._own_name = manifests.object_name(name)
         self._context = context

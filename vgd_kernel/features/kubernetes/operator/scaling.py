@@ -48,7 +48,6 @@ class Autoscaler:
     """Decides the number of pods for one flow."""
 
     def __init__(self) -> None:
-        """Begin without readings."""
         self._target: int | None = None
         self._pressed_since: float | None = None
         self._needs: deque[tuple[float, int]] = deque()

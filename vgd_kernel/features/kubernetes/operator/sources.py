@@ -21,7 +21,6 @@ class Sources:
     """Reads one flow's sources. Every method raises `ResourceError` if one is missing."""
 
     def __init__(self, objects: Objects, fetcher: Fetcher) -> None:
-        """Prepare."""
         self._objects = objects
         self._fetcher = fetcher
         self._last_request: tuple[FlowFrom, str] | None = None

@@ -18,7 +18,6 @@ class ResourceError(FlowError):
     """
 
     def __init__(self, reason: str, text: str) -> None:
-        """Keep the reason and the text."""
         super().__init__(text)
         self.reason = reason
 

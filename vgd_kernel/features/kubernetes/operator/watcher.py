@@ -28,7 +28,6 @@ class Reconcilers:
     """A running reconciler for each resource."""
 
     def __init__(self, context: OperatorContext, tasks: TaskSet) -> None:
-        """Begin with none."""
         self._context = context
         self._tasks = tasks
         self._running: dict[str, Reconciler] = {}

@@ -1,4 +1,4 @@
-"""``vgd mesh``: machines, the links between them, and what runs where."""
+"""``vgd mesh``: show the machines, their links and their running flows."""
 
 from __future__ import annotations
 

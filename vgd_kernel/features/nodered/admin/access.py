@@ -40,7 +40,6 @@ class UnauthorizedError(RefusedError):
     """
 
     def __init__(self, text: str, challenge: str = "") -> None:
-        """Keep the text and the challenge."""
         super().__init__(text, status=401, code="unauthorized")
         self.challenge = challenge
 
@@ -131,7 +130,7 @@ class Access:
         return "" if name == "authorization" else str(headers.get(name, ""))
 
     async def look_up(self, token: str | None) -> None:
-        """Ask the functions of ``adminAuth`` about a token; `user` uses their last answer."""
+        """Resolve a token with the ``adminAuth`` functions, and cache the result for `user`."""
         functions = self._functions
         if not functions.names:
             return
@@ -303,7 +302,7 @@ def common(scope: tuple[str, ...], permissions: tuple[str, ...]) -> tuple[str, .
 
 
 def allows(permissions: tuple[str, ...], required: str) -> bool:
-    """Tell whether permissions include one.
+    """Return whether permissions include one.
 
     >>> allows(("read", "inject.write"), "flows.read"), allows(("read",), "flows.write")
     (True, False)

@@ -15,7 +15,7 @@ from vgd_kernel.features.nodered.admin.node_sets import NodeSet, node_sets
 from vgd_kernel.features.nodered.runtime import Runtime, RuntimeFiles
 
 NODE_RED_VERSION = "5.0.7"
-"""Version of Node-RED whose API and nodes these are; tools compare it."""
+"""The Node-RED version that this API and these nodes match; tools compare it."""
 
 
 @dataclass(frozen=True, slots=True)

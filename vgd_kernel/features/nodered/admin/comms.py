@@ -39,7 +39,6 @@ class Comms:
     """All open WebSockets of the admin API."""
 
     def __init__(self, runtime: Runtime, access: Access) -> None:
-        """Take the runtime whose events are told, and who may hear them."""
         self._runtime = runtime
         self._access = access
         self._retained: dict[str, Any] = {}

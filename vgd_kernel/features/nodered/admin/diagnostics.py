@@ -1,4 +1,4 @@
-"""``/diagnostics`` and ``/metrics``: a bug report without secrets, and Prometheus metrics."""
+"""``/diagnostics`` and ``/metrics``: data for bug reports, and Prometheus metrics."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The editor's routes: its page, static files, requests and WebSocket, and the welcome page."""
+"""The editor's routes: its page, static files, requests and WebSocket."""
 
 from __future__ import annotations
 
@@ -53,7 +53,6 @@ class EditorPage:
     """Serves the editor of one runtime; ``routes`` extends the admin API."""
 
     def __init__(self, settings: Settings) -> None:
-        """Take the settings of the server; nothing is loaded yet."""
         self._settings = settings
         self._backend: EditorBackend | None = None
         self.routes = (

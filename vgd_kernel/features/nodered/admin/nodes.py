@@ -1,4 +1,4 @@
-"""``/nodes``: lists node types, and installs and removes packages from npm.
+"""``/nodes`` and ``/credentials``: node types, npm packages and masked credentials.
 
 Source: Node-RED, ``editor-api/lib/admin/nodes.js`` and ``runtime/lib/api/nodes.js``.
 """
@@ -134,7 +134,7 @@ def _refusing() -> Iterator[None]:
 
 
 async def get_messages(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return the catalogue of translations, which is empty."""
+    """Return the translation catalog, which is empty."""
     return json_answer({})
 
 

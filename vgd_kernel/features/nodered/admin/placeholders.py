@@ -46,5 +46,5 @@ async def get_plugins(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 async def get_plugin_messages(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return the catalogue of translations, which is empty."""
+    """Return the translation catalog, which is empty."""
     return json_answer({})

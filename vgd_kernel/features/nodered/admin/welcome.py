@@ -1,4 +1,4 @@
-"""``GET /``: the answer to programs, and to browsers if the editor is disabled."""
+"""``GET /``: the welcome page for programs, and for browsers if the editor is disabled."""
 
 from __future__ import annotations
 
@@ -22,7 +22,6 @@ _PAGE = (
 
 
 async def show(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return the root page for programs, and for browsers if the editor is disabled."""
     root = "/" + api.admin_root.strip("/") if api.admin_root.strip("/") else ""
     host = str(request.headers.get("host") or "127.0.0.1")
     shown = {

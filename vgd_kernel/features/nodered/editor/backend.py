@@ -51,7 +51,6 @@ class EditorBackend:
     """Serves all editors of one runtime; ``feed`` holds their WebSockets."""
 
     def __init__(self, api: AdminApi, settings: Settings) -> None:
-        """Join the questions."""
         self._api, self._runtime, self._settings = api, api.runtime, settings
         viewer, registry, options = Viewer(), api.runtime.registry, api.runtime.options
         self.feed = Feed(api, viewer)

@@ -24,7 +24,6 @@ class Viewer(Inspection):
     """
 
     def __init__(self, process: int = 0) -> None:
-        """Take the number of the process."""
         super().__init__(ref_offset=process * REFS_PER_PROCESS)
         self._frames: LiveFrames | None = None
         self.last_messages = LastMessages()

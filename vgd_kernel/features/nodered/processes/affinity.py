@@ -49,7 +49,6 @@ class Bonds:
     """The bonds of a flows file; ``needs`` has the entry IDs of each enabled tab and `LOOSE`."""
 
     def __init__(self, entries: Mapping[str, Entry]) -> None:
-        """Read the entries, by id."""
         self._entries = entries
         self._inside: dict[str, list[str]] = defaultdict(list)
         for id, entry in entries.items():

@@ -31,8 +31,8 @@ QUERY_TIMEOUT_S = 5.0
 """The timeout for queries; after it, the main process responds without this child."""
 
 BEAT_S, HUNG_BEATS = 1.0, 30
-"""A process whose loop leaves a heartbeat unanswered for so many beats hangs, and is replaced.
-Beats are counted, not seconds, so that a main process that was held up itself blames nobody."""
+"""A process that misses this many heartbeats is considered hung, and is replaced. Beats are counted
+instead of seconds, so that a stall in the main process does not kill a child."""
 
 STEADY_S = 60.0
 """A process that ran this long is restarted immediately; others back off for up to 30 s."""

@@ -35,7 +35,6 @@ class Link(asyncio.Protocol):
     """
 
     def __init__(self, handlers: Mapping[str, Callable[..., Any]] | None = None) -> None:
-        """Begin unconnected."""
         self.handlers: dict[str, Callable[..., Any]] = {
             "?": self._on_request,
             "!": self._on_response,

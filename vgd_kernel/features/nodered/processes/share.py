@@ -48,7 +48,6 @@ class Share:
     """Handles the main process's commands until the link closes."""
 
     def __init__(self, link: Link, equip: Equip) -> None:
-        """Take the link; nothing runs before the main process says so."""
         self._link, self._equip = link, equip
         self._events = _Events(link)
         self._turn = asyncio.Lock()
@@ -209,7 +208,6 @@ class LinkLog(logging.Handler):
     """Forwards log records to the main process, from any thread."""
 
     def __init__(self, link: Link) -> None:
-        """Take the link, on its loop."""
         super().__init__()
         self._link, self._loop = link, asyncio.get_running_loop()
 

@@ -101,7 +101,6 @@ class SpreadRun:
     """A proxy for the main process's run that adds the nodes of the child processes."""
 
     def __init__(self, processes: Processes, registry: Registry, options: RunOptions) -> None:
-        """Take the parts; `begin` does the rest."""
         self.children: dict[int, Child] = {}
         self._processes, self._registry, self._options = processes, registry, options
         self._main: Run

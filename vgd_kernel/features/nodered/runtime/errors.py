@@ -9,7 +9,6 @@ class RefusedError(FlowError):
     """A rejected request, with its HTTP ``status`` and Node-RED's error ``code``."""
 
     def __init__(self, text: str, *, status: int = 400, code: str = "unexpected_error") -> None:
-        """Keep the text, the status and the code."""
         super().__init__(text)
         self.status = status
         self.code = code
@@ -19,5 +18,4 @@ class NotFoundError(RefusedError):
     """The requested item does not exist."""
 
     def __init__(self, text: str) -> None:
-        """Keep the text."""
         super().__init__(text, status=404, code="not_found")

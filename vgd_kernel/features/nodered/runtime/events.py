@@ -29,7 +29,6 @@ class RuntimeEvents:
     """
 
     def __init__(self, runtime: Runtime) -> None:
-        """Take the runtime, whose nodes it names."""
         self._runtime = runtime
         self.refusal: tuple[Problem, ...] = ()
         self._observers: tuple[Observer, ...] = ()

@@ -49,7 +49,7 @@ def as_credentials(entry: Entry, before: Entry, stored: Mapping[str, Any]) -> En
 
 
 def runs_on_node_red(entry: Entry, registry: Registry) -> bool:
-    """Tell whether Node-RED may have an entry's type; it cannot resolve references to secrets."""
+    """Return whether Node-RED may have an entry's type; it cannot resolve references to secrets."""
     kind = registry.get(entry["type"])
     return kind is None or issubclass(kind, Guest) or entry["type"] in _NODE_REDS
 

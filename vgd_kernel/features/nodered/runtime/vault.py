@@ -23,7 +23,6 @@ class CredentialsError(RefusedError):
     """The credentials cannot be decrypted."""
 
     def __init__(self, text: str) -> None:
-        """Keep the text."""
         super().__init__(text, code="credentials_load_failed")
 
 

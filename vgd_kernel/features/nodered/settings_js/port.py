@@ -55,7 +55,6 @@ class PortSettings:
     """
 
     def __init__(self, js: SettingsJs, settings: Settings) -> None:
-        """Take the file, and the settings with its data."""
         self._js, self._settings = js, settings
         self._nodejs: SettingsServer | None = None
         self._with_code: dict[str, None] = {}

@@ -130,7 +130,7 @@ def as_list(value: Any) -> list[Any]:
 
 
 def has_code(value: Any) -> bool:
-    """Tell whether a value is or contains a function."""
+    """Return whether a value is or contains a function."""
     items = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
     return value == CODE or any(map(has_code, items))
 

@@ -1,4 +1,7 @@
-"""Turns the data of ``settings.js`` into VGD's settings; those that are set already win."""
+"""Converts ``settings.js`` to VGD's settings, and reports those that do not apply.
+
+Settings that are already set take precedence.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +38,7 @@ _CORS_KEYS = {
 
 
 def cors_needs_nodejs(options: Any) -> bool:
-    """Tell whether only the package ``cors`` can apply these options."""
+    """Return whether only the package ``cors`` can apply these options."""
     return has_code(options) or (
         isinstance(options, dict) and bool(options.get("preflightContinue"))
     )

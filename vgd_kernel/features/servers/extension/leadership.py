@@ -260,7 +260,6 @@ class NoCluster:
     mesh = None
 
     def __init__(self, why: Callable[[], str]) -> None:
-        """Take what gives the reason."""
         self._why = why
 
     @property
