@@ -178,12 +178,12 @@ async def test_a_server_that_has_just_come_back_is_given_time_to_learn_of_its_re
         return gate_is_open.pop(0)
 
     monkeypatch.setattr(group_changes, "_listens", listens)
-    monkeypatch.setattr(group_changes.leaving, "remove", lambda etcd, server: None)
+    monkeypatch.setattr(group_changes.enrollment, "remove_member", lambda etcd, server: None)
     roster = SimpleNamespace(all=lambda: [back], present=lambda now_s: [])
     member = SimpleNamespace(
         campaign=SimpleNamespace(roster=roster, answered_s=math.inf),
-        following=SimpleNamespace(applied=1),
-        seat=SimpleNamespace(name="own"),
+        follower=SimpleNamespace(applied=1),
+        membership=SimpleNamespace(name="own"),
         etcd=None,
         lease_s=60,
         share=list,

@@ -252,19 +252,19 @@ class Member:
 
     def _handicap(self) -> float:
         """Return how many leases to wait for other servers; infinite if this one cannot lead."""
-        following, known = self.follower, self._resources.schema
-        if following.applied == NOTHING or following.schema > known or self._stop.is_set():
+        follower, known = self.follower, self._resources.schema
+        if follower.applied == NOTHING or follower.schema > known or self._stop.is_set():
             return math.inf
         if len(self.etcd.addresses) == 1:
             return UNHEALTHY if boot_clock() < self._unfit_until_s else 0.0
         if self._health_problems() or boot_clock() < self._unfit_until_s:
             return UNHEALTHY
-        migrates_too_soon = known > following.schema and not self.campaign.roster.majority_knows(
+        migrates_too_soon = known > follower.schema and not self.campaign.roster.majority_knows(
             known
         )
         return (
             SECOND_BEST
-            if migrates_too_soon or self.campaign.head - following.applied > BATCH
+            if migrates_too_soon or self.campaign.head - follower.applied > BATCH
             else 0.0
         )
 

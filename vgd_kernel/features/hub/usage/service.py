@@ -19,7 +19,6 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.hub.usage import meter as disk
 from vgd_kernel.features.hub.usage.ledger import Day, Ledger, day_of, days_of, new_day, report
 from vgd_kernel.features.hub.usage.limits import (
     ALL,
@@ -31,7 +30,7 @@ from vgd_kernel.features.hub.usage.limits import (
     Table,
     effective_limits,
 )
-from vgd_kernel.features.hub.usage.meter import Key, Meter, UsageSample
+from vgd_kernel.features.hub.usage.meter import DiskUse, measure_disk, Key, Meter, UsageSample
 from vgd_kernel.features.hub.usage.policy import Kind, LimitPolicy, StopDecision, Use
 from vgd_kernel.features.hub.usage.throttle import Throttle
 from vgd_kernel.features.jobs.model import Job
@@ -95,7 +94,7 @@ class Usage:
         self._ledger = Ledger(store.folder / "usage.sqlite")
         self._unwritten: dict[tuple[str, Key], Day] = {}
         self._reading = UsageSample(0.0, Use("space", self._space))
-        self._disk = disk.DiskUse()
+        self._disk = DiskUse()
         self._walk: asyncio.Task[None] | None = None
         self._walked_s, self._walk_took_s = -math.inf, 0.0
         self._turn, self._writing = asyncio.Lock(), asyncio.Lock()
@@ -292,9 +291,7 @@ class Usage:
         async def walk() -> None:
             began_s, state = time.monotonic(), self._store.folder
             try:
-                self._disk = await asyncio.to_thread(
-                    disk.measure_disk, self._root, state, self._ending
-                )
+                self._disk = await asyncio.to_thread(measure_disk, self._root, state, self._ending)
             except sqlite3.Error as error:
                 logger.warning("Could not measure disk usage: %s", error)
             self._walked_s = time.monotonic()
