@@ -149,7 +149,7 @@ class Watch:
         """Await a step, so that a failure to describe a change does not block the change."""
         try:
             await step
-        except (ElsewhereError, VgdError):  # another server describes it, or the method says why
+        except (ElsewhereError, VgdError):  # another server or the handler reports it
             self._is_known = False
         except Exception:  # boundary: the entry is written without before and after
             logger.exception("Cannot write an audit log entry for %s", self.handler.request.path)

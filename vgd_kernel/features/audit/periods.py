@@ -34,7 +34,7 @@ def period(words: str, now: datetime) -> Period:
     ['Mon 14 Dec', 'Mon 21 Dec']
     """
     try:
-        if re.search(r"\d ?M\b", words):  # among calendar words it may well mean months
+        if re.search(r"\d ?M\b", words):  # "M" could mean months or minutes
             raise ValueError(words)
         return _period(" ".join(words.lower().split()), now)
     except (ValueError, OverflowError):

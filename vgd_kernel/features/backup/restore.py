@@ -137,7 +137,7 @@ def _move_aside(folder: Path, occupants: list[Path], undo: contextlib.ExitStack)
     undo.callback(aside.rmdir)
     for entry in occupants:
         _rename(entry, aside / entry.name, undo)
-    if (noted := origin.read_origin(aside)).path:  # or the next server would take it back
+    if (noted := origin.read_origin(aside)).path:  # otherwise the next server would adopt it
         undo.callback(origin.write_origin, aside, noted)
         origin.write_origin(aside, with_fields(noted, set_aside=True))
     return aside

@@ -160,7 +160,7 @@ class EtcdProcess:
 def _environment() -> dict[str, str]:
     """Return version-specific settings as variables, since unknown flags are errors."""
     return {
-        # a machine may call from another of its addresses; the authority says who is a server
+        # A machine may connect from another address; the certificate identifies a server.
         "ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION": "true",
         "ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION": "true",
         **({"ETCD_UNSUPPORTED_ARCH": "arm64"} if platform.machine() == "aarch64" else {}),

@@ -79,7 +79,7 @@ def _new_requirements(new: Metadata, running: Packages) -> set[Requirement]:
         if all(need.name in running for need in _own_requirements(old, {extra}) - core)
     }
     left_out = ({need.name for need in core} | omitted_names(old.requires)) - running.keys()
-    required = _own_requirements(new, extras - {FULL})  # which only repeats names
+    required = _own_requirements(new, extras - {FULL})  # FULL only repeats the others
     if left_out and omitted_names(new.requires):  # the new version defines its small install
         small = new._replace(requires=small_requirements(new.requires))
         needed = {need.name for need in _own_requirements(small, extras)}

@@ -112,7 +112,7 @@ class Usage:
         """Resume paused processes, and flush the ledger."""
         self._ending.set()
         self._closing.set()
-        await self._tasks.wait(DISK_WAIT_S)  # a thread of theirs may be using the store
+        await self._tasks.wait(DISK_WAIT_S)  # their threads may be using the store
         await self._tasks.close()
         await asyncio.to_thread(self._throttle.hold, {})
         await self._write()
@@ -303,7 +303,7 @@ class Usage:
 
     def _day(self, kind: str, name: str) -> Day:
         day = day_of(time.time())
-        # without the name of the space, which another one may get by a restore
+        # Omit the space's name, because a restore may change it.
         empty = new_day(day, "", kind, "" if kind == "space" else name)
         return self._unwritten.setdefault((day, (kind, name)), empty)
 

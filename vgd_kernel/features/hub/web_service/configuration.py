@@ -81,7 +81,7 @@ def configure(
     own = {"name": "vgd-service", "scopes": list(needed), "services": ["vgd"]}
     c.JupyterHub.load_roles = [*set_before(c.JupyterHub.load_roles), *role_entries, own]
     service["environment"]["VGD_HUB_ROLES"] = json.dumps(_vgd_roles(c.JupyterHub.load_roles))
-    # by these a user's server may ask the service, and the gateway, for them
+    # These scopes let a user's server call the service and the gateway on the user's behalf.
     passed = ["access:servers!server", ACCESS, *scopes, *([GATEWAY_ACCESS] if gateway else [])]
     c.Spawner.oauth_client_allowed_scopes = _joined(c.Spawner.oauth_client_allowed_scopes, passed)
     c.Spawner.server_token_scopes = _joined(

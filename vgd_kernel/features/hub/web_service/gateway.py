@@ -226,7 +226,7 @@ class SpaceHandler(_ProxyHandler, websocket.WebSocketHandler):
     async def check_user(self) -> None:
         """Refresh the user from the hub, and check the permissions again."""
         token = self.hub_auth.get_token(self)
-        with contextlib.suppress(web.HTTPError):  # a hub that does not answer has withdrawn nothing
+        with contextlib.suppress(web.HTTPError):  # an unreachable hub revokes nothing
             self._check(await self.hub_auth.user_for_token(token, sync=False))
 
     def _check(self, user: User | None) -> None:

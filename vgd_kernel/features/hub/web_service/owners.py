@@ -153,7 +153,7 @@ class Owners:
             if token:
                 with self._files[space].open(
                     "r+", encoding="ascii", newline="\n"
-                ) as file:  # it stays theirs
+                ) as file:  # preserves the file's owner
                     file.write(token)
 
     async def _make_token(self, space: str) -> str:

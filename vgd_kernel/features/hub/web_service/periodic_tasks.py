@@ -61,7 +61,7 @@ class PeriodicTasks:
     def begin(self, spaces: RunningSpaces, forwarder: Forwarder) -> None:
         """Write the hub's note, publish the limits, and start the background tasks."""
         self._spaces, self._forwarder = spaces, forwarder
-        if (held := lock(self._note.spaces / SERVICE_LOCK)) is not None:  # against a restore
+        if (held := lock(self._note.spaces / SERVICE_LOCK)) is not None:  # blocks restores
             self._held.callback(held.close)
         for step in (self._publish, lambda: write_note(self._note)):
             try:

@@ -96,7 +96,7 @@ async def _operate(arguments: argparse.Namespace, template: dict[str, Any]) -> N
         ) as http,
     ):
         from vgd_kernel.features.kubernetes.operator.watcher import (
-            operate,  # the client has said if kopf is missing
+            operate,  # the client already checked for kopf
         )
 
         await operate(

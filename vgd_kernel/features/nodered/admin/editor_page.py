@@ -42,7 +42,7 @@ _PAGE = (
 _HEADERS = (
     ("Cache-Control", "no-cache"),
     ("Vary", "Accept, Accept-Encoding"),
-    # the frames of original forms would inherit a rule about scripts, and need inline ones
+    # No script-src: the frames of Node-RED forms would inherit it, and they need inline scripts.
     ("Content-Security-Policy", "frame-ancestors 'self'; base-uri 'none'; object-src 'none'"),
     ("Referrer-Policy", "strict-origin"),
     ("X-Content-Type-Options", "nosniff"),

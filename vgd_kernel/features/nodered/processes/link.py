@@ -84,7 +84,7 @@ class Link(asyncio.Protocol):
             try:
                 name, *arguments = decode(bytes(frame))
                 self.handlers[name](*arguments)
-            except Exception:  # the boundary of a peer
+            except Exception:  # boundary: the link must stay usable
                 logger.exception("A call from another process failed")
 
     def connection_lost(self, exc: Exception | None) -> None:

@@ -56,7 +56,7 @@ class RuntimeFiles:
         beside = self.flows.with_name(f"{self.flows.stem}_cred{self.flows.suffix}")
         places = [beside, self.folder / beside.name]
         if node_red is not None and not (node_red / self.flows.name).exists():
-            places.append(node_red / beside.name)  # else they are those of its own flows
+            places.append(node_red / beside.name)  # otherwise they belong to its own flows
         return next((place for place in places if place.exists()), beside)
 
     def prepare(self) -> None:
