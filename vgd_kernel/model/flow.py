@@ -417,7 +417,7 @@ _FORMATS = (
 def foreign_format(data: Any) -> tuple[str, str] | None:
     """Recognize another tool's export by its keys. Return its name and advice, or None.
 
-    The TypeScript counterpart, ``labextension/src/model/foreign.ts``, shares its test cases.
+    The TypeScript counterpart, ``labextension/src/model/foreignFormats.ts``, shares its tests.
     """
     if not isinstance(data, dict):
         return None

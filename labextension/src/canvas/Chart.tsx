@@ -1,23 +1,23 @@
 /** A small SVG chart of a figure's lines, points and bars, with axes. */
 
 import type { JSX } from 'react';
-import type { Picture, Series } from '../model/figure.js';
+import type { ChartData, Series } from '../model/figure.js';
 import { axis, scaleOf, thinned, type Scale } from './scale.js';
 
 const COLORS = 8;
 
 interface ChartProps {
-  readonly picture: Picture;
+  readonly picture: ChartData;
   readonly width: number;
   readonly height: number;
   readonly small: boolean;
 }
 
 export function Chart({ picture, width, height, small }: ChartProps): JSX.Element {
-  const { series, left } = picture;
+  const { series, unsupported } = picture;
   const title = small ? '' : picture.title;
   if (series.length === 0) {
-    const kinds = left.length > 0 ? `a ${left.join(', ')} figure` : 'an empty figure';
+    const kinds = unsupported.length > 0 ? `a ${unsupported.join(', ')} figure` : 'an empty figure';
     return (
       <p className="vgd-quiet">
         The canvas cannot display {kinds}. Display it in a notebook cell instead.
@@ -85,8 +85,8 @@ export function Chart({ picture, width, height, small }: ChartProps): JSX.Elemen
           ))}
         </figcaption>
       ) : null}
-      {left.length > 0 && !small ? (
-        <p className="vgd-quiet">Not shown: {left.join(', ')}.</p>
+      {unsupported.length > 0 && !small ? (
+        <p className="vgd-quiet">Not shown: {unsupported.join(', ')}.</p>
       ) : null}
     </figure>
   );

@@ -19,7 +19,7 @@ import { iconField } from './nodeIcon.js';
 import type { Chooser as Choosing } from './ui.js';
 
 /** The maximum number of items listed. The rest are only counted. */
-const SHOWN = 200;
+const MAX_ITEMS = 200;
 
 const TITLES = {
   find: 'Find a node',
@@ -37,8 +37,8 @@ export function Chooser({ choosing }: { choosing: Choosing }): JSX.Element {
   const [at, setAt] = useState(0);
   const list = useId();
   const rows = useRef<HTMLUListElement>(null);
-  const found = useChooserItems(choosing, search);
-  const items = found.slice(0, SHOWN);
+  const matches = useChooserItems(choosing, search);
+  const items = matches.slice(0, MAX_ITEMS);
   useEffect(() => {
     rows.current?.querySelector('[aria-selected="true"]')?.scrollIntoView({ block: 'nearest' });
   }, [at, search]);
@@ -142,8 +142,8 @@ export function Chooser({ choosing }: { choosing: Choosing }): JSX.Element {
           </li>
         ))}
         {items.length === 0 ? <li className="vgd-quiet">No matches.</li> : null}
-        {found.length > SHOWN ? (
-          <li className="vgd-quiet">{found.length - SHOWN} more. Type to narrow the list.</li>
+        {matches.length > MAX_ITEMS ? (
+          <li className="vgd-quiet">{matches.length - MAX_ITEMS} more. Type to narrow the list.</li>
         ) : null}
       </ul>
     </div>

@@ -2,10 +2,10 @@
 
 import { useConnection, useReactFlow, ViewportPortal } from '@xyflow/react';
 import type { JSX } from 'react';
-import { checkWire } from '../model/wiring.js';
+import { checkWire } from '../model/checkWire.js';
 import { useEditor } from './context.js';
 import { portOf } from './graph.js';
-import { nodeAt } from './stage/useConnecting.js';
+import { nodeAt } from './stage/useWireHandlers.js';
 
 export function ConnectionHint(): JSX.Element | null {
   const { store, palette } = useEditor();

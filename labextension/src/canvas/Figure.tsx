@@ -21,16 +21,16 @@ export function Figure({ figure }: { readonly figure: unknown }): JSX.Element {
   useEffect(() => {
     const element = box.current;
     if (!element) return undefined;
-    const ending = new AbortController();
+    const controller = new AbortController();
     const onError = (): void => {
       setSize({ width: element.clientWidth, height: element.clientHeight });
     };
-    const detail: FigureRequest = { element, figure, signal: ending.signal, onError };
+    const detail: FigureRequest = { element, figure, signal: controller.signal, onError };
     if (window.dispatchEvent(new CustomEvent(DRAWING_FIGURE, { detail, cancelable: true }))) {
       onError();
     }
     return () => {
-      ending.abort();
+      controller.abort();
     };
   }, [figure]);
   return (

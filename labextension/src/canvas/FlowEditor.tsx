@@ -29,18 +29,18 @@ import { useGraph } from './graph.js';
 import type { Host } from './host.js';
 import { Comparison } from './history/Comparison.js';
 import { Conflicts } from './history/Conflicts.js';
-import { CellDialog } from './kept/CellDialog.js';
-import { KeptComparison } from './kept/KeptComparison.js';
-import { useKeptFocus } from './keptFocus.js';
+import { CellDialog } from './changes/CellDialog.js';
+import { ChangesComparison } from './changes/ChangesComparison.js';
+import { useFocusRecovery } from './focus.js';
 import { ContextMenu } from './menu/ContextMenu.js';
 import { useLongPress } from './menu/useLongPress.js';
-import { Messages } from './Messages.js';
+import { Messages } from './Notices.js';
 import { PalettePanel } from './PalettePanel.js';
-import { GiveMessage } from './watch/GiveMessage.js';
+import { SendMessage } from './watch/SendMessage.js';
 import { PausedBanner } from './watch/PausedBanner.js';
 import { handleKey } from './shortcuts.js';
 import { Sidebar } from './Sidebar.js';
-import { Still } from './stable.js';
+import { Memoized } from './stable.js';
 import { Stage } from './Stage.js';
 import { SubflowBar } from './subflow/SubflowBar.js';
 import { useFullPalette } from './subflow/usePalette.js';
@@ -104,7 +104,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
   const ui = useUi(initial ?? {});
   const root = useRef<HTMLDivElement>(null);
   useLongPress(root);
-  useKeptFocus(root);
+  useFocusRecovery(root);
   const tab = currentTab(snapshot.entries, ui.tab);
   const graph = useGraph(store, snapshot, palette, tab);
   graph.guides.enabled = ui.guides;
@@ -182,24 +182,24 @@ function Inner(props: FlowEditorProps): JSX.Element {
           }
         }}
       >
-        <Still when={settled}>
+        <Memoized when={settled}>
           <Toolbar />
 
           {renderSlot(SLOTS.bars, {})}
-        </Still>
+        </Memoized>
         <div className="vgd-body">
-          <Still when={settled}>{view.paletteOpen ? <PalettePanel /> : null}</Still>
+          <Memoized when={settled}>{view.paletteOpen ? <PalettePanel /> : null}</Memoized>
           <div className="vgd-main">
-            <Still when={settled}>
+            <Memoized when={settled}>
               <FlowTabs />
               <SubflowBar />
-            </Still>
+            </Memoized>
             <Stage graph={graph} dark={dark} starters={props.starters} />
-            <Still when={settled}>
+            <Memoized when={settled}>
               <ViewTools />
-            </Still>
+            </Memoized>
             {view.comparing?.of === 'code' ? (
-              <KeptComparison compared={view.comparing} dark={dark} />
+              <ChangesComparison compared={view.comparing} dark={dark} />
             ) : view.comparing && view.panel === 'history' ? (
               <Comparison compared={view.comparing} dark={dark} />
             ) : null}
@@ -211,16 +211,16 @@ function Inner(props: FlowEditorProps): JSX.Element {
               {renderSlot(SLOTS.banners, {})}
               <Messages />
             </div>
-            {view.giving ? <GiveMessage giving={view.giving} /> : null}
+            {view.sendTarget ? <SendMessage target={view.sendTarget} /> : null}
             {view.chooser ? <Chooser key={view.chooser.kind} choosing={view.chooser} /> : null}
           </div>
-          <Still when={settled}>
+          <Memoized when={settled}>
             <Sidebar graph={graph} />
-          </Still>
+          </Memoized>
         </div>
-        <Still when={settled}>
+        <Memoized when={settled}>
           <DataPanel graph={graph} />
-        </Still>
+        </Memoized>
         {view.menu ? <ContextMenu menu={view.menu} /> : null}
         {view.dialog?.kind === 'import' ? <ImportDialog initial={view.dialog.text} /> : null}
         {view.dialog?.kind === 'export' ? <ExportDialog /> : null}

@@ -5,14 +5,14 @@ import { memo, type CSSProperties, type JSX } from 'react';
 import { nodeLabel } from '../model/labels.js';
 import { outputLabel } from '../model/palette.js';
 import { useEditor } from './context.js';
-import type { CanvasNode, NodeData } from './drawn.js';
+import type { CanvasNode, NodeData } from './elements.js';
 import { Icon, iconPicture } from './icons.js';
 import { iconOf } from './nodeIcon.js';
 import { NodeButton } from './NodeButton.js';
-import { NodeFoot } from './NodeFoot.js';
+import { NodeFooter } from './NodeFooter.js';
 import { NodeMarks } from './overlay/NodeMarks.js';
 import { NodeBadges } from './overlay/NodeBadges.js';
-import { nodeHeight, nodeWidth, WIDEST } from './size.js';
+import { nodeHeight, nodeWidth, MAX_WIDTH } from './size.js';
 import { EnterButton } from './subflow/EnterButton.js';
 
 export const FlowNode = memo(function FlowNode({
@@ -33,7 +33,7 @@ export const FlowNode = memo(function FlowNode({
   if (unknown) names.push('vgd-unknown');
   if (type?.alignRight) names.push('vgd-right');
   const wide = width ?? nodeWidth(label);
-  if (wide >= WIDEST) names.push('vgd-cut');
+  if (wide >= MAX_WIDTH) names.push('vgd-cut');
   const style = {
     '--vgd-node-color': type?.color ?? 'var(--vgd-border-strong)',
     width: wide,
@@ -62,7 +62,7 @@ export const FlowNode = memo(function FlowNode({
       <Outputs data={data} />
       <NodeBadges id={id} unknown={unknown} typeName={entry.type} />
       <NodeMarks entry={entry} />
-      <NodeFoot id={id} />
+      <NodeFooter id={id} />
     </div>
   );
 });

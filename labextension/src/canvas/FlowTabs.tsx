@@ -9,8 +9,8 @@ import { deleteTab } from './commands/tabs.js';
 import { useEditor, useLive, useSnapshot } from './context.js';
 import { EngineBadge, engineText } from './EngineBadge.js';
 import { Icon } from './icons.js';
-import { KeptLine } from './kept/KeptLine.js';
-import { leaveInput } from './keptFocus.js';
+import { ChangesBar } from './changes/ChangesBar.js';
+import { leaveInput } from './focus.js';
 import { openMenu } from './menu/openMenu.js';
 import { RunState } from './RunState.js';
 
@@ -71,7 +71,7 @@ export function FlowTabs(): JSX.Element {
         <Icon name="down" size={13} />
       </button>
       <span className="vgd-spring" />
-      <KeptLine />
+      <ChangesBar />
       <EngineBadge />
       <RunState />
     </div>

@@ -2,7 +2,7 @@
 
 import { Handle, Position, type NodeProps } from '@xyflow/react';
 import { memo, type JSX } from 'react';
-import type { CanvasNode } from './drawn.js';
+import type { CanvasNode } from './elements.js';
 
 export const JunctionNode = memo(function JunctionNode(props: NodeProps<CanvasNode>): JSX.Element {
   const { entry } = props.data;

@@ -42,7 +42,7 @@ function Press({ entry, type, label }: ButtonProps): JSX.Element {
       onContextMenu={event => {
         event.preventDefault();
         event.stopPropagation();
-        ui.set({ giving: { node: entry.id, part: 'press' } });
+        ui.set({ sendTarget: { node: entry.id, part: 'press' } });
       }}
     >
       <Icon name="press" size={11} />

@@ -8,25 +8,28 @@ import { Icon } from './icons.js';
 import { NotebookTables } from './palette/NotebookTables.js';
 import { PaletteItem } from './palette/PaletteItem.js';
 import { usePreferences } from './palette/preferences.js';
-import { rememberedIds, rememberIds } from './remembered.js';
+import { loadIds, saveIds } from './storage.js';
 import { renderSlot, SLOTS } from './slots.js';
 
 const CLOSED = 'palette-closed';
-const FAVOURITES = 'favorites';
+const FAVORITES = 'favorites';
 const RECENT = 'recently used';
 
 export function PalettePanel(): JSX.Element {
   const { palette, actions, store } = useEditor();
   const { entries } = useSnapshot(store);
   const [search, setSearch] = useState('');
-  const [closed, setClosed] = useState(() => rememberedIds(CLOSED));
+  const [closed, setClosed] = useState(() => loadIds(CLOSED));
   const { favourites, recent } = usePreferences();
-  const found = useMemo(() => (search.trim() ? ranked(palette, search) : null), [palette, search]);
+  const matches = useMemo(
+    () => (search.trim() ? ranked(palette, search) : null),
+    [palette, search]
+  );
   const sections = useMemo(() => {
     const known = (ids: Iterable<string>): NodeType[] =>
       [...ids].flatMap(id => palette.get(id) ?? []).filter(type => !type.config);
     return [
-      { name: FAVOURITES, types: known(favourites) },
+      { name: FAVORITES, types: known(favourites) },
       { name: RECENT, types: known(recent) },
       ...categories(palette, entries)
     ].filter(({ types }) => types.length > 0);
@@ -35,13 +38,13 @@ export function PalettePanel(): JSX.Element {
     const next = new Set(closed);
     if (!next.delete(name)) next.add(name);
     setClosed(next);
-    rememberIds(CLOSED, next);
+    saveIds(CLOSED, next);
   };
   const onKeyDown = (event: KeyboardEvent): void => {
-    if (event.key === 'Enter' && found?.[0]) {
+    if (event.key === 'Enter' && matches?.[0]) {
       event.preventDefault(); // the key would submit the form that opens
       event.stopPropagation();
-      actions.append(found[0].type);
+      actions.append(matches[0].type);
     } else if (event.key === 'ArrowDown') {
       event.preventDefault();
       const panel = event.currentTarget.closest('.vgd-palette');
@@ -66,8 +69,8 @@ export function PalettePanel(): JSX.Element {
       </label>
       <div className="vgd-palette-list">
         <NotebookTables search={search} />
-        {found
-          ? found.map((type, index) => (
+        {matches
+          ? matches.map((type, index) => (
               <PaletteItem key={type.type} type={type} place="" first={index === 0} />
             ))
           : sections.map(({ name, types }) => {
@@ -92,7 +95,7 @@ export function PalettePanel(): JSX.Element {
                         <PaletteItem
                           key={type.type}
                           type={type}
-                          place={name === FAVOURITES || name === RECENT ? `${name}-` : ''}
+                          place={name === FAVORITES || name === RECENT ? `${name}-` : ''}
                           first={false}
                         />
                       ))
@@ -100,7 +103,7 @@ export function PalettePanel(): JSX.Element {
                 </section>
               );
             })}
-        {found?.length === 0 || palette.size === 0 ? (
+        {matches?.length === 0 || palette.size === 0 ? (
           <p className="vgd-quiet">
             {palette.size === 0 ? 'Loading node types…' : `No nodes match “${search}”.`}
           </p>

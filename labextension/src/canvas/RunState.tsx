@@ -16,8 +16,8 @@ export function RunState(): JSX.Element | null {
   const place = where === 'deployment' ? 'Deployed' : 'Running';
   // a refusal repeats the problems, which the Problems panel already lists
   const refused = !degraded && problems.some(problem => message.includes(problem.text));
-  const said = refused ? 'Not started' : message;
-  const text = [said || (running ? place : ''), running && edited ? 'modified' : '']
+  const status = refused ? 'Not started' : message;
+  const text = [status || (running ? place : ''), running && edited ? 'modified' : '']
     .filter(Boolean)
     .join(' · ');
   if (!text && errors === 0 && failed === undefined) return null;
@@ -28,7 +28,7 @@ export function RunState(): JSX.Element | null {
       data-testid="run-state"
       data-failed={refused || failed !== undefined || errors > 0}
       role="status"
-      title={said}
+      title={status}
     >
       <i className="vgd-dot" />
       <span>{text}</span>

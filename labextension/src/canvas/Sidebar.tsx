@@ -11,7 +11,7 @@ import { Icon } from './icons.js';
 import { MenuButton } from './menu/MenuButton.js';
 import { BODIES } from './panels/bodies.js';
 import { PANELS, TABS, type PanelSpec } from './panels/index.js';
-import { rememberedIds, rememberIds } from './remembered.js';
+import { loadIds, saveIds } from './storage.js';
 
 export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
   const { ui, store, palette } = useEditor();
@@ -32,13 +32,13 @@ export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
     // code editors load late; once the user works in the form, its layout stays
     const sizes = new ResizeObserver(measure);
     for (const field of sidebar.querySelectorAll('.vgd-field')) sizes.observe(field);
-    const ended = new AbortController();
+    const controller = new AbortController();
     const end = (): void => {
       sizes.disconnect();
-      ended.abort();
+      controller.abort();
     };
     for (const name of ['pointerdown', 'keydown', 'input']) {
-      sidebar.addEventListener(name, end, { capture: true, signal: ended.signal });
+      sidebar.addEventListener(name, end, { capture: true, signal: controller.signal });
     }
     return end;
   }, [form]);
@@ -154,17 +154,17 @@ function otherPanels(): MenuSection[] {
 
 // The sidebar's resize handle, for dragging and the arrow keys.
 
-const LEAST = 260;
-const MOST = 1400;
+const MIN_WIDTH = 260;
+const MAX_WIDTH = 1400;
 const STEP = 20;
 
 /** A width that is remembered under a key. */
 function useSidebarWidth(key: string, usual: number): readonly [number, (width: number) => void] {
-  const [width, setWidth] = useState(() => Number([...rememberedIds(key)][0]) || usual);
+  const [width, setWidth] = useState(() => Number([...loadIds(key)][0]) || usual);
   const set = (next: number): void => {
-    const fitting = Math.max(LEAST, Math.min(MOST, Math.round(next)));
+    const fitting = Math.max(MIN_WIDTH, Math.min(MAX_WIDTH, Math.round(next)));
     setWidth(fitting);
-    rememberIds(key, [String(fitting)]);
+    saveIds(key, [String(fitting)]);
   };
   return [width, set];
 }
@@ -181,8 +181,8 @@ function SidebarEdge(props: {
       aria-orientation="vertical"
       aria-label="Panel width"
       aria-valuenow={width}
-      aria-valuemin={LEAST}
-      aria-valuemax={MOST}
+      aria-valuemin={MIN_WIDTH}
+      aria-valuemax={MAX_WIDTH}
       tabIndex={0}
       onPointerDown={event => {
         event.preventDefault();

@@ -6,28 +6,28 @@ import type { JsonObject } from '../model/entry.js';
 import type { Point } from '../model/geometry.js';
 import { ConnectionHint } from './ConnectionHint.js';
 import { useEditor, useSnapshot } from './context.js';
-import { wireId, type CanvasNode, type Wire } from './drawn.js';
+import { wireId, type CanvasNode, type Wire } from './elements.js';
 import type { Graph } from './graph.js';
 import { filterOfClick } from './debug/filter.js';
 import { dropFiles, useFileBrowserDrop } from './files/useFileDrop.js';
 import { FreshnessNote } from './overlay/Freshness.js';
-import { useFitting } from './fitting.js';
+import { useAutoFit } from './useAutoFit.js';
 import { FAR_NODE_TYPES, Overview, useFarView } from './overview.js';
 import { GuideLines } from './guides/GuideLines.js';
 import { LinkWires } from './link/LinkWires.js';
-import { WaitingWire } from './link/WaitingWire.js';
+import { PendingWire } from './link/PendingWire.js';
 import { PresenceLayer } from './presence/PresenceLayer.js';
 import { openMenu } from './menu/openMenu.js';
 import { NODE_FIELDS_MIME, NODE_TYPE_MIME, SPLICING_MIME } from './palette/PaletteItem.js';
 import { useStable } from './stable.js';
-import { useNearby } from './stage/nearby.js';
-import { Paper } from './stage/Paper.js';
-import { useSight } from './stage/sight.js';
+import { useNearby } from './stage/virtualize.js';
+import { Background } from './stage/Background.js';
+import { useViewportTracker } from './stage/viewportTracker.js';
 import { EDGE_TYPES, NODE_TYPES } from './stage/nodeTypes.js';
-import { TabMap } from './stage/TabMap.js';
-import { markWire, offerNodes, wireUnder } from './stage/splicing.js';
-import { useConnecting } from './stage/useConnecting.js';
-import { useGrouping } from './stage/useGrouping.js';
+import { Minimap } from './stage/Minimap.js';
+import { markWire, offerNodes, wireUnder } from './stage/dropOnWire.js';
+import { useWireHandlers } from './stage/useWireHandlers.js';
+import { useDragHandlers } from './stage/useDragHandlers.js';
 import { StrokeLine } from './stroke/StrokeLine.js';
 import { useStroke } from './stroke/useStroke.js';
 
@@ -47,19 +47,19 @@ export function Stage({
   starters?: ReactNode;
 }): JSX.Element {
   const { store, live, ui, actions, host, scope } = useEditor();
-  const [atWork, setAtWork] = useState(false);
+  const [isActive, setActive] = useState(false);
   const pressed = useRef<string | undefined>(undefined);
   const locked = useSnapshot(store).byId.get(ui.tab)?.['locked'] === true;
   const flow = useReactFlow<CanvasNode, Wire>();
   const stage = useRef<HTMLDivElement>(null);
-  useFitting(stage, graph, ui.tab);
-  const { sight, moving, controls } = useSight(stage);
+  useAutoFit(stage, graph, ui.tab);
+  const { sight, moving, controls } = useViewportTracker(stage);
   const { far, covered } = useFarView(graph, sight, moving);
   const nearby = useNearby(graph, sight, { moving: moving !== '', far, covered });
-  const grouping = useGrouping(stage);
+  const grouping = useDragHandlers(stage);
 
   useFileBrowserDrop(stage);
-  const connecting = useConnecting();
+  const connecting = useWireHandlers();
   const [stroke, strokeHandlers] = useStroke(stage);
 
   const onNodeMenu = useStable((event: MouseEvent, node: CanvasNode) => {
@@ -129,10 +129,10 @@ export function Stage({
       }}
       onPointerLeave={() => {
         actions.view.point(null);
-        setAtWork(false);
+        setActive(false);
       }}
       onPointerDown={() => {
-        setAtWork(true);
+        setActive(true);
       }}
       onClick={event => {
         if (ui.panel !== 'debug') return;
@@ -183,21 +183,21 @@ export function Stage({
         edgesReconnectable={!locked}
         panOnScroll={false}
         zoomOnDoubleClick={false}
-        preventScrolling={atWork || ui.large || !host.keepKeys} // let a notebook scroll
+        preventScrolling={isActive || ui.large || !host.keepKeys} // let a notebook scroll
         connectionRadius={24}
         elevateEdgesOnSelect
       >
-        <Paper />
+        <Background />
         <PresenceLayer graph={graph} />
         {far || covered ? (
           <Overview graph={graph} sight={sight} covered={covered} />
         ) : (
           <LinkWires graph={graph} />
         )}
-        <WaitingWire />
+        <PendingWire />
         <GuideLines guides={graph.guides} />
       </ReactFlow>
-      {ui.minimap ? <TabMap graph={graph} sight={sight} /> : null}
+      {ui.minimap ? <Minimap graph={graph} sight={sight} /> : null}
       <StrokeLine stroke={stroke} />
       <ConnectionHint />
       <FreshnessNote />

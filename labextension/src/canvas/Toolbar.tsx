@@ -29,7 +29,7 @@ export function Toolbar(): JSX.Element {
   const { live, scope, ui } = useEditor();
   useLive(live, store => store.recording().running, 'recording');
   const roving = useRovingFocus();
-  const news = useNews();
+  const news = useUnread();
   return (
     <div className="vgd-toolbar" role="toolbar" aria-label="Flow" {...roving}>
       {RUN_BUTTONS.filter(({ when }) => when?.(scope()) ?? true).map(({ id }) => (
@@ -49,7 +49,7 @@ export function Toolbar(): JSX.Element {
 }
 
 /** Whether messages have arrived since the debug panel was last open. */
-function useNews(): boolean {
+function useUnread(): boolean {
   const { ui, live } = useEditor();
   const last = useLive(live, store => store.events().at(-1)?.number ?? 0, 'events');
   const [seen, setSeen] = useState(0);

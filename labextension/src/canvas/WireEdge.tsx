@@ -3,23 +3,23 @@
 import { BaseEdge, getBezierPath, type EdgeProps } from '@xyflow/react';
 import { memo, type JSX } from 'react';
 import { detour } from '../model/detour.js';
-import type { Wire } from './drawn.js';
+import type { Wire } from './elements.js';
 import { WireFlow } from './overlay/WireFlow.js';
-import { usePictures } from './stage/usePictures.js';
+import { usePreviews } from './stage/usePreviews.js';
 
 const CURVATURE = 0.35;
 
 export const WireEdge = memo(function WireEdge(props: EdgeProps<Wire>): JSX.Element {
-  const pictures = usePictures();
+  const pictures = usePreviews();
   const ends = {
     from: { x: props.sourceX, y: props.sourceY },
     to: { x: props.targetX, y: props.targetY }
   };
   const seen = pictures.filter(({ side }) => side !== 'none');
-  const way = seen.length > 0 ? detour(ends, CURVATURE, seen) : null;
+  const route = seen.length > 0 ? detour(ends, CURVATURE, seen) : null;
   const [curve, x, y] = getBezierPath({ ...props, curvature: CURVATURE });
-  const path = way?.path ?? curve;
-  const middle = way?.middle ?? { x, y };
+  const path = route?.path ?? curve;
+  const middle = route?.middle ?? { x, y };
   const wire = props.data?.ends;
   return (
     <>

@@ -14,7 +14,7 @@ import {
   setFields
 } from '../model/commands.js';
 import type { Point } from '../model/geometry.js';
-import { copies, type Origins } from '../model/copying.js';
+import { copies, type Origins } from '../model/copy.js';
 import { configsOf, isConfig } from '../model/configs.js';
 import {
   isPlaced,
@@ -28,22 +28,22 @@ import {
 } from '../model/entry.js';
 import type { FlowWriter } from '../model/flow.js';
 import { boxOf, fitGroups, isGroup, withMembers, withWholeGroups } from '../model/groups.js';
-import { landing, pasteInto, withNeeds } from '../model/clipboard.js';
-import { detachNodes } from '../model/healing.js';
-import { framesOf, place, regroup, shifted } from '../model/moving.js';
+import { pasteOffset, pasteInto, withDependencies } from '../model/clipboard.js';
+import { detachNodes } from '../model/rewire.js';
+import { framesOf, place, regroup, shifted } from '../model/move.js';
 import { isPort } from '../model/ports.js';
-import { putIntoWire } from '../model/room.js';
+import { insertIntoWire } from '../model/insertIntoWire.js';
 import { Refusal } from '../model/refusal.js';
-import { definitionOf, holds, isSubflow } from '../model/subflows.js';
-import { checkWire } from '../model/wiring.js';
-import { arrangedPlaces } from './arranging.js';
+import { definitionOf, containsSubflow, isSubflow } from '../model/subflows.js';
+import { checkWire } from '../model/checkWire.js';
+import { arrangedPlaces } from './autoLayout.js';
 import { copySecrets } from './copiedSecrets.js';
-import { sizing, wireId, type CanvasNode, type Wire } from './drawn.js';
+import { sizing, wireId, type CanvasNode, type Wire } from './elements.js';
 import { applyOpenForm } from './form/openForms.js';
 import { untouchedNodes } from './form/untouched.js';
-import { wantsStillness } from './gliding.js';
+import { prefersReducedMotion } from './animation.js';
 import { noteUsed } from './palette/preferences.js';
-import { releaseNode } from './keptFocus.js';
+import { releaseNode } from './focus.js';
 import { isList } from './panels/index.js';
 import { reasonOf } from '../model/reason.js';
 import { View, type Neighbors } from './view.js';
@@ -55,7 +55,7 @@ const OFFSET: Point = { x: 20, y: 20 };
 export type Actions = ReturnType<typeof makeActions>;
 
 /** The initial wiring of a new node, which is applied in the same undo step. */
-interface Joined {
+interface InitialWiring {
   /** The wire to insert it into. */
   readonly into?: WireEnds | undefined;
   /** The upstream output. */
@@ -67,7 +67,7 @@ interface Joined {
 }
 
 /** A placeholder for a missing entry. */
-const GONE: Entry = { id: '', type: '', z: ' ' };
+const MISSING: Entry = { id: '', type: '', z: ' ' };
 
 type Flow = ReturnType<typeof useReactFlow<CanvasNode, Wire>>;
 
@@ -92,7 +92,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
     try {
       store.change(command, merge);
       const { byId } = store.getSnapshot();
-      releaseNode(id => !isPort(id) && tabOf(byId.get(id) ?? GONE) !== now().ui.tab);
+      releaseNode(id => !isPort(id) && tabOf(byId.get(id) ?? MISSING) !== now().ui.tab);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       live.say('warn', error.message);
@@ -134,7 +134,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
     add: (
       typeName: string,
       at?: Point,
-      { into, from, before, fields }: Joined = {}
+      { into, from, before, fields }: InitialWiring = {}
     ): string | null => {
       const { palette, graph } = now();
       const type = palette.get(typeName);
@@ -150,7 +150,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
         return null;
       }
       const definition = definitionOf({ id: '', type: typeName });
-      if (definition && holds(snapshot.entries, definition, ui.tab)) {
+      if (definition && containsSubflow(snapshot.entries, definition, ui.tab)) {
         live.say('warn', `The subflow “${type.label}” cannot contain itself.`);
         return null;
       }
@@ -163,12 +163,13 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
         const entry: Entry = { ...newEntry(type, tab, place), ...fields };
         id = entry.id;
         writer.add(entry);
-        const speaks = (entry['wires'] as readonly Json[]).length > 0;
-        if (into && type.inputs > 0 && speaks) putIntoWire(writer, id, into, sizing(palette));
+        const hasOutputs = (entry['wires'] as readonly Json[]).length > 0;
+        if (into && type.inputs > 0 && hasOutputs)
+          insertIntoWire(writer, id, into, sizing(palette));
         if (from && type.inputs > 0) {
           addWire(writer, { source: from.node, port: from.port, target: id });
         }
-        if (before && speaks) addWire(writer, { source: id, port: 0, target: before });
+        if (before && hasOutputs) addWire(writer, { source: id, port: 0, target: before });
         const frames = framesOf(writer.entries(), ui.tab, sizing(palette));
         regroup(writer, new Set([id]), frames, sizing(palette));
       });
@@ -183,7 +184,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
     },
 
     /** Adds a node in line with its neighbors, and pans to show it. */
-    append: (typeName: string, place: Joined & Neighbors = {}): void => {
+    append: (typeName: string, place: InitialWiring & Neighbors = {}): void => {
       const { palette, ui } = now();
       const type = palette.get(typeName);
       const inRow = type && !place.into ? view.inRow(type, place) : undefined;
@@ -250,7 +251,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
     },
 
     /** The selection with the config nodes and subflows that it depends on. */
-    copiedEntries: (): readonly Entry[] => withNeeds(selectedEntries(), now().snapshot.byId),
+    copiedEntries: (): readonly Entry[] => withDependencies(selectedEntries(), now().snapshot.byId),
 
     paste: (entries: readonly Entry[]): void => {
       const { snapshot, ui } = now();
@@ -260,8 +261,8 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
           tab = tabFor(writer);
         });
       }
-      const there = snapshot.entries.filter(entry => tabOf(entry) === tab);
-      const offset = landing(entries, there, view.pointed(), view.seen());
+      const existing = snapshot.entries.filter(entry => tabOf(entry) === tab);
+      const offset = pasteOffset(entries, existing, view.pointed(), view.seen());
       const origins: Origins = new Map();
       const pasted = pasteInto(entries, snapshot.byId, tab, offset, origins);
       insert(pasted);
@@ -299,12 +300,18 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
         extras => {
           const { graph, palette } = now();
           const chosen = graph.selected.size > 1 ? graph.selected : null;
-          const places = arrangedPlaces(graph.nodes, chosen, palette, extras.arrange, view.footOf);
+          const places = arrangedPlaces(
+            graph.nodes,
+            chosen,
+            palette,
+            extras.arrange,
+            view.footerOf
+          );
           graph.glide();
           change(writer => {
             place(writer, places, sizing(palette));
           });
-          if (!chosen) setTimeout(view.begin, wantsStillness() ? 0 : 320);
+          if (!chosen) setTimeout(view.begin, prefersReducedMotion() ? 0 : 320);
         },
         (error: unknown) => {
           const reason = reasonOf(error);
@@ -335,7 +342,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       const entry = snapshot.byId.get(id);
       if (!entry || !(isPlaced(entry) || isGroup(entry))) return;
       const { x, y, w, h } = boxOf(entry, sizing(palette));
-      view.centre(tabOf(entry), { x: x + w / 2, y: y + h / 2 });
+      view.center(tabOf(entry), { x: x + w / 2, y: y + h / 2 });
       ui.set({ tab: tabOf(entry) });
       graph.select([id]);
     },

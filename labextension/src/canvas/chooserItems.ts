@@ -6,14 +6,14 @@ import { nodeLabel } from '../model/labels.js';
 import type { NodeType } from '../model/palette.js';
 import { ranked } from '../model/ranking.js';
 import { isSubflow } from '../model/subflows.js';
-import { checkWire, fitsAfter } from '../model/wiring.js';
+import { checkWire, fitsAfter } from '../model/checkWire.js';
 import { isEnabled, keyText, labelOf as commandLabel, type Scope } from './commands/command.js';
 import { COMMANDS } from './commands/index.js';
 import { useEditor, useSnapshot } from './context.js';
 import { PICKABLE } from './nodeIcon.js';
 import { usePreferences } from './palette/preferences.js';
 import type { Chooser, Wiring } from './ui.js';
-import { wireId, type CanvasNode } from './drawn.js';
+import { wireId, type CanvasNode } from './elements.js';
 
 export interface ChooserItem {
   readonly key: string;
@@ -133,7 +133,7 @@ function wireItems(scope: Scope, from: Wiring, words: readonly string[]): Choose
   };
   const number = (id: string, port: number): string =>
     portsOf(id).length > 1 ? `output ${port + 1}` : '';
-  const found =
+  const candidates =
     'node' in from
       ? portsOf(from.node).flatMap(port =>
           named.map(({ node, label }) =>
@@ -155,5 +155,5 @@ function wireItems(scope: Scope, from: Wiring, words: readonly string[]): Choose
             )
           )
         ];
-  return found.filter(({ ends }) => ends && checkWire(ends, snapshot.byId, palette).allowed);
+  return candidates.filter(({ ends }) => ends && checkWire(ends, snapshot.byId, palette).allowed);
 }

@@ -63,9 +63,9 @@ export function useExtras(): { readonly extras: Extras | null; readonly failed: 
     failed: ''
   });
   useEffect(() => {
-    let over = false;
+    let cancelled = false;
     const take = (extras: Extras | null, failed: string): void => {
-      if (!over) setState({ extras, failed });
+      if (!cancelled) setState({ extras, failed });
     };
     host.extras().then(
       extras => {
@@ -76,7 +76,7 @@ export function useExtras(): { readonly extras: Extras | null; readonly failed: 
       }
     );
     return () => {
-      over = true;
+      cancelled = true;
     };
   }, [host]);
   return state;

@@ -7,7 +7,7 @@
 
 import type { EditorCommand } from './commands/command.js';
 import { COMMANDS, panelCommand } from './commands/index.js';
-import { FOLDED, type Folding } from './commands/menus.js';
+import { SUBMENUS, type SubmenuSpec } from './commands/menus.js';
 import { CONTROLS } from './form/Fields.js';
 import { BODIES, type PanelBody } from './panels/bodies.js';
 import { PANELS, type PanelSpec } from './panels/index.js';
@@ -24,7 +24,7 @@ export interface CanvasFeature {
   readonly commands?: readonly Insertion<EditorCommand>[];
   /** Buttons in the first set of the toolbar, by the id of their command. */
   readonly buttons?: readonly Insertion<ToolbarButton>[];
-  readonly submenus?: readonly (Insertion<Folding> & { readonly place: MenuPlace })[];
+  readonly submenus?: readonly (Insertion<SubmenuSpec> & { readonly place: MenuPlace })[];
   /** Panels of the side bar; each also gets the command that toggles it. */
   readonly panels?: readonly Insertion<PanelSpec & { readonly Body: PanelBody }>[];
   /** Form controls, by the kind of their field. */
@@ -41,7 +41,7 @@ export function installFeatures(features: readonly CanvasFeature[]): void {
     for (const commands of feature.commands ?? []) insert(COMMANDS, commands);
     for (const buttons of feature.buttons ?? []) insert(RUN_BUTTONS, buttons);
     for (const submenus of feature.submenus ?? [])
-      insert((FOLDED[submenus.place] ??= []), submenus);
+      insert((SUBMENUS[submenus.place] ??= []), submenus);
     for (const panels of feature.panels ?? []) {
       insert(PANELS, panels);
       insert(COMMANDS, { ...panels, items: panels.items.map(panelCommand) });

@@ -10,13 +10,20 @@ import { useCallback, useEffect, useMemo, useRef, useState } from 'react';
 import type { Point } from '../model/geometry.js';
 import { sameJson, type Entry, type WireEnds } from '../model/entry.js';
 import type { FlowSnapshot, FlowStore } from '../model/flow.js';
-import { place } from '../model/moving.js';
+import { place } from '../model/move.js';
 import type { Palette } from '../model/palette.js';
 import { isPort } from '../model/ports.js';
-import { nodeOf, shownEntries, sizing, wiresBetween, type CanvasNode, type Wire } from './drawn.js';
-import { useGliding } from './gliding.js';
+import {
+  nodeOf,
+  shownEntries,
+  sizing,
+  wiresBetween,
+  type CanvasNode,
+  type Wire
+} from './elements.js';
+import { useMoveAnimation } from './animation.js';
 import { Guides } from './guides/guides.js';
-import { releaseNode } from './keptFocus.js';
+import { releaseNode } from './focus.js';
 import { withMembers } from '../model/groups.js';
 
 export interface Graph {
@@ -47,12 +54,12 @@ export function useGraph(
   const { entries } = snapshot;
   const [nodes, setNodes] = useState<CanvasNode[]>([]);
   const [marked, setMarked] = useState<ReadonlySet<string>>(new Set());
-  const wanted = useRef<ReadonlySet<string>>(new Set());
+  const pendingSelection = useRef<ReadonlySet<string>>(new Set());
   const [guides] = useState(() => new Guides());
 
   useEffect(() => {
     const shown = shownEntries(entries, tab);
-    setNodes(old => reconcile(old, shown, palette, wanted.current));
+    setNodes(old => reconcile(old, shown, palette, pendingSelection.current));
   }, [entries, palette, tab]);
 
   const wires = useMemo(
@@ -100,7 +107,7 @@ export function useGraph(
   const select = useCallback((ids: Iterable<string>) => {
     const chosen = new Set(ids);
     releaseNode(id => !chosen.has(id)); // Enter would select the node that has the focus
-    wanted.current = chosen;
+    pendingSelection.current = chosen;
     setMarked(new Set());
     setNodes(old => old.map(node => withSelected(node, chosen.has(node.id))));
   }, []);
@@ -109,7 +116,7 @@ export function useGraph(
     () => wires.flatMap(wire => (wire.selected && wire.data ? [wire.data.ends] : [])),
     [wires]
   );
-  const glide = useGliding(drawn, setNodes);
+  const glide = useMoveAnimation(drawn, setNodes);
   return {
     nodes,
     wires,
@@ -143,7 +150,7 @@ function reconcile(
   old: CanvasNode[],
   entries: readonly Entry[],
   palette: Palette,
-  wanted: ReadonlySet<string>
+  pendingSelection: ReadonlySet<string>
 ): CanvasNode[] {
   const inPlace =
     old.length === entries.length && entries.every(({ id }, index) => old[index]?.id === id);
@@ -159,7 +166,7 @@ function reconcile(
     const node = nodeOf(entry, palette, id => byId.get(id));
     const position = was?.dragging ? was.position : node.position;
     const fresh = { ...was, ...node, position, selected: false };
-    return withSelected(fresh, was?.selected ?? wanted.has(entry.id));
+    return withSelected(fresh, was?.selected ?? pendingSelection.has(entry.id));
   });
   return same ? old : nodes;
 }

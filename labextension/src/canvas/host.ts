@@ -44,14 +44,14 @@ export interface Capabilities {
 export type Part = 'this' | 'from' | 'to';
 
 /** The name of a flow's deployment in a space, and the names that other deployments have. */
-export interface Naming {
+export interface DeploymentName {
   readonly name: string;
   readonly isDeployed: boolean;
   readonly taken: readonly string[];
 }
 
 /** The cluster on which a deployment is placed. */
-export interface Placing {
+export interface DeployTarget {
   /** The worker requirements of the whole flow. */
   placement(): JsonObject | Promise<JsonObject>;
   /** Deploys the flow with another placement, which stays for later deployments, as `access` does. */
@@ -63,7 +63,7 @@ export interface Placing {
     name?: string
   ): void;
   /** Absent where the name cannot be chosen. Without `space`: where the flow was last deployed. */
-  naming?(space?: string): Promise<Naming>;
+  naming?(space?: string): Promise<DeploymentName>;
   /** In a hub: its current space (empty for the user's own), and the available groups. */
   spaces?(): Promise<{ readonly space: string; readonly groups: readonly string[] }>;
   /** Completes or rolls back the rollout in progress. */
@@ -99,7 +99,7 @@ export interface Host {
   /** The collaborators. Absent for a single-user flow. */
   readonly presence?: Presence;
   /** Absent where the host knows no workers. */
-  readonly placing?: Placing;
+  readonly placing?: DeployTarget;
   /** The flow's revisions. Absent if the host stores none. */
   readonly history?: History;
   /** Runs code in a new cell of the flow's kernel; absent: `NEW_CELL` is dispatched. */

@@ -9,25 +9,25 @@ import { ViewportPortal, type NodeProps } from '@xyflow/react';
 import { memo, useMemo, useState, useSyncExternalStore, type CSSProperties, type JSX } from 'react';
 import { nodeLabel } from '../model/labels.js';
 import { useEditor } from './context.js';
-import type { CanvasNode, NodeData } from './drawn.js';
+import type { CanvasNode, NodeData } from './elements.js';
 import type { Graph } from './graph.js';
 import { BoxLabels, READABLE_ZOOM } from './stage/BoxLabels.js';
-import { MANY_NODES, type FarView } from './stage/nearby.js';
+import { MANY_NODES, type FarView } from './stage/virtualize.js';
 import { NODE_TYPES } from './stage/nodeTypes.js';
-import type { Moving, Sight } from './stage/sight.js';
+import type { Moving, ViewportTracker } from './stage/viewportTracker.js';
 
 /** Below this zoom, no new nodes are mounted during a zoom, since that takes over a frame. */
 const ZOOMING_FAR = 0.75;
 
 /** Chooses the level of detail. It drops immediately, and returns when the view stops moving. */
-export function useFarView(graph: Graph, sight: Sight, moving: Moving): FarView {
+export function useFarView(graph: Graph, sight: ViewportTracker, moving: Moving): FarView {
   const many = graph.nodes.length > MANY_NODES;
   const limit = moving === 'zoom' ? ZOOMING_FAR : READABLE_ZOOM;
-  const wanted = useSyncExternalStore(sight.subscribe, () => sight.view.zoom < limit) && many;
-  const [drawn, setDrawn] = useState<FarView>({ far: wanted, covered: false });
+  const isZoomedOut = useSyncExternalStore(sight.subscribe, () => sight.view.zoom < limit) && many;
+  const [drawn, setDrawn] = useState<FarView>({ far: isZoomedOut, covered: false });
   const next = moving
-    ? { far: drawn.far, covered: drawn.covered || wanted }
-    : { far: wanted, covered: false };
+    ? { far: drawn.far, covered: drawn.covered || isZoomedOut }
+    : { far: isZoomedOut, covered: false };
   if (next.far !== drawn.far || next.covered !== drawn.covered) setDrawn(next);
   return drawn;
 }
@@ -71,7 +71,7 @@ export const Overview = memo(function Overview({
   covered
 }: {
   graph: Graph;
-  sight: Sight;
+  sight: ViewportTracker;
   covered: boolean;
 }): JSX.Element {
   const { nodes, wires } = graph;

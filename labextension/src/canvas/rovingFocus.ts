@@ -16,10 +16,10 @@ function buttonsOf(toolbar: HTMLElement | null): HTMLButtonElement[] {
 }
 
 /** Sets the Tab stop to the preferred button, the previous stop or the first enabled one. */
-function settle(toolbar: HTMLElement | null, wanted?: Element | null): void {
+function setTabStop(toolbar: HTMLElement | null, preferred?: Element | null): void {
   const buttons = buttonsOf(toolbar);
   const stop =
-    buttons.find(button => button === wanted) ??
+    buttons.find(button => button === preferred) ??
     buttons.find(button => button.tabIndex === 0 && button.hasAttribute('tabindex')) ??
     buttons[0];
   for (const button of toolbar?.querySelectorAll('button') ?? []) {
@@ -34,23 +34,23 @@ export function useRovingFocus(columns = 0): Roving {
   useEffect(() => {
     const toolbar = ref.current;
     if (!toolbar) return undefined;
-    settle(toolbar);
+    setTabStop(toolbar);
     // buttons can be added, removed or disabled without the toolbar re-rendering
     const observer = new MutationObserver(() => {
-      settle(toolbar);
+      setTabStop(toolbar);
     });
     observer.observe(toolbar, { subtree: true, childList: true, attributeFilter: ['disabled'] });
-    const ended = new AbortController();
+    const controller = new AbortController();
     toolbar.addEventListener(
       'focusin',
       event => {
-        settle(toolbar, event.target as Element);
+        setTabStop(toolbar, event.target as Element);
       },
-      { signal: ended.signal }
+      { signal: controller.signal }
     );
     return () => {
       observer.disconnect();
-      ended.abort();
+      controller.abort();
     };
   }, []);
   return {

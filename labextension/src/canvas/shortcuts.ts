@@ -23,9 +23,17 @@ function stepOf(event: KeyboardEvent, snap: boolean): Point | null {
 export function handleKey(event: KeyboardEvent, scope: Scope): boolean {
   const { actions, graph, ui } = scope;
   if (event.key === 'Escape') {
-    const isOpen = Boolean(ui.chooser ?? ui.menu ?? ui.panel ?? ui.giving) || ui.tool !== 'hand';
+    const isOpen =
+      Boolean(ui.chooser ?? ui.menu ?? ui.panel ?? ui.sendTarget) || ui.tool !== 'hand';
     if (isOpen) {
-      ui.set({ chooser: null, menu: null, panel: null, editing: null, giving: null, tool: 'hand' });
+      ui.set({
+        chooser: null,
+        menu: null,
+        panel: null,
+        editing: null,
+        sendTarget: null,
+        tool: 'hand'
+      });
     } else if (hasSelection(scope)) graph.select([]);
     else ui.set({ large: false });
     return true;

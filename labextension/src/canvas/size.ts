@@ -7,10 +7,10 @@ import { Position, type NodeHandle } from '@xyflow/react';
 import type { Size } from '../model/geometry.js';
 
 const STEP = 20;
-const LOWEST = 40;
-const NARROWEST = 100;
+const MIN_HEIGHT = 40;
+const MIN_WIDTH = 100;
 /** A label that needs more room is cut. */
-export const WIDEST = 240;
+export const MAX_WIDTH = 240;
 
 /** Icon, paddings and border beside the label. */
 const BESIDE_LABEL = 58;
@@ -27,7 +27,7 @@ const widths = new Map<string, number>();
 const stepped = (size: number): number => Math.ceil(size / STEP) * STEP;
 
 export function nodeHeight(outputs: number): number {
-  return Math.max(LOWEST, stepped(8 + PORT_STEP * outputs));
+  return Math.max(MIN_HEIGHT, stepped(8 + PORT_STEP * outputs));
 }
 
 /** The port positions of a node, so that wires can end at nodes that are not rendered. */
@@ -63,10 +63,10 @@ export const JUNCTION_PORTS: NodeHandle[] = [
 
 /** Null: the label is not shown. */
 export function nodeWidth(label: string | null): number {
-  if (label === null) return LOWEST;
+  if (label === null) return MIN_HEIGHT;
   const known = widths.get(label);
   if (known !== undefined) return known;
-  const width = Math.min(WIDEST, Math.max(NARROWEST, stepped(textWidth(label) + BESIDE_LABEL)));
+  const width = Math.min(MAX_WIDTH, Math.max(MIN_WIDTH, stepped(textWidth(label) + BESIDE_LABEL)));
   widths.set(label, width);
   return width;
 }

@@ -11,17 +11,17 @@ export function useStable<Values extends unknown[], Result>(
   return useCallback((...values: Values) => newest.current(...values), []);
 }
 
-interface StillProps {
+interface MemoizedProps {
   /** The children re-render when one of these changes identity. */
   readonly when: readonly unknown[];
   readonly children: ReactNode;
 }
 
 /** Memoizes its children, so that a drag re-renders only the stage. */
-export const Still = memo(
-  function Still({ children }: StillProps) {
+export const Memoized = memo(
+  function Still({ children }: MemoizedProps) {
     return children;
   },
-  (before: StillProps, now: StillProps) =>
+  (before: MemoizedProps, now: MemoizedProps) =>
     before.when.every((value, index) => Object.is(value, now.when[index]))
 );

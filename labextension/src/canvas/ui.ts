@@ -5,11 +5,11 @@ import type { Point } from '../model/geometry.js';
 import type { WireEnds } from '../model/entry.js';
 import { NO_FILTER, type DebugFilter } from './debug/filter.js';
 import type { NumberedEvent } from '../model/live.js';
-import type { Compared } from './history/picture.js';
-import type { CellSource } from './kept/cell.js';
-import { releaseNode } from './keptFocus.js';
-import { rememberedIds, rememberIds } from './remembered.js';
-import type { Tested } from '../model/pins.js';
+import type { Compared } from './history/diffGraph.js';
+import type { CellSource } from './changes/cell.js';
+import { releaseNode } from './focus.js';
+import { loadIds, saveIds } from './storage.js';
+import type { TestRun } from '../model/pins.js';
 
 /** The pointer tool, which determines what a drag on the empty canvas does. */
 export type Tool = 'hand' | 'box' | 'lasso' | 'slice';
@@ -18,14 +18,14 @@ export type Tool = 'hand' | 'box' | 'lasso' | 'slice';
 export type Panel = string;
 
 /** The target of the dialog that sends a message to a node. */
-export interface Giving {
+export interface SendTarget {
   readonly node: string;
   /** `press` injects into the running flow. The others start a partial run. */
   readonly part: 'press' | 'this' | 'from';
 }
 
 /** The traced message: the one at a node at a given time, or else the next one. */
-export interface Followed {
+export interface TracedMessage {
   readonly node: string;
   readonly time: number;
   /** The next one was asked for. */
@@ -99,11 +99,11 @@ export interface UiState {
   readonly debug: DebugFilter;
   /** The messages shown while the debug panel is paused, or null. */
   readonly frozen: readonly NumberedEvent[] | null;
-  readonly tested: Tested;
-  readonly giving: Giving | null;
-  readonly followed: Followed | null;
+  readonly testRun: TestRun;
+  readonly sendTarget: SendTarget | null;
+  readonly followed: TracedMessage | null;
   /** The arrival time of the traced message, by node ID. */
-  readonly way: ReadonlyMap<string, string> | null;
+  readonly arrivals: ReadonlyMap<string, string> | null;
   /** Shows rates and latencies below the nodes. */
   readonly figures: boolean;
   /** Colors nodes by their share of execution time. */
@@ -115,7 +115,7 @@ export interface UiState {
 }
 
 /** View options that this browser stores for all flows. */
-const KEPT = ['snap', 'guides'] as const;
+const STORED = ['snap', 'guides'] as const;
 const SWITCHED_OFF = 'switched-off';
 
 export interface Ui extends UiState {
@@ -126,7 +126,7 @@ export function useUi(initial: Partial<UiState>): Ui {
   const [state, setState] = useState<UiState>(() => ({
     tab: '',
     trail: [],
-    hiddenTabs: rememberedIds('hidden-tabs'),
+    hiddenTabs: loadIds('hidden-tabs'),
     panel: null,
     editing: null,
     list: null,
@@ -142,31 +142,31 @@ export function useUi(initial: Partial<UiState>): Ui {
     showing: '',
     debug: NO_FILTER,
     frozen: null,
-    tested: { playing: false, verdicts: new Map() },
-    giving: null,
+    testRun: { playing: false, verdicts: new Map() },
+    sendTarget: null,
     followed: null,
-    way: null,
+    arrivals: null,
     figures: true,
     heat: false,
-    ...keptSwitches(),
+    ...loadSwitches(),
     ...initial
   }));
   const set = useCallback((change: Partial<UiState>) => {
     if (change.tab !== undefined) releaseNode();
-    keepSwitches(change);
+    saveSwitches(change);
     setState(old => ({ ...old, ...change }));
   }, []);
   return useMemo(() => ({ ...state, set }), [state, set]);
 }
 
-function keptSwitches(): Pick<UiState, (typeof KEPT)[number]> {
-  const off = rememberedIds(SWITCHED_OFF);
+function loadSwitches(): Pick<UiState, (typeof STORED)[number]> {
+  const off = loadIds(SWITCHED_OFF);
   return { snap: !off.has('snap'), guides: !off.has('guides') };
 }
 
-function keepSwitches(change: Partial<UiState>): void {
-  const changed = KEPT.filter(name => change[name] !== undefined);
+function saveSwitches(change: Partial<UiState>): void {
+  const changed = STORED.filter(name => change[name] !== undefined);
   if (changed.length === 0) return;
-  const others = [...rememberedIds(SWITCHED_OFF)].filter(name => !changed.some(is => is === name));
-  rememberIds(SWITCHED_OFF, [...others, ...changed.filter(name => change[name] === false)]);
+  const others = [...loadIds(SWITCHED_OFF)].filter(name => !changed.some(is => is === name));
+  saveIds(SWITCHED_OFF, [...others, ...changed.filter(name => change[name] === false)]);
 }

@@ -10,12 +10,12 @@ import type { Point, Size } from '../model/geometry.js';
 import { isPlaced, tabOf, type Entry } from '../model/entry.js';
 import { boxOf, type Box } from '../model/groups.js';
 import type { NodeType } from '../model/palette.js';
-import { downTo, NO_FOOT, PICTURE, taken } from '../model/pictures.js';
+import { downTo, NO_FOOTER, PREVIEW, withFooter } from '../model/previewSpace.js';
 import { nodeWidth } from './size.js';
-import { beside, endOfRow, isAfter } from '../model/rows.js';
-import { shownEntries, sizing, type CanvasNode, type Wire } from './drawn.js';
-import { wantsStillness } from './gliding.js';
-import { placePictures } from './stage/pictures.js';
+import { beside, endOfRow, isAfter } from '../model/rowPlacement.js';
+import { shownEntries, sizing, type CanvasNode, type Wire } from './elements.js';
+import { prefersReducedMotion } from './animation.js';
+import { placePreviews } from './stage/previews.js';
 import type { EditorState } from './state.js';
 
 /** The bottom leaves room for the zoom buttons. */
@@ -23,7 +23,7 @@ const PADDING = { x: '36px', top: '24px', bottom: '52px' } as const;
 const GLIDE_MS = 200;
 
 /** The maximum zoom when fitting a tab or a selection. */
-const LARGEST = { all: 1, some: 1.5 };
+const MAX_ZOOM = { all: 1, some: 1.5 };
 
 /** The smallest zoom at which the status of a node can be read. */
 const READABLE = 0.8;
@@ -53,7 +53,7 @@ interface Extent {
 }
 
 /** A tab's saved viewport, and the time when its animation ends. */
-interface Kept {
+interface SavedView {
   readonly view: Viewport;
   readonly until: number;
   /** Recomputes the viewport when the content grows. Null after the user has interacted. */
@@ -68,7 +68,7 @@ interface Kept {
 }
 
 export class View {
-  private readonly kept = new Map<string, Kept>();
+  private readonly saved = new Map<string, SavedView>();
   private tab = '';
   private subject = '';
   /** Size of the stage when the view was last set. */
@@ -105,12 +105,12 @@ export class View {
       .filter(node => node.type !== 'frame')
       .flatMap(({ data: { entry } }): Box[] => {
         const box = boxOf(entry, sizing(palette));
-        if (!chosen) return [taken(box, this.footOf(entry))];
-        const { width: w, height: h } = PICTURE;
+        if (!chosen) return [withFooter(box, this.footerOf(entry))];
+        const { width: w, height: h } = PREVIEW;
         return live.display(entry.id) ? [{ x: box.x, y: box.y + box.h, w, h }] : [];
       });
     const own = { x: at.x - NEW.w / 2, y: at.y - NEW.h / 2, ...NEW };
-    const room = type?.displays && !chosen ? taken(own, PICTURE) : own;
+    const room = type?.displays && !chosen ? withFooter(own, PREVIEW) : own;
     return { x: at.x, y: at.y + downTo(room, boxes) };
   };
 
@@ -135,12 +135,15 @@ export class View {
     const anchor = neighbor ? box(neighbor) : endOfRow(steps.map(box), at);
     if (!anchor) return undefined;
     const w = Math.max(NEW.w, nodeWidth(type.label));
-    const own = taken({ x: -w / 2, y: -NEW.h / 2, w, h: NEW.h }, type.displays ? PICTURE : NO_FOOT);
+    const own = withFooter(
+      { x: -w / 2, y: -NEW.h / 2, w, h: NEW.h },
+      type.displays ? PREVIEW : NO_FOOTER
+    );
     const others = nodes
       .filter(node => node !== neighbor)
-      .map(node => taken(box(node), this.footOf(node.data.entry)));
-    const room = taken(anchor, {
-      ...(neighbor ? this.footOf(neighbor.data.entry) : NO_FOOT),
+      .map(node => withFooter(box(node), this.footerOf(node.data.entry)));
+    const room = withFooter(anchor, {
+      ...(neighbor ? this.footerOf(neighbor.data.entry) : NO_FOOTER),
       height: 0
     });
     return beside(before ? anchor : room, before ? -1 : 1, own, others, at);
@@ -155,15 +158,15 @@ export class View {
     const dy = shift(spanOf(y - NEW.h / 2, NEW.h, view.y, view.zoom), height);
     if (width === 0 || (dx === 0 && dy === 0)) return;
     const moved = { ...view, x: view.x + dx, y: view.y + dy };
-    this.keep(tab, moved);
+    this.save(tab, moved);
     this.glide(moved, 0);
   };
 
   /** The size of the preview that a node displays or will display. */
-  footOf = (entry: Entry): Size => {
+  footerOf = (entry: Entry): Size => {
     const { live, palette } = this.now();
     const draws = palette.get(entry.type)?.displays === true && entry['d'] !== true;
-    return draws || live.display(entry.id) ? PICTURE : NO_FOOT;
+    return draws || live.display(entry.id) ? PREVIEW : NO_FOOTER;
   };
 
   /** The visible area in flow coordinates. */
@@ -179,36 +182,36 @@ export class View {
   };
 
   /** Centers a point, even on a tab that is not shown yet. */
-  centre = (tab: string, { x, y }: Point): void => {
+  center = (tab: string, { x, y }: Point): void => {
     const zoom = Math.max(this.flow.getZoom(), READABLE);
     const find = (): Viewport => {
       const { width, height } = this.stage.getState();
       return { x: width / 2 - x * zoom, y: height / 2 - y * zoom, zoom };
     };
     if (tab === this.tab) this.show(find, GLIDE_MS);
-    else this.keep(tab, find(), find);
+    else this.save(tab, find(), find);
   };
 
   /**
    * Shows a tab. It is fitted at first and when its content or the layout changes. After user
    * interaction, its saved viewport is restored.
    *
-   *  @param working The user is active, so a resize pans the view and keeps the zoom.
+   * @param working The user is active, so a resize pans the view and keeps the zoom.
    */
   open = (tab: string, working = false): void => {
-    this.keepMoved();
+    this.saveIfMoved();
     this.tab = tab;
     if (this.stage.getState().width === 0) return;
     this.measure();
-    const kept = this.kept.get(tab);
-    if (kept && (working || !kept.find)) this.follow(kept);
-    else this.show(kept?.find ?? this.first, 0);
+    const saved = this.saved.get(tab);
+    if (saved && (working || !saved.find)) this.follow(saved);
+    else this.show(saved?.find ?? this.first, 0);
   };
 
   /** Stops fitting a tab automatically once the user edits it. */
   stay = (tab: string): void => {
     this.measure();
-    this.keep(tab, this.flow.getViewport());
+    this.save(tab, this.flow.getViewport());
   };
 
   /** Returns to the tab's initial view. */
@@ -242,28 +245,28 @@ export class View {
   }
 
   /** Saves the viewport if the user has moved it. */
-  private keepMoved(): void {
-    const kept = this.kept.get(this.tab);
-    if (!kept || performance.now() < kept.until) return;
+  private saveIfMoved(): void {
+    const saved = this.saved.get(this.tab);
+    if (!saved || performance.now() < saved.until) return;
     const view = this.flow.getViewport();
-    const { x, y, zoom } = kept.view;
+    const { x, y, zoom } = saved.view;
     if (Math.hypot(view.x - x, view.y - y) + Math.abs(view.zoom - zoom) < 0.01) return;
-    this.keep(this.tab, view);
+    this.save(this.tab, view);
   }
 
-  private keep(tab: string, view: Viewport, find: (() => Viewport) | null = null): void {
+  private save(tab: string, view: Viewport, find: (() => Viewport) | null = null): void {
     const chosen = { view, stage: this.extent, opening: find === this.first };
-    this.kept.set(tab, { view, until: 0, find, chosen });
+    this.saved.set(tab, { view, until: 0, find, chosen });
   }
 
   private show(find: () => Viewport, duration: number): void {
     const view = find();
-    this.keep(this.tab, view, find);
+    this.save(this.tab, view, find);
     this.glide(view, duration);
   }
 
   /** Adapts a saved viewport to the stage size, keeping its center or the active node visible. */
-  private follow({ chosen }: Kept): void {
+  private follow({ chosen }: SavedView): void {
     const { width, height } = this.extent;
     const { zoom } = chosen.view;
     let { x, y } = chosen.view;
@@ -280,19 +283,19 @@ export class View {
     x += shift(spanOf(middle.x, 0, x, zoom), width);
     y += shift(spanOf(middle.y, 0, y, zoom), height);
     const view = this.withWork({ x, y, zoom }, chosen);
-    this.kept.set(this.tab, { view, until: 0, find: null, chosen });
+    this.saved.set(this.tab, { view, until: 0, find: null, chosen });
     this.glide(view, 0);
   }
 
   private glide(view: Viewport, duration: number): void {
-    const kept = this.kept.get(this.tab);
-    const glides = wantsStillness() ? 0 : duration;
-    if (kept) this.kept.set(this.tab, { ...kept, until: performance.now() + glides });
+    const saved = this.saved.get(this.tab);
+    const glides = prefersReducedMotion() ? 0 : duration;
+    if (saved) this.saved.set(this.tab, { ...saved, until: performance.now() + glides });
     void this.flow.setViewport(view, { duration: glides });
   }
 
   /** Pans to keep the edited node visible, or else a selection that was visible. */
-  private withWork(view: Viewport, { view: before, stage }: Kept['chosen']): Viewport {
+  private withWork(view: Viewport, { view: before, stage }: SavedView['chosen']): Viewport {
     const { graph, snapshot, ui } = this.now();
     const edited = snapshot.byId.get(ui.editing ?? '');
     const open = edited && tabOf(edited) === ui.tab && isPlaced(edited);
@@ -325,28 +328,28 @@ export class View {
     const { x, y, w, h } = this.box(entries);
     const { width, height, minZoom } = this.stage.getState();
     const bounds = { x, y, width: w, height: h };
-    const largest = ids ? LARGEST.some : LARGEST.all;
+    const largest = ids ? MAX_ZOOM.some : MAX_ZOOM.all;
     return getViewportForBounds(bounds, width, height, minZoom, largest, PADDING);
   }
 
   /** The box around entries and what a run shows above and below them. */
   private box(entries: readonly Entry[]): Box {
     const { graph, live, palette } = this.now();
-    const pictures = placePictures(graph.nodes, new Set(live.displays().map(({ node }) => node)));
+    const pictures = placePreviews(graph.nodes, new Set(live.displays().map(({ node }) => node)));
     const above = new Map(
       pictures.filter(({ side }) => side === 'above').map(({ node, box }) => [node, box])
     );
     const corners = entries.map(entry => {
       const { x, y, w, h } = above.get(entry.id) ?? boxOf(entry, sizing(palette));
       const hasPicture = live.display(entry.id) && !above.has(entry.id);
-      const below = hasPicture ? PICTURE : live.metrics(entry.id) ? LINE : NO_FOOT;
+      const below = hasPicture ? PREVIEW : live.metrics(entry.id) ? LINE : NO_FOOTER;
       return { x, y, right: x + Math.max(w, below.width), bottom: y + h + below.height };
     });
-    const least = (key: 'x' | 'y'): number => Math.min(...corners.map(corner => corner[key]));
-    const most = (key: 'right' | 'bottom'): number =>
+    const min = (key: 'x' | 'y'): number => Math.min(...corners.map(corner => corner[key]));
+    const max = (key: 'right' | 'bottom'): number =>
       Math.max(...corners.map(corner => corner[key]));
-    const [x, y] = [least('x'), least('y')];
-    return { x, y, w: most('right') - x, h: most('bottom') - y };
+    const [x, y] = [min('x'), min('y')];
+    return { x, y, w: max('right') - x, h: max('bottom') - y };
   }
 }
 

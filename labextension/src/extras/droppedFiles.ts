@@ -3,7 +3,7 @@
 import type { DropScope } from '../canvas/extras.js';
 import { isObject, newId, textOf } from '../model/entry.js';
 import type { Point } from '../model/geometry.js';
-import { openerOf, withPath } from '../model/opening.js';
+import { openerOf, withPath } from '../model/fileOpeners.js';
 import { reasonOf } from '../model/reason.js';
 
 /** Well below Jupyter's limit of 10 MiB for a message, also in base64. */

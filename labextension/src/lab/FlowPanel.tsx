@@ -6,7 +6,7 @@ import type { DocumentRegistry } from '@jupyterlab/docregistry';
 import type { Contents, Session } from '@jupyterlab/services';
 import type { JSX } from 'react';
 import { PALETTE_CHANGED } from '../canvas/host.js';
-import { calmSchedule } from '../canvas/schedule.js';
+import { throttledSchedule } from '../canvas/throttle.js';
 import { FlowEditor, type CommandRunner } from '../canvas/FlowEditor.js';
 import { parseEntries } from '../model/parse.js';
 import { Live } from '../model/live.js';
@@ -52,7 +52,7 @@ export class FlowPanel extends ReactWidget {
   private readonly history: ServerHistory;
   private readonly presence: SharedPresence;
   private path: string;
-  private readonly live = new Live(calmSchedule());
+  private readonly live = new Live(throttledSchedule());
   /** The editor's commands, while it is mounted. */
   commands: CommandRunner | null = null;
   /** The name of the starter that is to fill this empty document. */

@@ -6,7 +6,7 @@
 
 import type { Session } from '@jupyterlab/services';
 import type { Extras } from '../canvas/extras.js';
-import type { Capabilities, Host, Part, Placing } from '../canvas/host.js';
+import type { Capabilities, Host, Part, DeployTarget } from '../canvas/host.js';
 import type { Json, JsonObject } from '../model/entry.js';
 import { parseFrame } from '../model/frames.js';
 import { NO_FRESHNESS } from '../model/live.js';
@@ -51,7 +51,7 @@ export class DocumentHost implements Host {
   readonly keepKeys = false;
   readonly history: History;
   readonly presence: Presence;
-  readonly placing: Placing;
+  readonly placing: DeployTarget;
   readonly deployment: Deployer;
   private readonly kernel: KernelRun;
   private running = false;

@@ -6,7 +6,7 @@
  */
 
 import type { JupyterFrontEndPlugin } from '@jupyterlab/application';
-import type { Host, Placing } from '../canvas/host.js';
+import type { Host, DeployTarget } from '../canvas/host.js';
 import type { Json, JsonObject } from '../model/entry.js';
 import type { Live } from '../model/live.js';
 import type { Api } from './api.js';
@@ -43,7 +43,7 @@ export interface DeployerOptions {
 export interface Deployer extends Host {
   /** Name of the deployment. */
   readonly name: string;
-  readonly placing: Placing;
+  readonly placing: DeployTarget;
   /** The user's permissions have been loaded. */
   readonly isConnected: boolean;
   connect(): Promise<void>;

@@ -9,7 +9,7 @@
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import type { DocumentRegistry, IDocumentWidget } from '@jupyterlab/docregistry';
 import { Widget } from '@lumino/widgets';
-import { holdsFlow } from '../model/flowText.js';
+import { isFlowText } from '../model/detectFlow.js';
 import { flowIcon } from './icon.js';
 
 const OPEN = 'docmanager:open';
@@ -54,7 +54,7 @@ function watchNamedViews({ commands }: JupyterFrontEnd): (path: string) => boole
 function whenFlowIsRead({ context }: IDocumentWidget, callback: () => void): void {
   const { model } = context;
   const check = (): void => {
-    if (!holdsFlow(model.toString())) return;
+    if (!isFlowText(model.toString())) return;
     model.contentChanged.disconnect(check);
     queueMicrotask(callback); // let the context process the text first
   };

@@ -7,7 +7,7 @@
 
 import { CommsOverSubshells, type Kernel, type Session } from '@jupyterlab/services';
 import type { JSONObject } from '@lumino/coreutils';
-import { Asking } from '../canvas/asking.js';
+import { RequestClient } from '../canvas/requestClient.js';
 import type { Json, JsonObject } from '../model/entry.js';
 
 const TARGET = 'vgd.flow';
@@ -39,10 +39,10 @@ export class KernelRun {
   private comm: Kernel.IComm | null = null;
   private opening: Promise<Kernel.IComm> | null = null;
   private editTimer: ReturnType<typeof setTimeout> | undefined;
-  private readonly asking: Asking;
+  private readonly asking: RequestClient;
 
   constructor(private readonly options: KernelRunOptions) {
-    this.asking = new Asking(frame => {
+    this.asking = new RequestClient(frame => {
       if (!this.comm) return false;
       this.comm.send(frame as JSONObject);
       return true;

@@ -2,7 +2,7 @@
 
 import { createContext, useContext, useSyncExternalStore, type ReactNode } from 'react';
 import { Token } from '@lumino/coreutils';
-import { parseBelonging, type Belonging } from '../model/spaces.js';
+import { parseMembership, type Membership } from '../model/spaces.js';
 import type { Api } from './api.js';
 import { SideStore, type Requests } from './sidebar/store.js';
 
@@ -38,7 +38,7 @@ export interface HubActions {
   copyToGroup(space: string, path: string): Promise<string>;
 }
 
-interface HubFacts extends Belonging {
+interface HubFacts extends Membership {
   /** The expanded group; null for the first one. */
   readonly unfolded: string | null;
 }
@@ -51,12 +51,12 @@ export class Hub extends SideStore<HubFacts> {
     readonly home: Api,
     readonly actions: HubActions
   ) {
-    super(home, { ...parseBelonging(null), unfolded: null }, async get =>
-      parseBelonging(await get(['spaces']))
+    super(home, { ...parseMembership(null), unfolded: null }, async get =>
+      parseMembership(await get(['spaces']))
     );
     this.ready = home.request('GET', ['spaces']).then(
       answer => {
-        this.update(parseBelonging(answer));
+        this.update(parseMembership(answer));
       },
       () => undefined // the other panels say that the server does not answer
     );

@@ -70,13 +70,13 @@ export function guidesFor(box: Box, others: readonly Box[], reach: number): Snap
   const across = nearest(lines(box, 'x'), others, 'x', reach);
   const down = nearest(lines(box, 'y'), others, 'y', reach);
   const moved = { ...box, x: box.x + (across?.by ?? 0), y: box.y + (down?.by ?? 0) };
-  const guides = [across, down].flatMap(found => {
-    if (!found) return [];
-    const span = found.axis === 'x' ? (['y', 'h'] as const) : (['x', 'w'] as const);
-    const on = [moved, ...found.boxes];
+  const guides = [across, down].flatMap(match => {
+    if (!match) return [];
+    const span = match.axis === 'x' ? (['y', 'h'] as const) : (['x', 'w'] as const);
+    const on = [moved, ...match.boxes];
     const from = Math.min(...on.map(one => one[span[0]]));
     const to = Math.max(...on.map(one => one[span[0]] + one[span[1]]));
-    return [{ axis: found.axis, at: found.at, from, to }];
+    return [{ axis: match.axis, at: match.at, from, to }];
   });
   return { by: { x: across?.by ?? 0, y: down?.by ?? 0 }, guides };
 }
@@ -102,10 +102,10 @@ function nearest(
 ): Near | null {
   let best: { by: number; at: number } | null = null;
   for (const other of others) {
-    const theirs = lines(other, axis);
-    for (const [mine, line] of own.entries()) {
-      for (const [index, at] of theirs.entries()) {
-        if ((mine === 1) !== (index === 1)) continue;
+    const otherLines = lines(other, axis);
+    for (const [ownIndex, line] of own.entries()) {
+      for (const [index, at] of otherLines.entries()) {
+        if ((ownIndex === 1) !== (index === 1)) continue;
         const by = at - line;
         if (Math.abs(by) <= reach && Math.abs(by) < Math.abs(best?.by ?? Infinity)) {
           best = { by, at };

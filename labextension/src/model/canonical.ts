@@ -22,9 +22,9 @@ function entryText(entry: Entry, margin: string): string {
 
 /** Names of fields in the order of the file: id, type, tab first; position and wires last. */
 export function canonicalKeys(keys: Iterable<string>): string[] {
-  const given = new Set(keys);
-  const middle = [...given].filter(key => !FIRST.includes(key) && !LAST.includes(key));
-  const present = (key: string): boolean => given.has(key);
+  const names = new Set(keys);
+  const middle = [...names].filter(key => !FIRST.includes(key) && !LAST.includes(key));
+  const present = (key: string): boolean => names.has(key);
   return [...FIRST.filter(present), ...middle.sort(byCodePoint), ...LAST.filter(present)];
 }
 

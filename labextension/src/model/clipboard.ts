@@ -4,7 +4,7 @@
  */
 
 import type { Point } from './geometry.js';
-import { copies, type Origins } from './copying.js';
+import { copies, type Origins } from './copy.js';
 import { isConfig, isTab, tabOf, type Entry } from './entry.js';
 import type { Box } from './groups.js';
 import { secretsSet } from './secrets.js';
@@ -15,7 +15,7 @@ export function clipboardText(entries: readonly Entry[]): string {
 }
 
 /** The chosen entries with the config nodes and subflows that they need; these come first. */
-export function withNeeds(
+export function withDependencies(
   chosen: readonly Entry[],
   byId: ReadonlyMap<string, Entry>
 ): readonly Entry[] {
@@ -24,9 +24,9 @@ export function withNeeds(
   const take = (entry: Entry | undefined): void => {
     if (!entry || all.has(entry.id) || needed.has(entry.id)) return;
     needed.set(entry.id, entry);
-    look(entry);
+    visit(entry);
   };
-  const look = (entry: Entry): void => {
+  const visit = (entry: Entry): void => {
     const definition = byId.get(definitionOf(entry));
     if (definition) {
       take(definition);
@@ -37,7 +37,7 @@ export function withNeeds(
       if (named && named.id !== entry.id && isConfig(named)) take(named);
     }
   };
-  for (const entry of chosen) look(entry);
+  for (const entry of chosen) visit(entry);
   return [...needed.values(), ...chosen];
 }
 
@@ -58,7 +58,7 @@ export function pasteInto(
   const tabs = new Set(pasted.filter(isTab).map(entry => entry.id));
   const shared = (entry: Entry): boolean =>
     isSubflow(entry) || subflows.has(tabOf(entry)) || (isConfig(entry) && !tabs.has(tabOf(entry)));
-  const brought = pasted.filter(entry => {
+  const added = pasted.filter(entry => {
     const within = subflows.has(tabOf(entry)) ? tabOf(entry) : entry.id;
     return shared(entry) && !byId.has(within) && !byId.has(entry.id);
   });
@@ -69,8 +69,8 @@ export function pasteInto(
     byId,
     origins
   );
-  for (const entry of brought) if (secretsSet(entry).length > 0) origins.set(entry.id, entry.id);
-  return [...brought, ...fresh];
+  for (const entry of added) if (secretsSet(entry).length > 0) origins.set(entry.id, entry.id);
+  return [...added, ...fresh];
 }
 
 /** The step by which pasted nodes move down and right while they cover other nodes. */
@@ -85,11 +85,11 @@ const HIDES = { x: 100, y: STEP };
  *
  * @param there The entries already on the tab.
  */
-export function landing(
+export function pasteOffset(
   copied: readonly Entry[],
-  there: readonly Entry[],
+  existing: readonly Entry[],
   at: Point | null,
-  seen: Box
+  visible: Box
 ): Point {
   const subflows = new Set(copied.filter(isSubflow).map(({ id }) => id));
   const placed = copied.filter(entry => 'x' in entry && !subflows.has(tabOf(entry)));
@@ -100,12 +100,16 @@ export function landing(
   };
   const [[left, right], [top, bottom]] = [span('x', 'w'), span('y', 'h')];
   const inside =
-    left > seen.x && right < seen.x + seen.w && top > seen.y && bottom < seen.y + seen.h;
-  const goal = at ?? (inside ? null : { x: seen.x + seen.w / 2, y: seen.y + seen.h / 2 });
+    left > visible.x &&
+    right < visible.x + visible.w &&
+    top > visible.y &&
+    bottom < visible.y + visible.h;
+  const goal =
+    at ?? (inside ? null : { x: visible.x + visible.w / 2, y: visible.y + visible.h / 2 });
   const snap = (value: number): number => Math.round(value / 10) * 10;
   let x = goal ? snap(goal.x - (left + right) / 2) : 0;
   let y = goal ? snap(goal.y - (top + bottom) / 2) : 0;
-  const others = there.map(pointOf);
+  const others = existing.map(pointOf);
   const hides = (point: Point): boolean =>
     others.some(
       other =>

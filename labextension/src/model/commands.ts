@@ -70,13 +70,13 @@ function portsWithoutIds(definition: Entry, ids: ReadonlySet<string>): Record<st
   for (const kind of ['in', 'out', 'status'] as const) {
     const ports = portsOf(definition, kind);
     if (!ports.some(port => endsOf(port).some(end => ids.has(end.id)))) continue;
-    const kept = ports.map(port => ({
+    const updated = ports.map(port => ({
       ...port,
       wires: endsOf(port).flatMap(end =>
         ids.has(end.id) ? [] : kind === 'in' ? { id: end.id } : { ...end }
       )
     }));
-    fields[kind] = kind === 'status' ? (kept[0] ?? null) : kept;
+    fields[kind] = kind === 'status' ? (updated[0] ?? null) : updated;
   }
   return fields;
 }

@@ -135,9 +135,9 @@ export function completionsAt(
 }
 
 function inTemplate(before: string, samples: readonly unknown[]): Completions | null {
-  const found = /\{\{\{?[#^/&]?\s*((?:[\w$]+\.)*)([\w$]*)$/.exec(before);
-  if (!found) return null;
-  const [, path = '', typed = ''] = found;
+  const match = /\{\{\{?[#^/&]?\s*((?:[\w$]+\.)*)([\w$]*)$/.exec(before);
+  if (!match) return null;
+  const [, path = '', typed = ''] = match;
   const steps = path.split('.').filter(Boolean);
   return { from: before.length - typed.length, items: fieldsAt(samples, steps) };
 }
@@ -150,7 +150,7 @@ function stepsOf(path: string): string[] {
 
 /** The fields at a path in any sample. The first sample with a field determines its type. */
 export function fieldsAt(samples: readonly unknown[], steps: readonly string[]): Completion[] {
-  const found = new Map<string, Completion>();
+  const fields = new Map<string, Completion>();
   for (const sample of [...samples, USUAL]) {
     const value = steps.reduce<unknown>(
       (parent, step) =>
@@ -160,15 +160,16 @@ export function fieldsAt(samples: readonly unknown[], steps: readonly string[]):
       sample
     );
     for (const [label, item] of Object.entries(isObject(value) ? value : {})) {
-      if (!found.has(label)) found.set(label, { label, detail: shown(item), kind: 'property' });
+      if (!fields.has(label))
+        fields.set(label, { label, detail: detailOf(item), kind: 'property' });
     }
   }
-  return [...found.values()].sort(
+  return [...fields.values()].sort(
     (one, other) => Number(one.label.startsWith('_')) - Number(other.label.startsWith('_'))
   );
 }
 
-function shown(value: unknown): string {
+function detailOf(value: unknown): string {
   if (value === null || value === undefined) return '';
   if (Array.isArray(value)) return `array[${value.length}]`;
   if (isObject(value)) return 'object';

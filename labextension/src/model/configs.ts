@@ -4,7 +4,7 @@ import { isObject, labelOf, textOf, type Entry } from './entry.js';
 import { listedName, type NodeType, type Palette } from './palette.js';
 
 /** Fields that label an unnamed config node, in order of preference. */
-const TELLING = ['model', 'broker', 'url', 'path', 'host', 'server', 'servername', 'cert'];
+const LABEL_FIELDS = ['model', 'broker', 'url', 'path', 'host', 'server', 'servername', 'cert'];
 
 const STRUCTURE = new Set(['tab', 'group', 'subflow', 'junction', 'comment']);
 
@@ -23,9 +23,9 @@ export function configsOf(entries: readonly Entry[], palette: Palette, type: str
 export function configLabel(entry: Entry, type: NodeType | undefined): string {
   const name = textOf(entry['name']);
   if (name) return name;
-  const telling = TELLING.map(key => textOf(entry[key])).find(Boolean) ?? '';
+  const label = LABEL_FIELDS.map(key => textOf(entry[key])).find(Boolean) ?? '';
   const port = textOf(entry['port']);
-  if (telling) return port ? `${telling}:${port}` : telling;
+  if (label) return port ? `${label}:${port}` : label;
   return labelOf(entry, type?.label);
 }
 
@@ -34,19 +34,19 @@ export function usersOf(
   entries: readonly Entry[],
   ids: ReadonlySet<string>
 ): ReadonlyMap<string, readonly Entry[]> {
-  const found = new Map<string, Entry[]>();
+  const users = new Map<string, Entry[]>();
   for (const entry of entries) {
     const named = new Set<string>();
-    const look = (value: unknown): void => {
+    const visit = (value: unknown): void => {
       if (typeof value === 'string') {
         if (ids.has(value) && value !== entry.id) named.add(value);
-      } else if (Array.isArray(value)) value.forEach(look);
-      else if (isObject(value)) Object.values(value).forEach(look);
+      } else if (Array.isArray(value)) value.forEach(visit);
+      else if (isObject(value)) Object.values(value).forEach(visit);
     };
     for (const [key, value] of Object.entries(entry)) {
-      if (key !== 'id' && key !== 'wires' && key !== 'z' && key !== 'g') look(value);
+      if (key !== 'id' && key !== 'wires' && key !== 'z' && key !== 'g') visit(value);
     }
-    for (const id of named) found.set(id, [...(found.get(id) ?? []), entry]);
+    for (const id of named) users.set(id, [...(users.get(id) ?? []), entry]);
   }
-  return found;
+  return users;
 }

@@ -44,7 +44,7 @@ export interface RecordingState {
 export const NO_RECORDING: RecordingState = { running: false, steps: 0, seconds: 0, lost: 0 };
 
 /** A recorded run after some deliveries. */
-export interface Moment {
+export interface ReplayState {
   readonly step: number;
   readonly time: number;
   readonly received: Readonly<Record<string, unknown>>;
@@ -89,7 +89,7 @@ export function parseRecording(data: unknown): RecordingState {
   };
 }
 
-export function parseMoment(data: unknown): Moment | null {
+export function parseReplayState(data: unknown): ReplayState | null {
   if (!isObject(data)) return null;
   const { delivery } = data;
   return {

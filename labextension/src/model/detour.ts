@@ -15,7 +15,7 @@ export interface Obstacle {
 }
 
 /** A route as SVG path data, and its midpoint. */
-export interface Way {
+export interface Route {
   readonly path: string;
   readonly middle: Point;
 }
@@ -44,15 +44,15 @@ function onCurve({ from, to }: Ends, curvature: number, t: number): Point {
 }
 
 /** The route around the first preview that the wire crosses, or null if it crosses none. */
-export function detour(ends: Ends, curvature: number, pictures: readonly Obstacle[]): Way | null {
+export function detour(ends: Ends, curvature: number, pictures: readonly Obstacle[]): Route | null {
   const curve = Array.from({ length: SAMPLES - 1 }, (_, step) =>
     onCurve(ends, curvature, (step + 1) / SAMPLES)
   );
-  const met = pictures.find(({ picture }) => curve.some(point => within(point, picture)));
-  return met ? around(ends, met.box) : null;
+  const obstacle = pictures.find(({ picture }) => curve.some(point => within(point, picture)));
+  return obstacle ? around(ends, obstacle.box) : null;
 }
 
-function around({ from, to }: Ends, box: Box): Way {
+function around({ from, to }: Ends, box: Box): Route {
   const [above, below] = [box.y - BESIDE, box.y + box.h + BESIDE];
   const length = (lane: number): number => Math.abs(from.y - lane) + Math.abs(to.y - lane);
   const lane = length(above) < length(below) ? above : below;

@@ -9,19 +9,19 @@ export interface Series {
   readonly y: readonly number[];
 }
 
-export interface Picture {
+export interface ChartData {
   readonly title: string;
   readonly xTitle: string;
   readonly yTitle: string;
   readonly series: readonly Series[];
   /** Trace types that the built-in chart cannot draw. */
-  readonly left: readonly string[];
+  readonly unsupported: readonly string[];
 }
 
 export const PLOTLY_MIME = 'application/vnd.plotly.v1+json';
 
 /** Reads a figure; traces of types other than scatter, bar and histogram are named in `left`. */
-export function parseFigure(data: unknown): Picture {
+export function parseFigure(data: unknown): ChartData {
   const figure = isObject(data) ? data : {};
   const layout = isObject(figure['layout']) ? figure['layout'] : {};
   const traces: readonly unknown[] = Array.isArray(figure['data']) ? figure['data'] : [];
@@ -37,7 +37,7 @@ export function parseFigure(data: unknown): Picture {
     xTitle: axisTitle(layout['xaxis']),
     yTitle: axisTitle(layout['yaxis']),
     series,
-    left
+    unsupported: left
   };
 }
 
@@ -56,9 +56,9 @@ function parseTrace(trace: Record<string, unknown>): Series | null {
   if (type === 'histogram') return histogram(name, numbers(values(trace['x'])));
   if (!['scatter', 'scattergl', 'bar'].includes(type)) return null;
   const y = numbers(values(trace['y']));
-  const given = values(trace['x']);
+  const xValues = values(trace['x']);
   const x = y.map((_, index) => {
-    const value = given[index] ?? index;
+    const value = xValues[index] ?? index;
     return typeof value === 'number' || typeof value === 'string' ? value : JSON.stringify(value);
   });
   const mark = type === 'bar' ? 'bars' : mode === 'markers' ? 'points' : 'line';

@@ -11,7 +11,7 @@ import * as Y from 'yjs';
 import { canonicalText } from './canonical.js';
 import { sameJson, type Entry, type Json } from './entry.js';
 import { FlowSyntaxError, parseEntries } from './parse.js';
-import { decide, merge, type Conflict } from './revisions/merging.js';
+import { decide, merge, type Conflict } from './revisions/merge.js';
 
 type Fields = Y.Map<unknown>;
 
@@ -172,8 +172,8 @@ export class FlowDoc implements FlowStore {
   merge(base: readonly Entry[], ours: readonly Entry[], theirs: readonly Entry[]): void {
     const { entries, conflicts } = merge(base, ours, theirs);
     const placeOf = ({ id, field }: Conflict): string => JSON.stringify([id, field]);
-    const decidedAnew = new Set(conflicts.map(placeOf));
-    const open = this.conflicts().filter(conflict => !decidedAnew.has(placeOf(conflict)));
+    const superseded = new Set(conflicts.map(placeOf));
+    const open = this.conflicts().filter(conflict => !superseded.has(placeOf(conflict)));
     this.change(writer => {
       writer.replace(entries);
       this.setConflicts([...open, ...conflicts]);
@@ -342,8 +342,8 @@ export class FlowDoc implements FlowStore {
 
   private replace(entries: readonly Entry[]): void {
     const writer = this.writer();
-    const wanted = new Map(entries.map(entry => [entry.id, entry]));
-    for (const id of [...this.nodes.keys()]) if (!wanted.has(id)) writer.remove(id);
+    const byId = new Map(entries.map(entry => [entry.id, entry]));
+    for (const id of [...this.nodes.keys()]) if (!byId.has(id)) writer.remove(id);
     this.flush();
     for (const entry of entries) {
       const old = this.entry(entry.id);
@@ -354,9 +354,9 @@ export class FlowDoc implements FlowStore {
       const gone = Object.keys(old).filter(key => !(key in entry));
       this.update(entry.id, { ...entry, ...Object.fromEntries(gone.map(key => [key, undefined])) });
     }
-    if (!sameJson(this.order.toArray(), [...wanted.keys()])) {
+    if (!sameJson(this.order.toArray(), [...byId.keys()])) {
       this.order.delete(0, this.order.length);
-      this.order.push([...wanted.keys()]);
+      this.order.push([...byId.keys()]);
     }
   }
 }

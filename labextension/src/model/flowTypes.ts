@@ -7,10 +7,10 @@ import { textOf, type Entry } from './entry.js';
 import { nodeLabel } from './labels.js';
 import type { NodeType, Palette } from './palette.js';
 import { resolve, type Types } from './portTypes.js';
-import { isPassing, sendersOf, speaker, takersOf } from './senders.js';
+import { isPassing, sendersOf, senderAt, receiversOf } from './senders.js';
 
 /** A type is traced upstream through at most this many nodes, and is unknown beyond that. */
-const DEPTH = 50;
+const MAX_DEPTH = 50;
 
 /** Infers and caches the types for one snapshot. */
 export class FlowTypes {
@@ -31,30 +31,30 @@ export class FlowTypes {
 
   /** Describes a type mismatch on a wire. Empty if the types match or are unknown. */
   mismatch(source: string, port: number, target: Entry): string {
-    const from = speaker(this.byId, source, port);
-    for (const taker of takersOf(target, this.byId)) {
-      const type = this.palette.get(taker.type);
-      for (const [name, wanted] of accepted(taker, type)) {
-        const given = this.given(from, name);
-        if (given.length === 0 || given.some(type => wanted.includes(type))) continue;
+    const from = senderAt(this.byId, source, port);
+    for (const receiver of receiversOf(target, this.byId)) {
+      const type = this.palette.get(receiver.type);
+      for (const [name, expected] of accepted(receiver, type)) {
+        const actual = this.typesOf(from, name);
+        if (actual.length === 0 || actual.some(type => expected.includes(type))) continue;
         const behind =
-          taker === target ? '' : `, which is passed on to “${nodeLabel(taker, type)}”`;
-        const brought = `It sends msg.${name} as ${given.join(' or ')}${behind}`;
-        return `${brought}, but the input requires ${wanted.join(' or ')}.`;
+          receiver === target ? '' : `, which is passed on to “${nodeLabel(receiver, type)}”`;
+        const sends = `It sends msg.${name} as ${actual.join(' or ')}${behind}`;
+        return `${sends}, but the input requires ${expected.join(' or ')}.`;
       }
     }
     return '';
   }
 
   /** The types that a property has behind a node or port; none when they are unknown. */
-  private given(id: string, name: string, depth = 0): Types {
+  private typesOf(id: string, name: string, depth = 0): Types {
     const key = `${id}\n${name}`;
     const known = this.known.get(key);
     if (known) return known;
     this.known.set(key, []); // within a cycle
-    const found = this.find(id, name, depth);
-    this.known.set(key, found);
-    return found;
+    const types = this.find(id, name, depth);
+    this.known.set(key, types);
+    return types;
   }
 
   private find(id: string, name: string, depth: number): Types {
@@ -69,9 +69,9 @@ export class FlowTypes {
       if (!keeps) return [];
     }
     const senders = [...(this.senders.get(id) ?? [])];
-    if (depth > DEPTH || senders.length === 0) return [];
-    const found = senders.map(source => this.given(source, name, depth + 1));
-    return found.every(types => types.length > 0) ? [...new Set(found.flat())] : [];
+    if (depth > MAX_DEPTH || senders.length === 0) return [];
+    const upstream = senders.map(source => this.typesOf(source, name, depth + 1));
+    return upstream.every(types => types.length > 0) ? [...new Set(upstream.flat())] : [];
   }
 }
 

@@ -133,7 +133,7 @@ export interface NoticeFrame {
 }
 
 /** The canvas changes in a notebook that are not in its code. */
-export interface KeptFrame {
+export interface ChangesFrame {
   readonly kind: 'kept';
   readonly edits: number;
   /** Identifies the flow within its notebook. */
@@ -170,7 +170,7 @@ export type Frame =
   | LiveFrame
   | StateFrame
   | NoticeFrame
-  | KeptFrame
+  | ChangesFrame
   | FreshnessFrame
   | TablesFrame;
 
@@ -269,10 +269,10 @@ function count(data: unknown): number {
 
 function parseMetrics(data: unknown): Record<string, NodeMetrics> {
   if (!isObject(data)) return {};
-  const found: Record<string, NodeMetrics> = {};
+  const metrics: Record<string, NodeMetrics> = {};
   for (const [id, item] of Object.entries(data)) {
     if (!isObject(item)) continue;
-    found[id] = {
+    metrics[id] = {
       rate: count(item['rate']),
       p50Us: count(item['p50_us']),
       p99Us: count(item['p99_us']),
@@ -281,7 +281,7 @@ function parseMetrics(data: unknown): Record<string, NodeMetrics> {
       sendRates: list(item['ports']).map(port => (isObject(port) ? count(port['rate']) : 0))
     };
   }
-  return found;
+  return metrics;
 }
 
 function parseEngines(data: Record<string, unknown>): Map<string, TabEngine> {

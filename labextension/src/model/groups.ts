@@ -80,14 +80,14 @@ export function rootsOf(ids: ReadonlySet<string>, get: Get): string[] {
 
 /** The groups around an entry, the nearest first. */
 export function ancestorsOf(id: string, get: Get): string[] {
-  const found: string[] = [];
+  const ancestors: string[] = [];
   for (let entry = get(id); entry;) {
     const group = groupOf(entry);
-    if (!group || found.includes(group)) break;
-    found.push(group);
+    if (!group || ancestors.includes(group)) break;
+    ancestors.push(group);
     entry = get(group);
   }
-  return found;
+  return ancestors;
 }
 
 /** Groups entries that have the same parent, and returns the new group's ID. */
@@ -179,11 +179,11 @@ export function mergeGroups(writer: FlowWriter, ids: ReadonlySet<string>, sizeOf
   );
   const others = roots.filter(entry => !isGroup(entry)).map(entry => entry.id);
   const id = makeGroup(writer, new Set([...freed, ...others]), sizeOf);
-  const look = Object.fromEntries(
+  const appearance = Object.fromEntries(
     ['name', 'style', 'info'].filter(key => key in first).map(key => [key, first[key]])
   );
   writer.update(id, {
-    ...look,
+    ...appearance,
     ...(environment.size > 0 ? { env: [...environment.values()] } : {})
   });
   fitGroups(writer, [id], sizeOf);

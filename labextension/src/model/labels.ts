@@ -11,8 +11,8 @@ export interface Label {
   readonly when: Readonly<Record<string, readonly Json[]>>;
 }
 
-const LONGEST = 32;
-const PLACE = /\{(-?)([\w.]+)(?::(\d+))?\}/g;
+const MAX_LENGTH = 32;
+const PLACEHOLDER = /\{(-?)([\w.]+)(?::(\d+))?\}/g;
 
 export function parseLabels(data: unknown): readonly Label[] {
   if (!Array.isArray(data)) return [];
@@ -30,17 +30,17 @@ interface LabeledType {
   readonly defaults: JsonObject;
 }
 
-const known = new WeakMap<Entry, { type: LabeledType | undefined; label: string }>();
+const cache = new WeakMap<Entry, { type: LabeledType | undefined; label: string }>();
 
 export function nodeLabel(entry: Entry, type: LabeledType | undefined): string {
-  const before = known.get(entry);
+  const before = cache.get(entry);
   if (before && before.type === type) return before.label;
-  const label = made(entry, type);
-  known.set(entry, { type, label });
+  const label = buildLabel(entry, type);
+  cache.set(entry, { type, label });
   return label;
 }
 
-function made(entry: Entry, type: LabeledType | undefined): string {
+function buildLabel(entry: Entry, type: LabeledType | undefined): string {
   const own = textOf(entry['name']) || textOf(entry['label']);
   if (!type) return own || entry.type;
   const config = { ...type.defaults, ...entry };
@@ -61,13 +61,13 @@ function textFor({ text, when }: Label, config: Entry): string | null {
     values.includes((at(config, path) ?? null) as Json)
   );
   if (!holds) return null;
-  const places = [...text.matchAll(PLACE)];
-  if (places.some(([, sign, path = '']) => shown(at(config, path), sign !== '') === ''))
+  const places = [...text.matchAll(PLACEHOLDER)];
+  if (places.some(([, sign, path = '']) => fieldText(at(config, path), sign !== '') === ''))
     return null;
-  return text.replace(PLACE, (_, sign: string, path: string, length?: string) => {
-    const value = shown(at(config, path), sign !== '');
+  return text.replace(PLACEHOLDER, (_, sign: string, path: string, length?: string) => {
+    const value = fieldText(at(config, path), sign !== '');
     if (length !== undefined) return value.slice(0, Number(length));
-    return value.length > LONGEST ? `${value.slice(0, LONGEST - 1)}…` : value;
+    return value.length > MAX_LENGTH ? `${value.slice(0, MAX_LENGTH - 1)}…` : value;
   });
 }
 
@@ -79,7 +79,7 @@ function at(config: Entry, path: string): unknown {
 }
 
 /** A field's value as it is shown; empty for one that is not set. */
-function shown(value: unknown, negative: boolean): string {
+function fieldText(value: unknown, negative: boolean): string {
   const text = typeof value === 'string' || typeof value === 'number' ? String(value) : '';
   if (!negative) return text;
   return text.startsWith('-') ? text.slice(1) : '';

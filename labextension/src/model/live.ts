@@ -7,7 +7,7 @@ import {
   NO_DEBUGGER,
   NO_RECORDING,
   type DebuggerState,
-  type Moment,
+  type ReplayState,
   type RecordingState
 } from './debugger.js';
 import { sameJson } from './entry.js';
@@ -15,7 +15,7 @@ import type {
   DisplayEvent,
   Frame,
   FreshnessFrame,
-  KeptFrame,
+  ChangesFrame,
   LiveFrame,
   LogEvent,
   NodeLive,
@@ -26,11 +26,11 @@ import type {
   TabEngine,
   TablesFrame
 } from './frames.js';
-import { joinPiece } from './pieces.js';
+import { joinChunk } from './chunks.js';
 import type { ValueSource } from './value.js';
 
 /** The number of events retained. The run's log has all of them. */
-export const EVENTS_KEPT = 5000;
+export const MAX_EVENTS = 5000;
 
 const QUIET: NodeLive = { received: 0, sent: [], errors: 0, status: null };
 
@@ -39,10 +39,10 @@ export interface Notice {
   readonly level: 'error' | 'warn' | 'info';
   readonly message: string;
   /** Something to do about it, as a button. */
-  readonly offer?: Offer;
+  readonly offer?: NoticeAction;
 }
 
-export interface Offer {
+export interface NoticeAction {
   readonly label: string;
   readonly run: () => void;
 }
@@ -119,11 +119,11 @@ export interface LiveStore {
   recording(): RecordingState;
   setRecording(state: RecordingState): void;
   /** The recorded step that the canvas shows instead of the run, or null. */
-  moment(): Moment | null;
-  setMoment(moment: Moment | null): void;
+  moment(): ReplayState | null;
+  setMoment(moment: ReplayState | null): void;
   state(): StateFrame;
   /** The edits that are stored in a notebook; null where no code builds the flow. */
-  kept(): KeptFrame | null;
+  kept(): ChangesFrame | null;
   freshness(): FreshnessFrame;
   proposal(): string;
   tables(): TablesFrame['tables'];
@@ -133,7 +133,7 @@ export interface LiveStore {
   /** A persistent banner over the canvas, such as for a lost kernel. Empty if there is none. */
   banner(): string;
   /** Shows a notice to the user. */
-  say(level: Notice['level'], message: string, offer?: Offer): void;
+  say(level: Notice['level'], message: string, offer?: NoticeAction): void;
   readonly dismiss: () => void;
   readonly clear: () => void;
 }
@@ -169,10 +169,10 @@ function foldWarning(log: NumberedEvent[], event: LogEvent, runStart: number): b
   for (let index = log.length - 1; index >= log.length - FOLDED_LINES; index -= 1) {
     const line = log[index];
     if (!line || line.number <= runStart) break;
-    const twin = line.event;
-    if (twin.kind !== 'log' || twin.level !== 'warn') continue;
-    if (twin.node !== event.node || twin.text !== event.text) continue;
-    log[index] = { ...line, event: { ...event, count: (twin.count ?? 1) + 1 } };
+    const previous = line.event;
+    if (previous.kind !== 'log' || previous.level !== 'warn') continue;
+    if (previous.node !== event.node || previous.text !== event.text) continue;
+    log[index] = { ...line, event: { ...event, count: (previous.count ?? 1) + 1 } };
     return true;
   }
   return false;
@@ -195,9 +195,9 @@ export class Live implements LiveStore {
   private pins: readonly Pinned[] = [];
   private debugging: DebuggerState = NO_DEBUGGER;
   private recorded: RecordingState = NO_RECORDING;
-  private shownMoment: Moment | null = null;
+  private shownMoment: ReplayState | null = null;
   private current: StateFrame = IDLE;
-  private edits: KeptFrame | null = null;
+  private edits: ChangesFrame | null = null;
   private marks = NO_FRESHNESS;
   private proposalId = '';
   private variables: TablesFrame['tables'] = [];
@@ -223,30 +223,30 @@ export class Live implements LiveStore {
         break;
       case 'kept':
         this.edits = frame;
-        this.wake('kept');
+        this.notify('kept');
         break;
       case 'freshness':
         this.marks = frame;
-        this.wake('freshness');
+        this.notify('freshness');
         break;
       case 'proposal':
         this.proposalId = frame.id;
-        this.wake('proposal');
+        this.notify('proposal');
         break;
       case 'tables':
         this.variables = frame.tables;
-        this.wake('tables');
+        this.notify('tables');
         break;
       case 'notice':
         this.note = { level: frame.level, message: frame.message };
-        this.wake('notes');
+        this.notify('notes');
         break;
     }
   }
 
-  say(level: Notice['level'], message: string, offer?: Offer): void {
+  say(level: Notice['level'], message: string, offer?: NoticeAction): void {
     this.note = { level, message, ...(offer ? { offer } : {}) };
-    this.wake('notes');
+    this.notify('notes');
   }
 
   subscribe = (listener: () => void, topic: Topic = ''): (() => void) => {
@@ -271,9 +271,9 @@ export class Live implements LiveStore {
   pinned = (): readonly Pinned[] => this.pins;
   debugger = (): DebuggerState => this.debugging;
   recording = (): RecordingState => this.recorded;
-  moment = (): Moment | null => this.shownMoment;
+  moment = (): ReplayState | null => this.shownMoment;
   state = (): StateFrame => this.current;
-  kept = (): KeptFrame | null => this.edits;
+  kept = (): ChangesFrame | null => this.edits;
   freshness = (): FreshnessFrame => this.marks;
   proposal = (): string => this.proposalId;
   tables = (): TablesFrame['tables'] => this.variables;
@@ -284,28 +284,28 @@ export class Live implements LiveStore {
   setBanner(text: string): void {
     if (text === this.bannerText) return;
     this.bannerText = text;
-    this.wake('notes');
+    this.notify('notes');
   }
 
   dismiss = (): void => {
     this.note = null;
-    this.wake('notes');
+    this.notify('notes');
   };
 
   clear = (): void => {
     this.log = [];
     this.lost = 0;
-    this.wake('events');
+    this.notify('events');
   };
 
   pin = (item: Pinned): void => {
     this.pins = [...this.pins, item];
-    this.wake('pins');
+    this.notify('pins');
   };
 
   unpin = (item: Pinned): void => {
     this.pins = this.pins.filter(other => other !== item);
-    this.wake('pins');
+    this.notify('pins');
   };
 
   /** Sets where the nodes of a deployment run, until it stops. */
@@ -313,23 +313,23 @@ export class Live implements LiveStore {
     const before = this.places;
     this.places = places;
     for (const id of new Set([...before.keys(), ...places.keys()])) {
-      if (!sameJson(before.get(id), places.get(id))) this.wake(`node:${id}`);
+      if (!sameJson(before.get(id), places.get(id))) this.notify(`node:${id}`);
     }
   };
 
   setDebugger = (state: DebuggerState): void => {
     this.debugging = state;
-    this.wake('debugger');
+    this.notify('debugger');
   };
 
   setRecording = (state: RecordingState): void => {
     this.recorded = state;
-    this.wake('recording');
+    this.notify('recording');
   };
 
-  setMoment = (moment: Moment | null): void => {
+  setMoment = (moment: ReplayState | null): void => {
     this.shownMoment = moment;
-    this.wake('moment');
+    this.notify('moment');
   };
 
   private takeLive(frame: LiveFrame): void {
@@ -339,7 +339,7 @@ export class Live implements LiveStore {
       this.nodes.set(id, now);
       if (now.errors > before.errors) this.setFailure(id, this.failed.get(id) ?? '');
       else if (now.errors < before.errors || hasProgressed(before, now)) this.setFailure(id, null);
-      this.wake(`node:${id}`);
+      this.notify(`node:${id}`);
     }
     for (const event of frame.events) {
       if (event.kind === 'log' && event.level === 'error' && this.failed.has(event.node)) {
@@ -349,7 +349,7 @@ export class Live implements LiveStore {
     // a stopped run's last frame may arrive after the state frame
     for (const [id, metrics] of this.current.waits ? [] : Object.entries(frame.metrics)) {
       this.measured.set(id, metrics);
-      this.wake(`node:${id}`);
+      this.notify(`node:${id}`);
     }
     if (frame.engines) this.setEngines(frame.engines);
     if (frame.debugger) this.setDebugger(frame.debugger);
@@ -358,7 +358,7 @@ export class Live implements LiveStore {
 
   private setEngines(engines: ReadonlyMap<string, TabEngine>): void {
     this.tabEngines = engines;
-    this.wake('engines');
+    this.notify('engines');
   }
 
   private setFailure(id: string, error: string | null): void {
@@ -367,29 +367,29 @@ export class Live implements LiveStore {
     if (error === null) failed.delete(id);
     else failed.set(id, error);
     this.failed = failed;
-    this.wake('failures');
-    this.wake(`node:${id}`);
+    this.notify('failures');
+    this.notify(`node:${id}`);
   }
 
   private takeState(frame: StateFrame): void {
     if (frame.running && !this.current.running) {
       const ids = [...this.nodes.keys(), ...this.measured.keys()];
       for (const id of this.shown.keys()) this.since.set(id, { isOfEarlierRun: true, failed: [] });
-      if (this.shown.size > 0) this.wake('displays');
+      if (this.shown.size > 0) this.notify('displays');
       for (const id of this.failed.keys()) this.setFailure(id, null);
       this.runStart = this.nextNumber;
       this.nodes.clear();
       this.measured.clear();
-      for (const id of ids) this.wake(`node:${id}`);
+      for (const id of ids) this.notify(`node:${id}`);
     }
     if (frame.waits) {
       const ids = [...this.measured.keys()];
       this.measured.clear();
-      for (const id of ids) this.wake(`node:${id}`);
+      for (const id of ids) this.notify(`node:${id}`);
     } else if (!frame.running) {
       for (const [id, metrics] of this.measured) {
         this.measured.set(id, { ...metrics, rate: 0, sendRates: [] }); // nothing flows any more
-        this.wake(`node:${id}`);
+        this.notify(`node:${id}`);
       }
     }
     if (!frame.running || frame.where === 'kernel') this.setPlaces(new Map());
@@ -402,9 +402,9 @@ export class Live implements LiveStore {
     for (const item of frame.problems) {
       this.problems.set(item.node, [...(this.problems.get(item.node) ?? []), item]);
     }
-    for (const id of [...before.keys(), ...this.problems.keys()]) this.wake(`node:${id}`);
-    this.wake('state');
-    if (this.marks !== NO_FRESHNESS) this.wake('freshness'); // a deployment hides the marks
+    for (const id of [...before.keys(), ...this.problems.keys()]) this.notify(`node:${id}`);
+    this.notify('state');
+    if (this.marks !== NO_FRESHNESS) this.notify('freshness'); // a deployment hides the marks
   }
 
   private append(events: readonly RunEvent[], dropped: number): void {
@@ -412,11 +412,11 @@ export class Live implements LiveStore {
     if (fresh.length > 0) {
       const log = [...this.log];
       for (const event of fresh) {
-        if (event.kind === 'debug' && joinPiece(log, event)) continue;
+        if (event.kind === 'debug' && joinChunk(log, event)) continue;
         if (event.kind === 'log' && foldWarning(log, event, this.runStart)) continue;
         log.push({ number: (this.nextNumber += 1), event });
       }
-      this.log = log.slice(-EVENTS_KEPT);
+      this.log = log.slice(-MAX_EVENTS);
     }
     for (const event of events) {
       if (event.kind === 'display') {
@@ -425,11 +425,11 @@ export class Live implements LiveStore {
       } else if (event.kind === 'log' && event.level === 'error') this.noteFailure(event.node);
     }
     this.lost += dropped;
-    if (fresh.length > 0 || dropped > 0) this.wake('events');
+    if (fresh.length > 0 || dropped > 0) this.notify('events');
     if (events.length > fresh.length) {
       this.shownList = [...this.shown.values()];
-      for (const event of events) if (event.kind === 'display') this.wake(`node:${event.node}`);
-      this.wake('displays');
+      for (const event of events) if (event.kind === 'display') this.notify(`node:${event.node}`);
+      this.notify('displays');
     }
   }
 
@@ -438,22 +438,22 @@ export class Live implements LiveStore {
       const since = this.sinceDisplay(id);
       if (since.failed.includes(node)) continue;
       this.since.set(id, { ...since, failed: [...since.failed, node] });
-      this.wake('displays');
+      this.notify('displays');
     }
   }
 
-  private wake(topic: Topic): void {
+  private notify(topic: Topic): void {
     const due = this.changed.size > 0;
     this.changed.add(topic);
     if (due) return;
     this.schedule(() => {
       const topics = [...this.changed];
       this.changed.clear();
-      const heard = new Set<() => void>(this.listeners.get(''));
+      const listeners = new Set<() => void>(this.listeners.get(''));
       for (const each of topics) {
-        for (const listener of this.listeners.get(each) ?? []) heard.add(listener);
+        for (const listener of this.listeners.get(each) ?? []) listeners.add(listener);
       }
-      for (const listener of heard) listener();
+      for (const listener of listeners) listener();
     });
   }
 }

@@ -41,10 +41,10 @@ export function outlineOf(entries: readonly Entry[], palette: Palette): readonly
       configs.push(entry);
       continue;
     }
-    const home = [groupOf(entry), tabOf(entry)].find(id => id !== '' && ids.has(id)) ?? '';
-    const members = inside.get(home);
+    const parentId = [groupOf(entry), tabOf(entry)].find(id => id !== '' && ids.has(id)) ?? '';
+    const members = inside.get(parentId);
     if (members) members.push(entry);
-    else inside.set(home, [entry]);
+    else inside.set(parentId, [entry]);
   }
   const branchOf = (entry: Entry, off: boolean): Branch => {
     const disabled = off || entry['d'] === true || entry['disabled'] === true;

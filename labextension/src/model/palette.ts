@@ -82,7 +82,7 @@ export function builtinType(palette: Palette, name: string): string {
 }
 
 /** The listed name of a type that a field of `owner` asks for; built-in asks for built-in. */
-export function askedType(palette: Palette, owner: string, plain: string): string {
+export function referencedType(palette: Palette, owner: string, plain: string): string {
   const name = builtinName(palette, plain);
   const isBuiltin = builtinType(palette, owner) && !owner.startsWith('subflow');
   return isBuiltin && palette.has(name) ? name : plain;

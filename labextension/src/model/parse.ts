@@ -1,7 +1,7 @@
 /** Parses and validates the text of a flow file. */
 
 import { isObject, type Entry, type Json } from './entry.js';
-import { foreignFormat } from './foreign.js';
+import { foreignFormat } from './foreignFormats.js';
 import { reasonOf } from './reason.js';
 
 export class FlowSyntaxError extends Error {

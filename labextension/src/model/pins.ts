@@ -115,14 +115,14 @@ function setOwn(writer: FlowWriter, entry: Entry, key: string, value: Json): voi
 }
 
 /** The result of a test case. */
-export interface Verdict {
+export interface TestResult {
   readonly passed: boolean;
   readonly failures: readonly string[];
   readonly arrived: Readonly<Record<string, unknown>>;
 }
 
 /** The state of a test run, with the results by name. */
-export interface Tested {
+export interface TestRun {
   readonly playing: boolean;
-  readonly verdicts: ReadonlyMap<string, Verdict>;
+  readonly verdicts: ReadonlyMap<string, TestResult>;
 }

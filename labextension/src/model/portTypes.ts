@@ -49,7 +49,7 @@ function names(data: unknown): Types {
 
 /** The types of the properties of a node, those that depend on its fields included. */
 export function resolve(shape: Shape, raw: Readonly<Record<string, Json>>): Map<string, Types> {
-  const found = new Map<string, Types>();
+  const resolved = new Map<string, Types>();
   for (const [key, type] of shape) {
     let name = key;
     if (key.startsWith('=')) {
@@ -58,7 +58,7 @@ export function resolve(shape: Shape, raw: Readonly<Record<string, Json>>): Map<
       if (kind !== 'msg' || !/^[\p{L}_][\p{L}\p{N}_]*$/u.test(name)) continue;
     }
     const types = 'cases' in type ? (type.cases.get(typedText(raw[type.field])) ?? []) : type;
-    if (types.length > 0) found.set(name, types);
+    if (types.length > 0) resolved.set(name, types);
   }
-  return found;
+  return resolved;
 }

@@ -121,10 +121,10 @@ export function changePortWire(writer: FlowWriter, ends: WireEnds, add: boolean)
   else if (source) end = { id: ends.target, port: 0 };
   updatePort(writer, definition, at, port => {
     const others = endsOf(port).filter(old => old.id !== end.id || old.port !== end.port);
-    const kept = add ? [...others, end] : others;
+    const updated = add ? [...others, end] : others;
     return {
       ...port,
-      wires: kept.map(({ id, port }) => (at.kind === 'in' ? { id } : { id, port }))
+      wires: updated.map(({ id, port }) => (at.kind === 'in' ? { id } : { id, port }))
     };
   });
   return true;

@@ -3,7 +3,7 @@
 import { isObject, textOf } from './entry.js';
 
 /** The state that one user publishes. */
-export interface Doing {
+export interface Activity {
   readonly tab: string;
   /** Where the pointer is, in the coordinates of the tab; null when it is elsewhere. */
   readonly cursor: { readonly x: number; readonly y: number } | null;
@@ -12,7 +12,7 @@ export interface Doing {
   readonly editing: string;
 }
 
-export interface Peer extends Doing {
+export interface Peer extends Activity {
   readonly client: number;
   readonly name: string;
   /** A CSS colour. */
@@ -24,7 +24,7 @@ export interface Presence {
   /** The other users. The array keeps its identity while nothing changes. */
   readonly peers: () => readonly Peer[];
   /** Publishes the local state. Updates are throttled. */
-  tell(doing: Partial<Doing>): void;
+  publish(activity: Partial<Activity>): void;
 }
 
 /** The part of Yjs's awareness that is used. */
@@ -38,13 +38,13 @@ export interface Awareness {
 
 const FIELD = 'vgdFlow';
 
-const NOTHING: Doing = { tab: '', cursor: null, selected: [], editing: '' };
+const NOTHING: Activity = { tab: '', cursor: null, selected: [], editing: '' };
 
 /** Presence over the awareness of a shared document. */
 export class SharedPresence implements Presence {
   private readonly listeners = new Set<() => void>();
   private known: readonly Peer[] | null = null;
-  private doing: Doing = NOTHING;
+  private activity: Activity = NOTHING;
   private due = false;
   private ended = false;
 
@@ -69,13 +69,13 @@ export class SharedPresence implements Presence {
     return this.known;
   };
 
-  tell(doing: Partial<Doing>): void {
-    this.doing = { ...this.doing, ...doing };
+  publish(activity: Partial<Activity>): void {
+    this.activity = { ...this.activity, ...activity };
     if (this.due) return;
     this.due = true;
     this.schedule(() => {
       this.due = false;
-      if (!this.ended) this.awareness.setLocalStateField(FIELD, this.doing);
+      if (!this.ended) this.awareness.setLocalStateField(FIELD, this.activity);
     });
   }
 
@@ -95,14 +95,14 @@ export class SharedPresence implements Presence {
 function parsePeer(client: number, state: unknown): Peer | null {
   if (!isObject(state) || !isObject(state[FIELD])) return null;
   const user = isObject(state['user']) ? state['user'] : {};
-  const doing = state[FIELD];
-  const cursor = doing['cursor'];
-  const selected: unknown = doing['selected'];
+  const activity = state[FIELD];
+  const cursor = activity['cursor'];
+  const selected: unknown = activity['selected'];
   return {
     client,
     name: textOf(user['display_name']) || textOf(user['name']) || 'Anonymous',
     color: textOf(user['color']) || 'var(--jp-collaborator-color1, #7b61ff)',
-    tab: textOf(doing['tab']),
+    tab: textOf(activity['tab']),
     cursor:
       isObject(cursor) && typeof cursor['x'] === 'number' && typeof cursor['y'] === 'number'
         ? { x: cursor['x'], y: cursor['y'] }
@@ -110,6 +110,6 @@ function parsePeer(client: number, state: unknown): Peer | null {
     selected: Array.isArray(selected)
       ? selected.filter((id): id is string => typeof id === 'string')
       : [],
-    editing: textOf(doing['editing'])
+    editing: textOf(activity['editing'])
   };
 }

@@ -59,7 +59,7 @@ export function ranked(palette: Palette, search: string): NodeType[] {
         !type.config || (words.length > 0 && FLOW_WIDE.includes(builtinType(palette, type.type)))
     )
     .map(type => ({ type, rank: rank(type, words) }))
-    .filter(found => found.rank > 0)
+    .filter(match => match.rank > 0)
     .sort((one, other) => other.rank - one.rank)
     .map(({ type }) => type);
 }

@@ -11,7 +11,7 @@ export function secretsSet(entry: Entry): string[] {
 }
 
 /** The ID under which an entry's secrets are stored. */
-export function secretsPlace(entry: Entry): string {
+export function secretsOwner(entry: Entry): string {
   const own = isObject(entry['vgd']) ? entry['vgd']['secretsOf'] : null;
   return typeof own === 'string' && own ? own : entry.id;
 }
@@ -35,7 +35,7 @@ export function withoutMarks(entry: Entry): Entry {
 }
 
 /** A copy that has secrets of its own, under its id. */
-export function withOwnPlace<T extends Entry>(copy: T): T {
+export function withOwnSecrets<T extends Entry>(copy: T): T {
   const own = copy['vgd'];
   if (!isObject(own) || !('secretsOf' in own)) return copy;
   return {

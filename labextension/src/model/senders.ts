@@ -11,7 +11,7 @@ import { definitionOf, isSubflow } from './subflows.js';
 type ById = ReadonlyMap<string, Entry>;
 
 /** The ID of the node or subflow port that sends from an output. */
-export function speaker(byId: ById, id: string, port: number): string {
+export function senderAt(byId: ById, id: string, port: number): string {
   const definition = definitionOf(byId.get(id) ?? { id, type: '' });
   return definition ? portId({ subflow: definition, kind: 'out', index: port }) : id;
 }
@@ -28,7 +28,7 @@ export function sendersOf(byId: ById): ReadonlyMap<string, ReadonlySet<string>> 
     if (isSubflow(entry)) addPorts(entry, byId, add);
     if (entry['d'] === true) continue;
     wiresOf(entry).forEach((targets, port) => {
-      for (const target of targets) add(target, speaker(byId, entry.id, port));
+      for (const target of targets) add(target, senderAt(byId, entry.id, port));
     });
     for (const [source, target] of linksOf(entry, byId)) add(target, source);
     const subflow = definitionOf(entry);
@@ -45,7 +45,7 @@ function addPorts(definition: Entry, byId: ById, add: (to: string, from: string)
   }
   portsOf(definition, 'out').forEach((port, index) => {
     for (const end of endsOf(port)) {
-      const from = end.id === subflow ? input : speaker(byId, end.id, end.port);
+      const from = end.id === subflow ? input : senderAt(byId, end.id, end.port);
       add(portId({ subflow, kind: 'out', index }), from);
     }
   });
@@ -62,21 +62,21 @@ function linksOf(entry: Entry, byId: ById): [string, string][] {
 }
 
 /** The nodes that finally receive a message, following junctions, links and subflows. */
-export function takersOf(entry: Entry, byId: ById): readonly Entry[] {
-  const found = new Set<Entry>();
+export function receiversOf(entry: Entry, byId: ById): readonly Entry[] {
+  const receivers = new Set<Entry>();
   const seen = new Set<string>();
-  const look = (taker: Entry | undefined): void => {
-    if (!taker || seen.has(taker.id) || taker['d'] === true) return;
-    seen.add(taker.id);
-    for (const next of handedOn(taker, byId) ?? []) look(byId.get(next));
-    if (!handedOn(taker, byId)) found.add(taker);
+  const visit = (receiver: Entry | undefined): void => {
+    if (!receiver || seen.has(receiver.id) || receiver['d'] === true) return;
+    seen.add(receiver.id);
+    for (const next of forwardedTo(receiver, byId) ?? []) visit(byId.get(next));
+    if (!forwardedTo(receiver, byId)) receivers.add(receiver);
   };
-  look(entry);
-  return [...found];
+  visit(entry);
+  return [...receivers];
 }
 
 /** The targets that a node forwards to, or null if it processes messages itself. */
-function handedOn(entry: Entry, byId: ById): readonly string[] | null {
+function forwardedTo(entry: Entry, byId: ById): readonly string[] | null {
   if (entry.type === 'junction' || entry.type === 'link in') return wiresOf(entry).flat();
   if (entry.type === 'link out') return linksOf(entry, byId).map(([, target]) => target);
   const definition = byId.get(definitionOf(entry));

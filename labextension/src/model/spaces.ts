@@ -13,14 +13,14 @@ export type Space = WithPermissions<Rest.Spaces['spaces'][number]>;
 export type Share = WithPermissions<Rest.Share>;
 
 /** A user's spaces and shares. There are no spaces outside a hub. */
-export interface Belonging extends Pick<Rest.Spaces, 'user' | 'reports'> {
+export interface Membership extends Pick<Rest.Spaces, 'user' | 'reports'> {
   readonly spaces: readonly Space[];
   /** Each shared item once, with the union of its permissions. */
   readonly shared: readonly Share[];
 }
 
 /** @param data The answer of `GET /spaces`; null before there is one. */
-export function parseBelonging(data: unknown): Belonging {
+export function parseMembership(data: unknown): Membership {
   const {
     user = '',
     reports = '',
@@ -46,7 +46,7 @@ export function parsePermissions(data: unknown): ReadonlySet<string> {
 }
 
 /** The names of the groups' spaces in which one has a permission. */
-export function groupsWith({ spaces }: Belonging, permission: string): string[] {
+export function groupsWith({ spaces }: Membership, permission: string): string[] {
   return spaces
     .filter(({ name, permissions }) => name.startsWith('@') && permissions.has(permission))
     .map(({ name }) => name);
@@ -54,15 +54,15 @@ export function groupsWith({ spaces }: Belonging, permission: string): string[] 
 
 /** Merges the user and group shares of one item. A runnable report counts as its job. */
 function joined(shares: readonly Share[]): Share[] {
-  const things = new Map<string, Share>();
+  const merged = new Map<string, Share>();
   for (const share of shares) {
     const kind = share.kind === 'report' && share.may !== 'look' ? 'job' : share.kind;
     const key = JSON.stringify([share.space, kind, share.name]);
-    const before = things.get(key);
+    const before = merged.get(key);
     const permissions = new Set([...(before?.permissions ?? []), ...share.permissions]);
-    things.set(key, { ...share, kind, permissions });
+    merged.set(key, { ...share, kind, permissions });
   }
-  return [...things.values()];
+  return [...merged.values()];
 }
 
 /** The owner's name, or empty for the random ID that Jupyter gives to token-only users. */

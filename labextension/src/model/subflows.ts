@@ -64,18 +64,18 @@ export function withSubflows(palette: Palette, definitions: readonly Entry[]): P
 }
 
 /** Whether `outer` is `inner` or contains it at any depth. */
-export function holds(entries: readonly Entry[], outer: string, inner: string): boolean {
+export function containsSubflow(entries: readonly Entry[], outer: string, inner: string): boolean {
   const seen = new Set<string>();
-  const look = (id: string): boolean => {
+  const visit = (id: string): boolean => {
     if (id === inner) return true;
     if (seen.has(id)) return false;
     seen.add(id);
     return entries.some(entry => {
       const definition = tabOf(entry) === id ? definitionOf(entry) : '';
-      return definition !== '' && look(definition);
+      return definition !== '' && visit(definition);
     });
   };
-  return look(outer);
+  return visit(outer);
 }
 
 /** Removes a subflow, its contents and all its instances. */

@@ -1,6 +1,6 @@
 /** Reorders and duplicates the tabs of a flow. */
 
-import { copies, type Origins } from './copying.js';
+import { copies, type Origins } from './copy.js';
 import { isTab, tabOf, textOf, type Entry } from './entry.js';
 import type { FlowWriter } from './flow.js';
 
@@ -32,11 +32,11 @@ export function duplicateTab(writer: FlowWriter, tab: string, origins?: Origins)
   const label = textOf(writer.get(tab)?.['label']);
   const fresh = copies(entries, '', { x: 0, y: 0 }, undefined, origins);
   for (const entry of fresh) writer.add(isTab(entry) ? named(entry, `${label} copy`) : entry);
-  const made = fresh.find(isTab)?.id ?? '';
+  const copyId = fresh.find(isTab)?.id ?? '';
   const tabs = writer.entries().filter(isTab);
   const next = tabs[tabs.findIndex(entry => entry.id === tab) + 1];
-  if (next && next.id !== made) moveTab(writer, made, next.id);
-  return made;
+  if (next && next.id !== copyId) moveTab(writer, copyId, next.id);
+  return copyId;
 }
 
 function named(entry: Entry, label: string): Entry {

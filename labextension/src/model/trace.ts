@@ -26,7 +26,7 @@ type Span = Record<string, unknown>;
  * Orders the steps depth-first. Machine clocks differ, so a step that seems to start before its
  * parent is moved to the parent's start, along with its descendants.
  */
-export function wayOf(answer: Json): Step[] {
+export function traceSteps(answer: Json): Step[] {
   const spans = objectsOf(answer).sort((a, b) => numberOf(a['start']) - numberOf(b['start']));
   const ids = new Set(spans.map(span => span['id']));
   const steps: Step[] = [];

@@ -5,33 +5,33 @@ import { isShown, typeOf, type Field } from './schema.js';
 import { reasonOf } from './reason.js';
 
 /** Messages by path: `delay`, `rules.2.value`. */
-export type Findings = ReadonlyMap<string, string>;
+export type FieldErrors = ReadonlyMap<string, string>;
 
 export function validateForm(
   fields: readonly Field[],
   values: Readonly<Record<string, Json | undefined>>
-): Findings {
-  const found = new Map<string, string>();
-  check(fields, values, '', found);
-  return found;
+): FieldErrors {
+  const errors = new Map<string, string>();
+  check(fields, values, '', errors);
+  return errors;
 }
 
 function check(
   fields: readonly Field[],
   values: Readonly<Record<string, Json | undefined>>,
   prefix: string,
-  found: Map<string, string>
+  errors: Map<string, string>
 ): void {
   for (const field of fields) {
     if (!isShown(field, values)) continue;
     const path = prefix + field.key;
     const value = values[field.key];
     const message = checkField(field, value, values);
-    if (message) found.set(path, message);
+    if (message) errors.set(path, message);
     if (field.kind === 'list' && Array.isArray(value)) {
       value.forEach((item: Json, index) => {
         if (isObject(item)) {
-          check(field.fields, item, `${path}.${index}.`, found);
+          check(field.fields, item, `${path}.${index}.`, errors);
         }
       });
     }

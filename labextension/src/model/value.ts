@@ -18,7 +18,7 @@ export interface ValueSource {
 }
 
 /** The request name and arguments that fetch a value. */
-export function questionFor(
+export function requestFor(
   verb: 'get' | 'text' | 'bundle',
   source: ValueSource,
   more: JsonObject = {}
@@ -27,7 +27,7 @@ export function questionFor(
   return [`${subject}.${verb}`, { ...source, path: [...source.path], ...more }];
 }
 
-export type Shown =
+export type ValueView =
   | {
       readonly kind: 'leaf';
       readonly type: 'string' | 'number' | 'boolean' | 'null';
@@ -56,7 +56,7 @@ export type Shown =
   | { readonly kind: 'picture'; readonly name: string };
 
 /** Classifies a value for rendering. */
-export function shownOf(value: unknown): Shown {
+export function viewOf(value: unknown): ValueView {
   if (value === null || value === undefined) return leaf('null', String(value));
   if (typeof value === 'string') return leaf('string', value);
   if (typeof value === 'number' || typeof value === 'bigint') return leaf('number', String(value));
@@ -74,10 +74,10 @@ export function shownOf(value: unknown): Shown {
 }
 
 /** Whether the preview is truncated. */
-export function isCut(value: unknown): boolean {
-  if (Array.isArray(value)) return value.some(isCut);
+export function isTruncated(value: unknown): boolean {
+  if (Array.isArray(value)) return value.some(isTruncated);
   if (!isObject(value)) return false;
-  return typeof value[MARK] === 'string' || Object.values(value).some(isCut);
+  return typeof value[MARK] === 'string' || Object.values(value).some(isTruncated);
 }
 
 /** Converts a preview to plain JSON, replacing markers with the prefixes that they hold. */
@@ -91,7 +91,7 @@ export function plainOf(value: unknown): unknown {
 /** A page of a list, an object or a table, as the question `value.get` answers. */
 export function itemsOfPage(page: unknown): readonly (readonly [string | number, unknown])[] {
   const from = isObject(page) && typeof page['from'] === 'number' ? page['from'] : 0;
-  const shown = shownOf(page);
+  const shown = viewOf(page);
   if (shown.kind === 'table') return shown.rows.map((row, index) => [from + index, row]);
   if (shown.kind !== 'list' && shown.kind !== 'object') return [];
   return shown.kind === 'list'
@@ -109,21 +109,21 @@ export function pathText(path: readonly (string | number)[]): string {
 }
 
 /** A one-line summary of a value. */
-export function glance(value: unknown, most = 80): string {
-  const text = brief(value, most);
-  return text.length > most ? `${text.slice(0, most)}…` : text;
+export function summarize(value: unknown, maxLength = 80): string {
+  const text = brief(value, maxLength);
+  return text.length > maxLength ? `${text.slice(0, maxLength)}…` : text;
 }
 
-function brief(value: unknown, most: number): string {
-  const shown = shownOf(value);
+function brief(value: unknown, maxLength: number): string {
+  const shown = viewOf(value);
   switch (shown.kind) {
     case 'leaf':
-      return shown.type === 'string' ? JSON.stringify(shown.text.slice(0, most)) : shown.text;
+      return shown.type === 'string' ? JSON.stringify(shown.text.slice(0, maxLength)) : shown.text;
     case 'text':
-      return JSON.stringify(shown.text.slice(0, most));
+      return JSON.stringify(shown.text.slice(0, maxLength));
     case 'list':
     case 'object':
-      return between(shown, most);
+      return between(shown, maxLength);
     case 'table':
       return `table ${shown.size} × ${shown.columns.length}`;
     case 'buffer':
@@ -133,21 +133,24 @@ function brief(value: unknown, most: number): string {
   }
 }
 
-function between(shown: Extract<Shown, { kind: 'list' | 'object' }>, most: number): string {
+function between(
+  shown: Extract<ValueView, { kind: 'list' | 'object' }>,
+  maxLength: number
+): string {
   const parts: string[] = [];
   let length = 0;
   for (const [key, item] of shown.items) {
-    if (length > most) break;
+    if (length > maxLength) break;
     if (key === '_msgid') continue; // every message has one, and it says nothing
-    const text = brief(item, most);
+    const text = brief(item, maxLength);
     parts.push(shown.kind === 'list' ? text : `${key}: ${text}`);
     length += text.length + String(key).length;
   }
-  if (length > most || shown.items.length < shown.size) parts.push('…');
+  if (length > maxLength || shown.items.length < shown.size) parts.push('…');
   return shown.kind === 'list' ? `[${parts.join(', ')}]` : `{${parts.join(', ')}}`;
 }
 
-function marked(value: Readonly<Record<string, unknown>>, mark: string): Shown {
+function marked(value: Readonly<Record<string, unknown>>, mark: string): ValueView {
   const size = typeof value['size'] === 'number' ? value['size'] : 0;
   const start = value['start'];
   switch (mark) {
@@ -185,15 +188,15 @@ function arrayName(value: Readonly<Record<string, unknown>>, size: number): stri
   return `${textOf(value['dtype']) || textOf(value['type']) || 'array'}[${shape}]`;
 }
 
-function leaf(type: 'string' | 'number' | 'boolean' | 'null', text: string): Shown {
+function leaf(type: 'string' | 'number' | 'boolean' | 'null', text: string): ValueView {
   return { kind: 'leaf', type, text };
 }
 
-function list(name: string, items: readonly unknown[], size: number): Shown {
+function list(name: string, items: readonly unknown[], size: number): ValueView {
   return { kind: 'list', name, items: items.map((item, index) => [index, item] as const), size };
 }
 
-function table(columns: unknown, types: unknown, rows: unknown, size: unknown): Shown {
+function table(columns: unknown, types: unknown, rows: unknown, size: unknown): ValueView {
   const data = Array.isArray(rows) ? rows.filter(row => Array.isArray(row)) : [];
   return {
     kind: 'table',

@@ -1,6 +1,6 @@
 /** The canvas host of the notebook widget: sends commands and requests to the kernel's comm. */
 
-import { SCHEDULING, type Host, type Naming } from '../canvas/host.js';
+import { SCHEDULING, type Host, type DeploymentName } from '../canvas/host.js';
 import { isObject, textOf, type JsonObject } from '../model/entry.js';
 import type { Presence } from '../model/presence.js';
 import { kernelHistory } from './history.js';
@@ -76,7 +76,10 @@ export function hostOf(
       placement,
       spaces,
       naming: async space =>
-        (await ask('hosting.naming', space === undefined ? {} : { space })) as unknown as Naming,
+        (await ask(
+          'hosting.naming',
+          space === undefined ? {} : { space }
+        )) as unknown as DeploymentName,
       deploy: (chosen, rollout, space, access, name) => {
         command('deploy', {
           placement: chosen,

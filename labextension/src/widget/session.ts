@@ -1,8 +1,8 @@
 /** A widget's session with a flow in a kernel: the document, live state and presence. */
 
-import { AskError, Asking } from '../canvas/asking.js';
+import { AskError, RequestClient } from '../canvas/requestClient.js';
 import { PALETTE_CHANGED, type Host } from '../canvas/host.js';
-import { calmSchedule } from '../canvas/schedule.js';
+import { throttledSchedule } from '../canvas/throttle.js';
 import { isObject } from '../model/entry.js';
 import { FlowDoc } from '../model/flow.js';
 import { parseFrame } from '../model/frames.js';
@@ -31,10 +31,10 @@ export type Phase = 'waiting' | 'live' | 'lost';
 
 export class FlowSession {
   readonly doc = new FlowDoc();
-  readonly live = new Live(calmSchedule());
+  readonly live = new Live(throttledSchedule());
   phase: Phase = 'waiting';
   palette: Palette = new Map();
-  private readonly asking: Asking;
+  private readonly asking: RequestClient;
   private readonly presence: SharedPresence;
   private readonly listeners = new Set<() => void>();
 
@@ -43,7 +43,7 @@ export class FlowSession {
     private readonly model: WidgetModel,
     signal: AbortSignal
   ) {
-    this.asking = new Asking(frame => {
+    this.asking = new RequestClient(frame => {
       try {
         model.send(frame);
         return true;

@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Asking, AskError } from '../../../labextension/src/canvas/asking.js';
+import { RequestClient, AskError } from '../../../labextension/src/canvas/requestClient.js';
 import type { JsonObject } from '../../../labextension/src/model/entry.js';
 
 function open(connected = true) {
   const sent: JsonObject[] = [];
-  const asking = new Asking(frame => {
+  const asking = new RequestClient(frame => {
     sent.push(frame);
     return connected;
   });

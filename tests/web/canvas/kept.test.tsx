@@ -1,6 +1,6 @@
 import { act, fireEvent, screen, waitFor } from '@testing-library/react';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { CellRequest } from '../../../labextension/src/canvas/kept/cell.js';
+import type { CellRequest } from '../../../labextension/src/canvas/changes/cell.js';
 import type { JsonObject } from '../../../labextension/src/model/entry.js';
 import { parseFrame } from '../../../labextension/src/model/frames.js';
 import { askedHost, type Answers } from '../askedHost.js';

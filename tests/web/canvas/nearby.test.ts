@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { CanvasNode, Wire } from '../../../labextension/src/canvas/drawn.js';
-import { nextShown, type Part } from '../../../labextension/src/canvas/stage/nearby.js';
+import type { CanvasNode, Wire } from '../../../labextension/src/canvas/elements.js';
+import { nextShown, type Part } from '../../../labextension/src/canvas/stage/virtualize.js';
 
 const SIZE = { width: 100, height: 40 };
 const nodeAt = (id: string, x: number, y = 50): CanvasNode =>

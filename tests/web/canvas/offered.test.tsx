@@ -1,8 +1,8 @@
 import { fireEvent, screen, waitFor } from '@testing-library/react';
 import { describe, expect, it, vi } from 'vitest';
-import type { CanvasNode } from '../../../labextension/src/canvas/drawn.js';
+import type { CanvasNode } from '../../../labextension/src/canvas/elements.js';
 import type { Host } from '../../../labextension/src/canvas/host.js';
-import { footRoom } from '../../../labextension/src/canvas/stage/footRoom.js';
+import { footerWidth } from '../../../labextension/src/canvas/stage/footerWidth.js';
 import { parsePalette } from '../../../labextension/src/model/palette.js';
 import { showEditor, type Shown } from './host.js';
 
@@ -74,5 +74,5 @@ it('a status ends before the next node of its row, whatever stands in other rows
   const node = (id: string, x: number, y: number) =>
     ({ id, position: { x, y }, width: 100, height: 38 }) as CanvasNode;
   const nodes = [node('a', 0, 0), node('b', 190, 0), node('c', 290, 200)];
-  expect([footRoom(nodes, 'a'), footRoom(nodes, 'b')]).toEqual([180, 260]);
+  expect([footerWidth(nodes, 'a'), footerWidth(nodes, 'b')]).toEqual([180, 260]);
 });

@@ -1,8 +1,8 @@
 import { act, fireEvent, screen } from '@testing-library/react';
 import { expect, it } from 'vitest';
-import type { CanvasNode } from '../../../labextension/src/canvas/drawn.js';
-import { lineRoom } from '../../../labextension/src/canvas/stage/footRoom.js';
-import { beside, endOfRow } from '../../../labextension/src/model/rows.js';
+import type { CanvasNode } from '../../../labextension/src/canvas/elements.js';
+import { lineWidth } from '../../../labextension/src/canvas/stage/footerWidth.js';
+import { beside, endOfRow } from '../../../labextension/src/model/rowPlacement.js';
 import { showEditor } from './host.js';
 
 const ANCHOR = { x: 0, y: 80, w: 100, h: 40 };
@@ -43,7 +43,7 @@ it('gives the metrics of a node no room that another node takes', () => {
   const node = (id: string, x: number, y: number) =>
     ({ id, type: 'flow', position: { x, y }, width: 100, height: 40 }) as CanvasNode;
   const room = (x: number, y: number, line: number): number =>
-    lineRoom([node('a', 0, 0), node('b', x, y)], 'a', line);
+    lineWidth([node('a', 0, 0), node('b', x, y)], 'a', line);
   expect(room(150, 0, 0)).toBe(140);
   expect(room(0, 60, 0)).toBe(30); // the badges of the node below
   expect(room(0, 60, 1)).toBeLessThan(0);

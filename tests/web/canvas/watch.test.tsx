@@ -2,8 +2,8 @@ import { act, fireEvent, render, screen, waitFor } from '@testing-library/react'
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { FlowEditor, type CommandRunner } from '../../../labextension/src/canvas/FlowEditor.js';
 import type { Host } from '../../../labextension/src/canvas/host.js';
-import { readMessage } from '../../../labextension/src/canvas/watch/GiveMessage.js';
-import { parseDebugger, parseMoment } from '../../../labextension/src/model/debugger.js';
+import { readMessage } from '../../../labextension/src/canvas/watch/SendMessage.js';
+import { parseDebugger, parseReplayState } from '../../../labextension/src/model/debugger.js';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
 import { parseFrame } from '../../../labextension/src/model/frames.js';
 import { Live } from '../../../labextension/src/model/live.js';
@@ -310,8 +310,8 @@ describe('a recording', () => {
   });
 
   it('that is damaged is read as an empty moment', () => {
-    expect(parseMoment(null)).toBeNull();
-    expect(parseMoment({ step: 'x', context: 5 })).toMatchObject({ step: 0, context: [] });
+    expect(parseReplayState(null)).toBeNull();
+    expect(parseReplayState({ step: 'x', context: 5 })).toMatchObject({ step: 0, context: [] });
   });
 });
 

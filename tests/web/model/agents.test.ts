@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { copies } from '../../../labextension/src/model/copying.js';
+import { copies } from '../../../labextension/src/model/copy.js';
 
 it('gives the copy of an agent the tools that are copied with it, and those of other tabs', () => {
   const far = { id: 'far', type: 'tool', z: 'other' };

@@ -1,8 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { aligned, distributed, guidesFor } from '../../../labextension/src/model/align.js';
-import { landing, pasteInto, withNeeds } from '../../../labextension/src/model/clipboard.js';
+import {
+  pasteOffset,
+  pasteInto,
+  withDependencies
+} from '../../../labextension/src/model/clipboard.js';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
-import { connected, ofSameType } from '../../../labextension/src/model/selecting.js';
+import { connected, ofSameType } from '../../../labextension/src/model/selection.js';
 import { duplicateTab, moveTab, shiftTab } from '../../../labextension/src/model/tabs.js';
 
 const box = (x: number, y: number, w = 100, h = 40) => ({ x, y, w, h });
@@ -71,12 +75,12 @@ describe('the clipboard', () => {
   const chosen = entries.slice(4);
 
   it('takes along the subflows and config nodes that a copy needs elsewhere', () => {
-    const ids = withNeeds(chosen, byId).map(entry => entry.id);
+    const ids = withDependencies(chosen, byId).map(entry => entry.id);
     expect(ids).toEqual(['S', 'inner', 'broker', 'n', 'o']);
   });
 
   it('brings them into another flow with their ids, and uses those that are there', () => {
-    const text = withNeeds(chosen, byId);
+    const text = withDependencies(chosen, byId);
     const elsewhere = pasteInto(text, new Map(), 'u', { x: 0, y: 0 });
     expect(elsewhere.map(entry => entry.id).slice(0, 3)).toEqual(['S', 'inner', 'broker']);
     const [instance, debug] = elsewhere.slice(3);
@@ -98,17 +102,17 @@ describe('the clipboard', () => {
 
   it('sets what is pasted around a point, on the grid, and next to what stands there', () => {
     const seen = { x: 0, y: 0, w: 800, h: 600 };
-    expect(landing(chosen, [], { x: 504, y: 500 }, seen)).toEqual({ x: 300, y: 380 });
+    expect(pasteOffset(chosen, [], { x: 504, y: 500 }, seen)).toEqual({ x: 300, y: 380 });
     const there = { id: 'p', type: 'debug', x: 400, y: 480 };
-    expect(landing(chosen, [there], { x: 504, y: 500 }, seen)).toEqual({ x: 320, y: 400 });
+    expect(pasteOffset(chosen, [there], { x: 504, y: 500 }, seen)).toEqual({ x: 320, y: 400 });
   });
 
   it('leaves what is pasted without the mouse where it was, if that is seen', () => {
     const near = { x: 0, y: 0, w: 800, h: 600 };
-    expect(landing(chosen, [], null, near)).toEqual({ x: 0, y: 0 });
-    expect(landing(chosen, chosen, null, near)).toEqual({ x: 20, y: 20 });
+    expect(pasteOffset(chosen, [], null, near)).toEqual({ x: 0, y: 0 });
+    expect(pasteOffset(chosen, chosen, null, near)).toEqual({ x: 20, y: 20 });
     const far = { x: 5000, y: 5000, w: 800, h: 600 };
-    expect(landing(chosen, chosen, null, far)).toEqual({ x: 5200, y: 5180 });
+    expect(pasteOffset(chosen, chosen, null, far)).toEqual({ x: 5200, y: 5180 });
   });
 });
 

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { removeEntries } from '../../../labextension/src/model/commands.js';
 import type { Entry, Json } from '../../../labextension/src/model/entry.js';
-import { inlineSubflow, makeSubflow } from '../../../labextension/src/model/extraction.js';
+import { inlineSubflow, makeSubflow } from '../../../labextension/src/model/extractSubflow.js';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
 import { makeGroup } from '../../../labextension/src/model/groups.js';
 import { Refusal } from '../../../labextension/src/model/refusal.js';

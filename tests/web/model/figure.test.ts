@@ -17,7 +17,7 @@ describe('a figure', () => {
     expect(picture.xTitle).toBe('x axis');
     expect(picture.series.map(series => series.mark)).toEqual(['line', 'points', 'bars']);
     expect(picture.series[2]?.x).toEqual([0, 1]);
-    expect(picture.left).toEqual(['pie']);
+    expect(picture.unsupported).toEqual(['pie']);
   });
 
   it('is read from the binary arrays that Plotly writes for NumPy', () => {

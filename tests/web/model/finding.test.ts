@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import {
   expressionOf,
   findAll,
-  MOST,
+  MAX_MATCHES,
   replaceMatches,
   type Query
-} from '../../../labextension/src/model/finding.js';
+} from '../../../labextension/src/model/findReplace.js';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
 
 const ENTRIES = [
@@ -76,8 +76,8 @@ describe('finding', () => {
 
   it('ends, also where an expression matches nothing or everything', () => {
     expect(find(query('x*', { regex: true }))).toEqual([]);
-    const long = [{ id: 'a', type: 'b', name: 'x'.repeat(MOST * 2) }];
-    expect(findAll(long, /x/gu)).toHaveLength(MOST);
+    const long = [{ id: 'a', type: 'b', name: 'x'.repeat(MAX_MATCHES * 2) }];
+    expect(findAll(long, /x/gu)).toHaveLength(MAX_MATCHES);
   });
 });
 

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { holdsFlow } from '../../../labextension/src/model/flowText.js';
+import { isFlowText } from '../../../labextension/src/model/detectFlow.js';
 
 const TAB = '{"id": "t", "type": "tab", "label": "Main"}';
 const NODE = '{"id": "n", "type": "debug", "z": "t", "wires": []}';
@@ -11,7 +11,7 @@ describe('a JSON file is a flow', () => {
     ['with a byte order mark and line ends', `\uFEFF\r\n[\r\n${TAB}]`],
     ['as the admin API answers it', `{"flows": [${TAB}], "rev": "1"}`]
   ])('%s', (_when, text) => {
-    expect(holdsFlow(text)).toBe(true);
+    expect(isFlowText(text)).toBe(true);
   });
 });
 
@@ -24,12 +24,12 @@ describe('a JSON file is no flow', () => {
     ['when it is GeoJSON', '[{"type": "Feature", "id": "1", "geometry": null}]'],
     ['when it holds the credentials of flows', '{"$": "f00"}']
   ])('%s', (_when, text) => {
-    expect(holdsFlow(text)).toBe(false);
+    expect(isFlowText(text)).toBe(false);
   });
 
   it('and a large one is not read for it', () => {
     const parse = vi.spyOn(JSON, 'parse');
-    expect(holdsFlow(`[${'{"id": "1", "type": "row"},'.repeat(5000)}${TAB}]`)).toBe(false);
+    expect(isFlowText(`[${'{"id": "1", "type": "row"},'.repeat(5000)}${TAB}]`)).toBe(false);
     expect(parse).not.toHaveBeenCalled();
   });
 });

@@ -9,7 +9,7 @@ import {
   removeFromGroup,
   withWholeGroups
 } from '../../../labextension/src/model/groups.js';
-import { place, regroup, shifted, framesOf } from '../../../labextension/src/model/moving.js';
+import { place, regroup, shifted, framesOf } from '../../../labextension/src/model/move.js';
 import { Refusal } from '../../../labextension/src/model/refusal.js';
 
 const sizeOf = () => ({ width: 100, height: 40 });

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { encloses, meeting } from '../../../labextension/src/canvas/stroke/crossing.js';
+import { encloses, intersection } from '../../../labextension/src/canvas/stroke/geometry.js';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
 import {
   addJunctions,
   detachNodes,
-  isLoose,
+  isUnwired,
   linkedWith
-} from '../../../labextension/src/model/healing.js';
+} from '../../../labextension/src/model/rewire.js';
 
 const node = (id: string, ...wires: string[][]) => ({
   ...{ id, type: 'change', z: 't', x: 0, y: 0, wires }
@@ -60,7 +60,7 @@ describe('nodes taken out of their wires', () => {
 
   it('are loose when no wire touches them', () => {
     const wires = [{ source: 'a', port: 0, target: 'b' }];
-    expect([isLoose('a', wires), isLoose('b', wires), isLoose('c', wires)]).toEqual([
+    expect([isUnwired('a', wires), isUnwired('b', wires), isUnwired('c', wires)]).toEqual([
       false,
       false,
       true
@@ -119,7 +119,7 @@ describe('a line drawn across the canvas', () => {
       { x: 100, y: 50 }
     ];
     expect(
-      meeting(
+      intersection(
         [
           { x: 25, y: -10 },
           { x: 25, y: 10 }
@@ -128,7 +128,7 @@ describe('a line drawn across the canvas', () => {
       )
     ).toEqual({ x: 25, y: 0 });
     expect(
-      meeting(
+      intersection(
         [
           { x: 25, y: 5 },
           { x: 25, y: 10 }

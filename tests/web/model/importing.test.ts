@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../labextension/src/model/entry.js';
-import { exportText, partOf } from '../../../labextension/src/model/exporting.js';
+import { exportText, partOf } from '../../../labextension/src/model/exportFlow.js';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
 import {
   importEntries,
@@ -8,7 +8,7 @@ import {
   readFlowText,
   secretsOf,
   type Choice
-} from '../../../labextension/src/model/importing.js';
+} from '../../../labextension/src/model/importFlow.js';
 import { parsePalette } from '../../../labextension/src/model/palette.js';
 import { toSnippet } from '../../../labextension/src/model/snippet.js';
 import foreign from '../fixtures/foreign.json';

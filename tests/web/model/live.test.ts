@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { parseFrame } from '../../../labextension/src/model/frames.js';
-import { EVENTS_KEPT, Live } from '../../../labextension/src/model/live.js';
+import { MAX_EVENTS, Live } from '../../../labextension/src/model/live.js';
 
 function setUp(): { live: Live; repaint: () => void } {
   const due: (() => void)[] = [];
@@ -69,9 +69,9 @@ describe('the live store', () => {
 
   it('forgets the oldest events', () => {
     const { live } = setUp();
-    const events = Array.from({ length: EVENTS_KEPT + 20 }, (_, index) => debug(index));
+    const events = Array.from({ length: MAX_EVENTS + 20 }, (_, index) => debug(index));
     take(live, { kind: 'live', nodes: {}, events });
-    expect(live.events()).toHaveLength(EVENTS_KEPT);
+    expect(live.events()).toHaveLength(MAX_EVENTS);
     expect(live.events()[0]?.event).toMatchObject({ value: 20 });
   });
 

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { newEntry } from '../../../labextension/src/model/commands.js';
-import { arrangeGroups } from '../../../labextension/src/model/arranging.js';
+import { arrangeGroups } from '../../../labextension/src/model/groupLayout.js';
 import { boxOf, frameOf } from '../../../labextension/src/model/groups.js';
-import { copies } from '../../../labextension/src/model/copying.js';
+import { copies } from '../../../labextension/src/model/copy.js';
 import type { Entry } from '../../../labextension/src/model/entry.js';
 import { arrange } from '../../../labextension/src/model/layout.js';
 import { categories, countOutputs, parsePalette } from '../../../labextension/src/model/palette.js';
-import { checkWire } from '../../../labextension/src/model/wiring.js';
+import { checkWire } from '../../../labextension/src/model/checkWire.js';
 import { ENTRIES, PALETTE } from '../samples.js';
 
 const BY_ID: ReadonlyMap<string, Entry> = new Map(ENTRIES.map(entry => [entry.id, entry]));

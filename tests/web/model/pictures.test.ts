@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { placePictures } from '../../../labextension/src/canvas/stage/pictures.js';
-import type { CanvasNode } from '../../../labextension/src/canvas/drawn.js';
-import { arrangeGroups } from '../../../labextension/src/model/arranging.js';
+import { placePreviews } from '../../../labextension/src/canvas/stage/previews.js';
+import type { CanvasNode } from '../../../labextension/src/canvas/elements.js';
+import { arrangeGroups } from '../../../labextension/src/model/groupLayout.js';
 import { detour } from '../../../labextension/src/model/detour.js';
 import type { Entry } from '../../../labextension/src/model/entry.js';
 import { boxOf } from '../../../labextension/src/model/groups.js';
 import { arrange } from '../../../labextension/src/model/layout.js';
-import { isClear, NO_FOOT, PICTURE } from '../../../labextension/src/model/pictures.js';
+import { isClear, NO_FOOTER, PREVIEW } from '../../../labextension/src/model/previewSpace.js';
 
 const sizeOf = () => ({ width: 100, height: 40 });
 
@@ -21,12 +21,12 @@ describe('pictures below nodes', () => {
       node('end', 'debug', [])
     ];
     const groups: Entry[] = [{ id: 'g', type: 'group', name: 'Group', nodes: ['one'] }];
-    const footOf = ({ type }: Entry) => (type === 'plot' ? PICTURE : NO_FOOT);
-    const places = arrangeGroups({ nodes, groups, sizeOf, footOf, arrange });
+    const footerOf = ({ type }: Entry) => (type === 'plot' ? PREVIEW : NO_FOOTER);
+    const places = arrangeGroups({ nodes, groups, sizeOf, footerOf, arrange });
     const boxes = nodes.map(entry => boxOf({ ...entry, ...places.get(entry.id) }, sizeOf));
     for (const plot of [1, 2]) {
       const { x = 0, y = 0, h = 0 } = boxes[plot] ?? {};
-      const picture = { x, y: y + h, w: PICTURE.width, h: PICTURE.height };
+      const picture = { x, y: y + h, w: PREVIEW.width, h: PREVIEW.height };
       expect(isClear(picture, boxes)).toBe(true);
     }
     expect(places.get('start')?.x).toBeLessThan(places.get('one')?.x ?? 0);
@@ -36,7 +36,7 @@ describe('pictures below nodes', () => {
     const at = (id: string, y: number) =>
       ({ id, type: 'flow', position: { x: 0, y }, ...sizeOf() }) as unknown as CanvasNode;
     const side = (...others: number[]) =>
-      placePictures([at('plot', 0), ...others.map(y => at(String(y), y))], new Set(['plot']))[0]
+      placePreviews([at('plot', 0), ...others.map(y => at(String(y), y))], new Set(['plot']))[0]
         ?.side;
     expect([side(), side(300), side(90), side(90, -90)]).toEqual([
       'below',

@@ -72,8 +72,8 @@ describe('presence', () => {
   });
 
   it('tells a pointer that moves a lot in one go', () => {
-    for (let x = 0; x < 100; x += 1) presence.tell({ cursor: { x, y: 0 } });
-    presence.tell({ tab: 't' });
+    for (let x = 0; x < 100; x += 1) presence.publish({ cursor: { x, y: 0 } });
+    presence.publish({ tab: 't' });
     vi.advanceTimersByTime(60);
     expect(awareness.told).toEqual([
       { tab: 't', cursor: { x: 99, y: 0 }, selected: [], editing: '' }
@@ -81,7 +81,7 @@ describe('presence', () => {
   });
 
   it('is silent once it has ended', () => {
-    presence.tell({ tab: 't' });
+    presence.publish({ tab: 't' });
     presence.end();
     vi.advanceTimersByTime(60);
     expect(awareness.told).toEqual([]);

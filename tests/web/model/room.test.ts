@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
-import { putIntoWire } from '../../../labextension/src/model/room.js';
+import { insertIntoWire } from '../../../labextension/src/model/insertIntoWire.js';
 
 const node = (id: string, x: number, y: number, ...wires: string[]) => ({
   ...{ id, type: 'change', z: 't', x, y, wires: [wires] }
@@ -13,7 +13,7 @@ function dropped(...entries: unknown[]): Record<string, number> {
   doc.load(JSON.stringify([{ id: 't', type: 'tab' }, ...entries]));
   const wire = { source: 'a', port: 0, target: 'b' };
   doc.change(writer => {
-    putIntoWire(writer, 'new', wire, sizeOf);
+    insertIntoWire(writer, 'new', wire, sizeOf);
   });
   const { entries: all } = doc.getSnapshot();
   return Object.fromEntries(all.slice(1).map(({ id, x }) => [id, Number(x)]));

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { copies, type Origins } from '../../../labextension/src/model/copying.js';
-import { secretsPlace, withSecrets } from '../../../labextension/src/model/secrets.js';
+import { copies, type Origins } from '../../../labextension/src/model/copy.js';
+import { secretsOwner, withSecrets } from '../../../labextension/src/model/secrets.js';
 
 const NODE = {
   id: 'a',
@@ -9,7 +9,7 @@ const NODE = {
 };
 
 it('finds secrets under the name that a flow file gives them, else under the id', () => {
-  expect([secretsPlace(NODE), secretsPlace({ ...NODE, vgd: {} })]).toEqual(['a@file', 'a']);
+  expect([secretsOwner(NODE), secretsOwner({ ...NODE, vgd: {} })]).toEqual(['a@file', 'a']);
   expect(withSecrets(NODE, ['user'])).toEqual({ secrets: ['user'], secretsOf: 'a@file' });
   expect(withSecrets(NODE, [])).toBeUndefined();
 });

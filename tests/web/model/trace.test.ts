@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { wayOf } from '../../../labextension/src/model/trace.js';
+import { traceSteps } from '../../../labextension/src/model/trace.js';
 
 const span = (id: string, parent: string, start: number) => ({ id, parent, start, duration_s: 1 });
 
 test('each step is followed by what came of it, also when a clock is behind', () => {
-  const way = wayOf([
+  const way = traceSteps([
     span('far', 'wire', 40),
     span('farther', 'far', 43),
     span('source', 'a caller', 100),

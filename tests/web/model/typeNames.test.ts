@@ -5,7 +5,7 @@ import type { Entry } from '../../../labextension/src/model/entry.js';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
 import { addOffer, offerOf } from '../../../labextension/src/features/agents/model/publish.js';
 import { missingTypes } from '../../../labextension/src/model/packages.js';
-import { askedType, parsePalette } from '../../../labextension/src/model/palette.js';
+import { referencedType, parsePalette } from '../../../labextension/src/model/palette.js';
 import { withSubflows } from '../../../labextension/src/model/subflows.js';
 
 const overridden = (type: string): object[] => [
@@ -49,7 +49,7 @@ describe('a package that overrides built-in types', () => {
   it('has its own config nodes in its forms, and the built-in types have theirs', () => {
     const entries = ['chat model', 'plant:chat model', 'vgd:chat model'].map(node);
     const choices = (owner: string): string[] =>
-      configsOf(entries, PALETTE, askedType(PALETTE, owner, 'chat model')).map(({ id }) => id);
+      configsOf(entries, PALETTE, referencedType(PALETTE, owner, 'chat model')).map(({ id }) => id);
     expect(choices('agent')).toEqual(['vgd:chat model']);
     expect(choices('chat')).toEqual(['chat model', 'plant:chat model']);
   });

@@ -3,7 +3,7 @@ import { addWire, removeWire } from '../../../labextension/src/model/commands.js
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
 import { parsePalette } from '../../../labextension/src/model/palette.js';
 import { addPort } from '../../../labextension/src/model/ports.js';
-import { checkWire, fitsAfter } from '../../../labextension/src/model/wiring.js';
+import { checkWire, fitsAfter } from '../../../labextension/src/model/checkWire.js';
 import { PALETTE_JSON } from '../samples.js';
 
 const types = (...names: string[]) => ({ type: names });

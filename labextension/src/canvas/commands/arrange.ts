@@ -3,8 +3,8 @@
 import { aligned, distributed, type Axis, type Edge } from '../../model/align.js';
 import type { Point } from '../../model/geometry.js';
 import { boxOf, rootsOf, type Box } from '../../model/groups.js';
-import { place, shifted } from '../../model/moving.js';
-import { sizing } from '../drawn.js';
+import { place, shifted } from '../../model/move.js';
+import { sizing } from '../elements.js';
 import type { EditorCommand, Scope } from './command.js';
 
 /** The boxes of what is selected; a group counts as one box, with all that is in it. */

@@ -2,20 +2,20 @@
 
 import { clipboardText } from '../../model/clipboard.js';
 import { isObject } from '../../model/entry.js';
-import { readFlowText, secretsOf } from '../../model/importing.js';
+import { readFlowText, secretsOf } from '../../model/importFlow.js';
 import { rememberCopied, trusted } from '../copiedSecrets.js';
 import { reasonOf } from '../../model/reason.js';
 import { hasNodes, type EditorCommand, type Scope } from './command.js';
 
 /** The last copied text, for browsers that block reading the clipboard. */
-let kept = '';
+let lastCopied = '';
 
 /** Serializes the selection and saves it as the fallback for a paste. */
 export function copiedText({ actions }: Scope): string {
   const entries = actions.copiedEntries();
   rememberCopied(entries);
-  kept = clipboardText(entries);
-  return kept;
+  lastCopied = clipboardText(entries);
+  return lastCopied;
 }
 
 async function write(scope: Scope): Promise<boolean> {
@@ -33,11 +33,11 @@ async function write(scope: Scope): Promise<boolean> {
 }
 
 async function read(scope: Scope): Promise<void> {
-  let text = kept;
+  let text = lastCopied;
   try {
     text = await navigator.clipboard.readText();
   } catch {
-    if (!kept) {
+    if (!lastCopied) {
       scope.live.say(
         'warn',
         'The browser blocks clipboard access from menus. Press Ctrl+V to paste.'
@@ -70,7 +70,7 @@ export function paste(scope: Scope, text: string): void {
     async entries => {
       live.dismiss(); // a paste before this one may have been refused
       const hasSecrets = entries.some(entry => secretsOf(entry).length > 0);
-      if (hasSecrets || (text !== kept && (await needsSandbox(scope)))) {
+      if (hasSecrets || (text !== lastCopied && (await needsSandbox(scope)))) {
         ui.set({ dialog: { kind: 'import', text } });
       } else actions.paste(trusted(entries, live));
     },

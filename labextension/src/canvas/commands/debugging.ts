@@ -3,10 +3,10 @@
 import type { DebugPlace } from '../../model/debugger.js';
 import { samePlace } from '../../model/debugger.js';
 import { pinOf, setPin, testsOf } from '../../model/pins.js';
-import { offersPins, pinOutput } from '../data/pinning.js';
+import { offersPins, pinOutput } from '../data/pinOutput.js';
 import { afterForms } from '../form/openForms.js';
-import { askDebugger, askRecording } from '../watch/asking.js';
-import { playTests, showStep, testOfRecording } from '../watch/playing.js';
+import { askDebugger, askRecording } from '../watch/requests.js';
+import { runTests, showStep, testOfRecording } from '../watch/testsAndReplay.js';
 import type { EditorCommand, Scope } from './command.js';
 
 /** The one node that is selected. */
@@ -100,10 +100,10 @@ export const DEBUGGING: readonly EditorCommand[] = [
     }
   },
   partCommand('run-this', 'Run this node only…', 'run-this', ({ ui }, node) => {
-    ui.set({ giving: { node, part: 'this' } });
+    ui.set({ sendTarget: { node, part: 'this' } });
   }),
   partCommand('run-from', 'Run from here…', 'run-from', ({ ui }, node) => {
-    ui.set({ giving: { node, part: 'from' } });
+    ui.set({ sendTarget: { node, part: 'from' } });
   }),
   partCommand('run-to', 'Run up to here', 'run-to', (scope, node) => {
     afterForms(scope, () => {
@@ -122,7 +122,7 @@ export const DEBUGGING: readonly EditorCommand[] = [
       one(scope) !== null && (scope.live.state().running || scope.host.capabilities.run),
     run: scope => {
       const node = one(scope);
-      if (node !== null) scope.ui.set({ giving: { node, part: 'press' } });
+      if (node !== null) scope.ui.set({ sendTarget: { node, part: 'press' } });
     }
   },
   {
@@ -238,10 +238,10 @@ export const DEBUGGING: readonly EditorCommand[] = [
     group: 'Debug',
     icon: 'check',
     offered: ({ host }) => host.capabilities.test === true,
-    enabled: ({ snapshot, ui }) => !ui.tested.playing && testsOf(snapshot.entries).length > 0,
+    enabled: ({ snapshot, ui }) => !ui.testRun.playing && testsOf(snapshot.entries).length > 0,
     run: scope => {
       scope.ui.set({ panel: 'tests' });
-      playTests(scope, null);
+      runTests(scope, null);
     }
   }
 ];

@@ -10,7 +10,7 @@ import {
   mergeGroups,
   removeFromGroup
 } from '../../model/groups.js';
-import { sizing } from '../drawn.js';
+import { sizing } from '../elements.js';
 import { hasNodes, type EditorCommand, type Scope } from './command.js';
 
 function selectedGroups({ graph, snapshot }: Scope): Entry[] {

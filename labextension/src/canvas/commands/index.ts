@@ -9,7 +9,7 @@ import { EDIT } from './edit.js';
 import { FLOW } from './flow.js';
 import { GROUP_COMMANDS } from './groups.js';
 import { DEBUGGING } from './debugging.js';
-import { LOOK } from './look.js';
+import { NODE_COMMANDS } from './nodes.js';
 import { RUN } from './run.js';
 import { SELECT } from './select.js';
 import { SUBFLOW_COMMANDS } from './subflows.js';
@@ -22,7 +22,7 @@ import { PANELS, type PanelSpec } from '../panels/index.js';
 
 export const COMMANDS: EditorCommand[] = [
   ...RUN,
-  ...LOOK,
+  ...NODE_COMMANDS,
   ...EDIT,
   ...CLIPBOARD,
   ...WIRES,

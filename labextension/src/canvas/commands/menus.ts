@@ -15,13 +15,13 @@ export interface Submenu {
 export type MenuSection = readonly (EditorCommand | Submenu)[];
 
 /** A submenu claims commands by ID, and otherwise unclaimed ones by group. */
-export interface Folding extends Omit<Submenu, 'commands'> {
+export interface SubmenuSpec extends Omit<Submenu, 'commands'> {
   readonly ids?: readonly string[];
   readonly groups?: readonly CommandGroup[];
 }
 
 /** The submenus of long menus. Unclaimed commands stay at the top level. */
-export const FOLDED: Partial<Record<MenuPlace, Folding[]>> = {
+export const SUBMENUS: Partial<Record<MenuPlace, SubmenuSpec[]>> = {
   node: [
     { id: 'for-run', label: 'Run and debug', icon: 'run', groups: ['Run', 'Debug'] },
     {
@@ -68,13 +68,13 @@ export function sectionsOf(
   const offered = all.filter(
     command => command.menus?.includes(place) && isOffered(command, scope)
   );
-  const foldings = FOLDED[place] ?? [];
-  const holder = ({ id, group, submenu }: EditorCommand): Folding | undefined =>
-    foldings.find(folding => folding.id === submenu || folding.ids?.includes(id)) ??
-    foldings.find(({ groups }) => groups?.includes(group));
-  const submenus = foldings.flatMap((folding): MenuSection => {
-    const { id, label, icon } = folding;
-    const commands = offered.filter(command => holder(command) === folding);
+  const specs = SUBMENUS[place] ?? [];
+  const holder = ({ id, group, submenu }: EditorCommand): SubmenuSpec | undefined =>
+    specs.find(spec => spec.id === submenu || spec.ids?.includes(id)) ??
+    specs.find(({ groups }) => groups?.includes(group));
+  const submenus = specs.flatMap((spec): MenuSection => {
+    const { id, label, icon } = spec;
+    const commands = offered.filter(command => holder(command) === spec);
     return commands.length > 1 ? [{ id, label, icon, commands }] : commands; // one needs no submenu
   });
   const first = GROUPS.map((group): MenuSection =>

@@ -1,6 +1,6 @@
 /** Commands that change the selection or zoom to it. */
 
-import { connected, ofSameType, type Direction } from '../../model/selecting.js';
+import { connected, ofSameType, type Direction } from '../../model/selection.js';
 import { hasNodes, type EditorCommand, type Scope } from './command.js';
 
 function selectConnected({ graph }: Scope, direction: Direction): void {

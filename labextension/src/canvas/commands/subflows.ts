@@ -1,8 +1,8 @@
 /** Commands that create, open, close, inline and delete subflows, and add their ports. */
 
-import type { Origins } from '../../model/copying.js';
+import type { Origins } from '../../model/copy.js';
 import { labelOf, newId, type Entry } from '../../model/entry.js';
-import { inlineSubflow, makeSubflow } from '../../model/extraction.js';
+import { inlineSubflow, makeSubflow } from '../../model/extractSubflow.js';
 import { addPort, endsOf, portId, portsOf, removePorts } from '../../model/ports.js';
 import {
   definitionOf,
@@ -12,7 +12,7 @@ import {
   removeSubflow
 } from '../../model/subflows.js';
 import { copySecrets } from '../copiedSecrets.js';
-import { sizing } from '../drawn.js';
+import { sizing } from '../elements.js';
 import { hasNodes, type EditorCommand, type Scope } from './command.js';
 
 /** The selected subflow instance, if nothing else is selected. */
@@ -53,9 +53,9 @@ export const SUBFLOW_COMMANDS: readonly EditorCommand[] = [
     enabled: hasNodes,
     run: ({ actions, graph, palette, live }) => {
       actions.change(writer => {
-        const made = makeSubflow(writer, graph.selected, sizing(palette));
-        graph.select([made.instance]);
-        const name = labelOf(writer.get(made.definition) ?? { id: '', type: 'subflow' });
+        const extracted = makeSubflow(writer, graph.selected, sizing(palette));
+        graph.select([extracted.instance]);
+        const name = labelOf(writer.get(extracted.definition) ?? { id: '', type: 'subflow' });
         live.say(
           'info',
           `“${name}” was added to the palette. To edit it, click the button on its node.`

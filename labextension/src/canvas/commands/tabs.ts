@@ -2,10 +2,10 @@
 
 import { isTab, labelOf, tabOf, type Entry } from '../../model/entry.js';
 import { addTab, removeTab } from '../../model/commands.js';
-import type { Origins } from '../../model/copying.js';
+import type { Origins } from '../../model/copy.js';
 import { duplicateTab, shiftTab } from '../../model/tabs.js';
 import { copySecrets } from '../copiedSecrets.js';
-import { rememberIds } from '../remembered.js';
+import { saveIds } from '../storage.js';
 import type { EditorCommand, Scope } from './command.js';
 
 function tabsOf({ snapshot }: Scope): Entry[] {
@@ -23,7 +23,7 @@ export function hideTab({ ui, ...scope }: Scope, tab: string, hidden: boolean): 
   const ids = new Set(ui.hiddenTabs);
   if (hidden) ids.add(tab);
   else ids.delete(tab);
-  rememberIds('hidden-tabs', ids);
+  saveIds('hidden-tabs', ids);
   const rest = tabsOf({ ui, ...scope }).filter(({ id }) => !ids.has(id));
   const [next] = rest;
   ui.set({ hiddenTabs: ids, ...(hidden && next && ui.tab === tab ? { tab: next.id } : {}) });

@@ -1,6 +1,6 @@
 /** Commands for wires, junctions and links, and for the pointer tools. */
 
-import { addJunctions, detachNodes, linkedWith, type Cut } from '../../model/healing.js';
+import { addJunctions, detachNodes, linkedWith, type Cut } from '../../model/rewire.js';
 import type { Point } from '../../model/geometry.js';
 import type { Tool, Wiring } from '../ui.js';
 import { hasNodes, type EditorCommand, type Scope } from './command.js';

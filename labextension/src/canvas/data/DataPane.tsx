@@ -20,7 +20,7 @@ import { clock } from '../debug/DebugLine.js';
 import { NEW_CELL, type NewCellRequest } from '../host.js';
 import { Icon } from '../icons.js';
 import { Bundle, ValueTree } from '../values/ValueTree.js';
-import { useAnswer } from '../watch/asking.js';
+import { useAnswer } from '../watch/requests.js';
 import { Grid, type Query } from './Grid.js';
 import { useSize } from './useSize.js';
 

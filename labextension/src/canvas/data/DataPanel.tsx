@@ -18,11 +18,11 @@ import type { Graph } from '../graph.js';
 import { Icon } from '../icons.js';
 import { StaleDataNote } from '../overlay/Freshness.js';
 import { DataPane, Errors } from './DataPane.js';
-import { offersPins, pinOutput } from './pinning.js';
+import { offersPins, pinOutput } from './pinOutput.js';
 import { useNodeData } from './useNodeData.js';
 
 const HEIGHT = 280;
-const LOWEST = 120;
+const MIN_HEIGHT = 120;
 
 /** The panel waits this long before it first appears, so that a double click stays on its node. */
 const APPEAR_MS = 400;
@@ -89,8 +89,8 @@ export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | n
   const views = data ? viewsOf(data) : [];
   const view = chosen && views.includes(chosen) ? chosen : data && firstView(data);
   const resize = (to: number): void => {
-    const most = (box.current?.parentElement?.clientHeight ?? 0) - LOWEST;
-    setHeight(Math.round(Math.max(LOWEST, Math.min(most, to))));
+    const maxHeight = (box.current?.parentElement?.clientHeight ?? 0) - MIN_HEIGHT;
+    setHeight(Math.round(Math.max(MIN_HEIGHT, Math.min(maxHeight, to))));
   };
   const drag = (event: PointerEvent): void => {
     if (box.current && event.currentTarget.hasPointerCapture(event.pointerId)) {
@@ -122,7 +122,7 @@ export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | n
           role="separator"
           aria-label="Data panel height"
           aria-valuenow={height}
-          aria-valuemin={LOWEST}
+          aria-valuemin={MIN_HEIGHT}
           aria-valuemax={Math.max(height, innerHeight)}
           tabIndex={0}
           onPointerDown={event => {
@@ -283,7 +283,7 @@ function NodeTools({ entry, canPin }: { entry: Entry; canPin: boolean }): JSX.El
           className="vgd-button"
           data-testid="data-run"
           onClick={() => {
-            ui.set({ giving: { node: entry.id, part: 'this' } });
+            ui.set({ sendTarget: { node: entry.id, part: 'this' } });
           }}
         >
           <Icon name="run" size={11} /> Run this node

@@ -4,7 +4,7 @@ import { useEffect, useRef, useState, type JSX } from 'react';
 import { counted, grouped, type TableColumn } from '../../model/nodeData.js';
 import { Icon } from '../icons.js';
 import { useStable } from '../stable.js';
-import { useAnswer } from '../watch/asking.js';
+import { useAnswer } from '../watch/requests.js';
 import { Statistics } from './Statistics.js';
 import { useRows, type Span } from './useRows.js';
 import { useSize } from './useSize.js';
@@ -14,7 +14,7 @@ const HEAD = 38;
 const CHARACTER = 7.3;
 
 /** Browsers limit the height of an element. Above this, a pixel of the scroll bar is worth more. */
-const TALLEST = 8_000_000;
+const MAX_HEIGHT = 8_000_000;
 
 export interface Query {
   readonly search: string;
@@ -60,7 +60,7 @@ function Body(props: GridProps & Shape): JSX.Element {
   const total = rows.total ?? props.rows;
   const fitting = Math.max(1, Math.floor((height - HEAD) / ROW));
   const lastStart = Math.max(0, total - fitting);
-  const travel = Math.min(lastStart * ROW, TALLEST);
+  const travel = Math.min(lastStart * ROW, MAX_HEIGHT);
   const first = Math.min(lastStart, Math.round(position));
   const shownRows = Array.from(
     { length: Math.min(fitting + 1, total - first) },

@@ -4,7 +4,7 @@ import type { JSX } from 'react';
 import { fieldsOf, textOf, type JsonObject } from '../../model/entry.js';
 import { grouped, type TableColumn } from '../../model/nodeData.js';
 import { ToolButton } from '../ToolButton.js';
-import { useAnswer } from '../watch/asking.js';
+import { useAnswer } from '../watch/requests.js';
 
 const LABELS = {
   count: 'Values',
@@ -23,9 +23,9 @@ export function Statistics(props: {
   readonly onClose: () => void;
 }): JSX.Element {
   const { value, reason } = useAnswer('data.column', props.args, 0);
-  const found = fieldsOf(value);
-  const bars = (found['histogram'] ?? []) as readonly number[];
-  const top = (found['top'] ?? []) as readonly (readonly [string, number])[];
+  const statistics = fieldsOf(value);
+  const bars = (statistics['histogram'] ?? []) as readonly number[];
+  const top = (statistics['top'] ?? []) as readonly (readonly [string, number])[];
   const highest = Math.max(1, ...bars);
   const list = (pairs: readonly (readonly [string, unknown])[]): JSX.Element => (
     <dl>
@@ -49,7 +49,7 @@ export function Statistics(props: {
         <strong>{props.column.name}</strong>
         {value ? (
           <span className="vgd-quiet">
-            rows: {grouped(Number(found['count']) + Number(found['missing']))}
+            rows: {grouped(Number(statistics['count']) + Number(statistics['missing']))}
           </span>
         ) : null}
         <span className="vgd-spring" />
@@ -69,8 +69,8 @@ export function Statistics(props: {
       ) : null}
       {list(
         Object.entries(LABELS)
-          .filter(([key]) => key in found)
-          .map(([key, label]) => [label, found[key]])
+          .filter(([key]) => key in statistics)
+          .map(([key, label]) => [label, statistics[key]])
       )}
       {top.length > 0 ? <strong>Most frequent</strong> : null}
       {list(top)}

@@ -44,11 +44,11 @@ export function useNodeData(node: string): Answer {
       }, PAUSE_MS);
     };
     void ask();
-    const forget = live.subscribe(() => void ask());
+    const unsubscribe = live.subscribe(() => void ask());
     return () => {
       state.isOver = true;
       clearTimeout(timer);
-      forget();
+      unsubscribe();
     };
   }, [host, live, node]);
   return answer?.node === node ? answer : { data: null, reason: node ? 'Loading…' : '' };

@@ -8,7 +8,7 @@ import { useEditor } from '../context.js';
 
 const BLOCK_ROWS = 100;
 const BLOCK_COLUMNS = 25;
-const MOST_BLOCKS = 60;
+const MAX_BLOCKS = 60;
 
 interface Block {
   readonly total: number;
@@ -71,7 +71,7 @@ export function useRows(args: JsonObject, view: () => readonly [Span, Span]): Ro
         cache.total = block.total;
         cache.blocks.set(blockOf(start, first), block);
         const [oldest] = cache.blocks.keys();
-        if (oldest && cache.blocks.size > MOST_BLOCKS) cache.blocks.delete(oldest);
+        if (oldest && cache.blocks.size > MAX_BLOCKS) cache.blocks.delete(oldest);
       })
       .catch((error: unknown) => {
         cache.reason = reasonOf(error);

@@ -46,7 +46,7 @@ export function VirtualList(props: VirtualListProps): JSX.Element {
   const box = useRef<HTMLDivElement>(null);
   const heights = useRef(new Map<number, number>());
   const following = useRef(follow);
-  const [sight, setSight] = useState({ top: 0, height: UNKNOWN });
+  const [sight, setViewport] = useState({ top: 0, height: UNKNOWN });
   const [measures, redraw] = useReducer((count: number) => count + 1, 0);
 
   const rows = useRowSizes((key, height) => {
@@ -60,19 +60,19 @@ export function VirtualList(props: VirtualListProps): JSX.Element {
   const first = Math.max(0, Math.min(findRow(offsets, sight.top - MARGIN), keys.length - 1));
   const last = Math.min(keys.length, findRow(offsets, sight.top + sight.height + MARGIN) + 1);
 
-  const look = useCallback(() => {
+  const measure = useCallback(() => {
     const list = box.current;
     if (!list) return;
     const height = list.clientHeight || UNKNOWN;
-    setSight(old =>
+    setViewport(old =>
       old.top === list.scrollTop && old.height === height ? old : { top: list.scrollTop, height }
     );
   }, []);
   useLayoutEffect(() => {
     const list = box.current;
     if (list && following.current) list.scrollTop = list.scrollHeight;
-    look();
-  }, [keys, measures, look]); // not on scroll, which would scroll again
+    measure();
+  }, [keys, measures, measure]); // not on scroll, which would scroll again
   useEffect(() => {
     const list = box.current;
     const top = reveal === undefined ? undefined : offsets[reveal];
@@ -97,7 +97,7 @@ export function VirtualList(props: VirtualListProps): JSX.Element {
         const list = event.currentTarget;
         const left = list.scrollHeight - list.scrollTop - list.clientHeight;
         following.current = follow && left < NEAR_END;
-        look();
+        measure();
       }}
     >
       {props.children}
@@ -144,8 +144,8 @@ function findRow(offsets: Float64Array, y: number): number {
 function useRowSizes(
   onSize: (key: number, height: number) => void
 ): (key: number) => (element: HTMLElement | null) => void {
-  const told = useRef(onSize);
-  told.current = onSize;
+  const callback = useRef(onSize);
+  callback.current = onSize;
   const elements = useRef(new Map<number, HTMLElement>());
   const keys = useRef(new WeakMap<Element, number>());
   const observer = useRef<ResizeObserver | null>(null);
@@ -159,11 +159,11 @@ function useRowSizes(
   return key => {
     const known = refs.current.get(key);
     if (known) return known;
-    const made = (element: HTMLElement | null): void => {
+    const ref = (element: HTMLElement | null): void => {
       observer.current ??= new ResizeObserver(entries => {
         for (const { target } of entries) {
           const row = keys.current.get(target);
-          if (row !== undefined) told.current(row, (target as HTMLElement).offsetHeight);
+          if (row !== undefined) callback.current(row, (target as HTMLElement).offsetHeight);
         }
       });
       const before = elements.current.get(key);
@@ -177,7 +177,7 @@ function useRowSizes(
       keys.current.set(element, key);
       observer.current.observe(element);
     };
-    refs.current.set(key, made);
-    return made;
+    refs.current.set(key, ref);
+    return ref;
   };
 }

@@ -41,12 +41,12 @@ export function filterEvents(
   scope: FilterScope
 ): readonly NumberedEvent[] {
   const needle = filter.text.trim().toLowerCase();
-  const isMeant = nodesMeant(filter.nodes, scope);
-  if (!needle && !isMeant && filter.hidden.length === 0) return events;
+  const matchesNode = nodeFilter(filter.nodes, scope);
+  if (!needle && !matchesNode && filter.hidden.length === 0) return events;
   return events.filter(
     ({ event }) =>
       !filter.hidden.includes(levelOf(event)) &&
-      (isMeant?.(event.node) ?? true) &&
+      (matchesNode?.(event.node) ?? true) &&
       (!needle || textOf(event, scope).includes(needle))
   );
 }
@@ -65,7 +65,7 @@ export function filterOfClick(
   return nodes === filter.nodes ? filter : { ...filter, nodes };
 }
 
-function nodesMeant(nodes: string, scope: FilterScope): ((id: string) => boolean) | null {
+function nodeFilter(nodes: string, scope: FilterScope): ((id: string) => boolean) | null {
   if (nodes === 'all' || (nodes === 'selected' && scope.selected.size === 0)) return null;
   if (nodes === 'selected') return id => scope.selected.has(id);
   if (nodes === 'tab') {

@@ -1,7 +1,7 @@
 /** The dialog that exports a selection, tab or flow as JSON, a snippet, Python, SVG or PNG. */
 
 import { useEffect, useState, type JSX } from 'react';
-import { exportText, partOf, type Part } from '../../model/exporting.js';
+import { exportText, partOf, type Part } from '../../model/exportFlow.js';
 import { textOf } from '../../model/entry.js';
 import { toSnippet } from '../../model/snippet.js';
 import { isVariable, withSnapshots } from '../../model/variables.js';
@@ -42,11 +42,14 @@ export function ExportDialog(): JSX.Element {
   const [selected] = useState(() => scope().graph.selected);
   const [part, setPart] = useState<Part>(selected.size > 0 ? 'selection' : 'all');
   const [format, setFormat] = useState<Format>('pretty');
-  const [made, setMade] = useState<{ text: string; problem: string }>({ text: '', problem: '' });
+  const [output, setOutput] = useState<{ text: string; problem: string }>({
+    text: '',
+    problem: ''
+  });
   const [note, setNote] = useState('');
   const name = (host.title || 'flow').replace(/(\.flow)?\.json$/, '');
   useEffect(() => {
-    let over = false;
+    let cancelled = false;
     const ask = async (): Promise<string> => {
       let flow = partOf(entries, part, selected, ui.tab);
       const nodes = flow.filter(isVariable).map(({ id }) => id);
@@ -63,15 +66,15 @@ export function ExportDialog(): JSX.Element {
     setNote('');
     ask().then(
       text => {
-        if (!over) setMade({ text, problem: '' });
+        if (!cancelled) setOutput({ text, problem: '' });
       },
       (error: unknown) => {
         const reason = reasonOf(error);
-        if (!over) setMade({ text: '', problem: `Export failed: ${reason}` });
+        if (!cancelled) setOutput({ text: '', problem: `Export failed: ${reason}` });
       }
     );
     return () => {
-      over = true;
+      cancelled = true;
     };
   }, [entries, part, format, selected, ui.tab, host, name]);
   const close = (): void => {
@@ -79,9 +82,9 @@ export function ExportDialog(): JSX.Element {
   };
   const picture = format === 'svg' || format === 'png';
   const save = async (): Promise<void> => {
-    const [ending, type] = FILES[format];
-    const data = format === 'png' ? await pngOf(made.text) : new Blob([made.text], { type });
-    download(`${name}${ending}`, data);
+    const [suffix, type] = FILES[format];
+    const data = format === 'png' ? await pngOf(output.text) : new Blob([output.text], { type });
+    download(`${name}${suffix}`, data);
     setNote('Saved to your downloads folder.');
   };
   return (
@@ -99,9 +102,9 @@ export function ExportDialog(): JSX.Element {
               type="button"
               className="vgd-button"
               data-testid="export-copy"
-              disabled={!made.text}
+              disabled={!output.text}
               onClick={() => {
-                navigator.clipboard.writeText(made.text).then(
+                navigator.clipboard.writeText(output.text).then(
                   () => {
                     setNote('Copied.');
                   },
@@ -120,7 +123,7 @@ export function ExportDialog(): JSX.Element {
             type="button"
             className="vgd-button vgd-button-primary"
             data-testid="export-save"
-            disabled={!made.text}
+            disabled={!output.text}
             onClick={() => {
               void save();
             }}
@@ -150,16 +153,16 @@ export function ExportDialog(): JSX.Element {
           }}
         />
       </div>
-      {made.problem ? (
+      {output.problem ? (
         <p className="vgd-finding" role="alert" data-testid="export-problem">
-          {made.problem}
+          {output.problem}
         </p>
-      ) : picture && made.text ? (
+      ) : picture && output.text ? (
         <div className="vgd-export-picture">
           <img
             alt="Preview of the exported flow"
             data-testid="export-picture"
-            src={`data:image/svg+xml;charset=utf-8,${encodeURIComponent(made.text)}`}
+            src={`data:image/svg+xml;charset=utf-8,${encodeURIComponent(output.text)}`}
           />
         </div>
       ) : (
@@ -170,7 +173,7 @@ export function ExportDialog(): JSX.Element {
           wrap={format === 'snippet' ? 'soft' : 'off'}
           aria-label="Exported text"
           data-testid="export-text"
-          value={made.text}
+          value={output.text}
           onFocus={event => {
             event.currentTarget.select();
           }}

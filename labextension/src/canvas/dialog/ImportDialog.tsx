@@ -12,11 +12,11 @@ import {
   secretsOf,
   type Choice,
   type Preview
-} from '../../model/importing.js';
+} from '../../model/importFlow.js';
 import { useEditor, useSnapshot } from '../context.js';
-import { useAnswer } from '../watch/asking.js';
+import { useAnswer } from '../watch/requests.js';
 import { Dialog } from './Dialog.js';
-import { ReachSection } from './ReachSection.js';
+import { AccessSection } from './AccessSection.js';
 import { reasonOf } from '../../model/reason.js';
 import { withSecrets } from '../../model/secrets.js';
 import type { Scope } from '../commands/command.js';
@@ -40,18 +40,18 @@ export function ImportDialog({ initial }: { readonly initial: string }): JSX.Ele
   const [target, setTarget] = useState<'new' | 'this'>(ui.tab ? 'this' : 'new');
   const [choices, setChoices] = useState<ReadonlyMap<string, Choice>>(new Map());
   useEffect(() => {
-    let over = false;
+    let cancelled = false;
     readFlowText(text).then(
       entries => {
-        if (!over) setRead({ entries });
+        if (!cancelled) setRead({ entries });
       },
       (error: unknown) => {
         const reason = reasonOf(error);
-        if (!over) setRead({ problem: text.trim() ? reason : '' });
+        if (!cancelled) setRead({ problem: text.trim() ? reason : '' });
       }
     );
     return () => {
-      over = true;
+      cancelled = true;
     };
   }, [text]);
   const preview = useMemo(
@@ -73,7 +73,7 @@ export function ImportDialog({ initial }: { readonly initial: string }): JSX.Ele
     const answer = (await host.ask(REACH, draft)) as Rest.Reach | null;
     const added = answer?.sandbox_node ? [answer.sandbox_node as Entry] : [];
     const whole = previewOf([...entries, ...added], store.getSnapshot().byId, palette);
-    takeIn(scope(), whole, target === 'new' ? '' : ui.tab, choices);
+    applyImport(scope(), whole, target === 'new' ? '' : ui.tab, choices);
     close();
   };
   return (
@@ -155,7 +155,7 @@ export function ImportDialog({ initial }: { readonly initial: string }): JSX.Ele
       {preview ? (
         <>
           <Summary preview={preview} />
-          <ReachSection
+          <AccessSection
             reach={reach.value as Rest.Reach | null}
             problem={reach.reason}
             chosen={sandbox}
@@ -304,7 +304,7 @@ function withoutCredentials(entry: Entry): Entry {
 
 // Applies an import as one undo step, and sends its secrets to the kernel or server.
 
-function takeIn(
+function applyImport(
   scope: Scope,
   preview: Preview,
   tab: string,
@@ -332,15 +332,16 @@ function takeIn(
   graph.select(added.filter(isPlaced).map(({ id }) => id));
   const skipped = preview.entries.length - ids.length;
   live.say('info', `${ids.length} imported${skipped ? `, ${skipped} skipped` : ''}.`);
-  const kept = preview.entries.filter(entry => choices.get(entry.id) !== 'skip');
-  for (const entry of kept) {
-    const found = secrets.get(entry.id) ?? [];
-    const made = ids[kept.indexOf(entry)];
-    if (found.length > 0 && made !== undefined) void keepSecrets(scope, made, entry.type, found);
+  const imported = preview.entries.filter(entry => choices.get(entry.id) !== 'skip');
+  for (const entry of imported) {
+    const values = secrets.get(entry.id) ?? [];
+    const nodeId = ids[imported.indexOf(entry)];
+    if (values.length > 0 && nodeId !== undefined)
+      void saveSecrets(scope, nodeId, entry.type, values);
   }
 }
 
-async function keepSecrets(
+async function saveSecrets(
   { store, host, live }: Scope,
   node: string,
   type: string,

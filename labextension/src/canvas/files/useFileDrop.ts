@@ -4,7 +4,7 @@ import { useReactFlow } from '@xyflow/react';
 import { useEffect, type RefObject } from 'react';
 import { textOf } from '../../model/entry.js';
 import type { Point } from '../../model/geometry.js';
-import { openerOf } from '../../model/opening.js';
+import { openerOf } from '../../model/fileOpeners.js';
 import { reasonOf } from '../../model/reason.js';
 import type { Scope } from '../commands/command.js';
 import { useEditor } from '../context.js';
@@ -27,7 +27,7 @@ export function useFileBrowserDrop(stage: RefObject<HTMLElement | null>): void {
   const { scope } = useEditor();
   const flow = useReactFlow();
   useEffect(() => {
-    const ended = new AbortController();
+    const controller = new AbortController();
     const listen = (event: Event): void => {
       const drag = event as LuminoDrag;
       const data = drag.mimeData.getData(CONTENTS_MIME);
@@ -41,10 +41,10 @@ export function useFileBrowserDrop(stage: RefObject<HTMLElement | null>): void {
       void addNodes(scope, paths, flow.screenToFlowPosition({ x: drag.clientX, y: drag.clientY }));
     };
     for (const type of ['lm-dragenter', 'lm-dragover', 'lm-drop']) {
-      stage.current?.addEventListener(type, listen, { signal: ended.signal });
+      stage.current?.addEventListener(type, listen, { signal: controller.signal });
     }
     return () => {
-      ended.abort();
+      controller.abort();
     };
   }, [stage, scope, flow]);
 }

@@ -8,7 +8,7 @@ import { useEditor, useLive } from '../context.js';
 import type { CodeProblem } from '../extras.js';
 import { CodeText, lineIn } from './CodeText.js';
 import type { InputProps } from './inputs.js';
-import { messagesSeen, useArrived } from './seen.js';
+import { messagesSeen, useArrived } from './sampleMessages.js';
 
 export interface CodeInputProps extends InputProps {
   readonly language: string;

@@ -54,7 +54,7 @@ function Rich(props: CodeTextProps & { readonly extras: Extras }): JSX.Element {
   useEffect(() => {
     if (!box.current) return;
     const first = latest.current;
-    const made = extras.codeEditor(box.current, {
+    const instance = extras.codeEditor(box.current, {
       text: first.text,
       language: first.language,
       label: first.label,
@@ -69,10 +69,10 @@ function Rich(props: CodeTextProps & { readonly extras: Extras }): JSX.Element {
       },
       complete: before => latest.current.complete?.(before) ?? null
     });
-    editor.current = made;
-    if (first.focused) made.focus();
+    editor.current = instance;
+    if (first.focused) instance.focus();
     return () => {
-      made.destroy();
+      instance.destroy();
     };
   }, [extras, id, describedBy]);
   useEffect(() => {

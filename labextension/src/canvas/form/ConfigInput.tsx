@@ -3,7 +3,7 @@
 import type { JSX } from 'react';
 import { configLabel, configsOf } from '../../model/configs.js';
 import { textOf } from '../../model/entry.js';
-import { askedType } from '../../model/palette.js';
+import { referencedType } from '../../model/palette.js';
 import { useEditor, useSnapshot } from '../context.js';
 import { Icon } from '../icons.js';
 import { useForm } from './form.js';
@@ -15,7 +15,7 @@ export function ConfigInput(props: InputProps & { readonly type: string }): JSX.
   const { id, value, title, describedBy, testId, onChange } = props;
   const { store, palette } = useEditor();
   const { entry: owner, openForm } = useForm();
-  const type = askedType(palette, owner.type, props.type);
+  const type = referencedType(palette, owner.type, props.type);
   const { entries, byId } = useSnapshot(store);
   const chosen = textOf(value);
   const known = configsOf(entries, palette, type);

@@ -12,8 +12,8 @@ import {
 } from 'react';
 import { isObject, sameJson, textOf, typedText, type Json } from '../../model/entry.js';
 import { isShown, typeOf, typesOf, type Choice, type Field } from '../../model/schema.js';
-import type { Findings } from '../../model/validate.js';
-import { Browsing } from '../files/Browsing.js';
+import type { FieldErrors } from '../../model/validate.js';
+import { BrowseField } from '../files/BrowseField.js';
 import { CodeInput } from './CodeInput.js';
 import { ConfigInput } from './ConfigInput.js';
 import { EnvInput } from './EnvInput.js';
@@ -33,7 +33,7 @@ import { Icon } from '../icons.js';
 export interface FieldsProps {
   readonly fields: readonly Field[];
   readonly values: Draft;
-  readonly findings: Findings;
+  readonly findings: FieldErrors;
   /** The path prefix, ending in a dot. Empty at the top level. */
   readonly path: string;
   readonly onChange: (change: Draft) => void;
@@ -91,9 +91,9 @@ function FieldRow(props: FieldsProps & { field: Field }): JSX.Element {
       data-invalid={finding !== ''}
     >
       <label htmlFor={id}>{field.title}</label>
-      <Browsing {...props} testId={`field-${path}${field.key}`}>
+      <BrowseField {...props} testId={`field-${path}${field.key}`}>
         <Control {...props} id={id} describedBy={described} />
-      </Browsing>
+      </BrowseField>
       {finding ? (
         <p id={note} className="vgd-finding" data-testid={`finding-${path}${field.key}`}>
           {finding}
@@ -257,7 +257,7 @@ function languageOf(language: string, values: Draft, fields: readonly Field[]): 
 interface ListInputProps extends InputProps {
   readonly field: Field & { kind: 'list' };
   readonly path: string;
-  readonly findings: Findings;
+  readonly findings: FieldErrors;
   /** The node's own values, which a row may edit as its own. */
   readonly outer: Draft;
   readonly onOuter: (change: Draft) => void;
@@ -411,8 +411,8 @@ function RowFields({ field, row, path, findings, outer, onRow, onOuter }: RowPro
         }
         if (Object.keys(toOuter).length > 0) onOuter(toOuter);
         if (Object.keys(change).some(name => !shared.some(([own]) => own === name))) {
-          const kept = Object.entries(toRow).filter(([, value]) => value !== undefined);
-          onRow(Object.fromEntries(kept) as Json);
+          const defined = Object.entries(toRow).filter(([, value]) => value !== undefined);
+          onRow(Object.fromEntries(defined) as Json);
         }
       }}
     />

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'react';
 import { labelOf, tabOf } from '../../model/entry.js';
-import { askedType, listedName } from '../../model/palette.js';
+import { referencedType, listedName } from '../../model/palette.js';
 import { useEditor, useSnapshot } from '../context.js';
 import { useForm } from './form.js';
 import type { InputProps } from './inputs.js';
@@ -15,7 +15,7 @@ export function LinksInput(
   const { entry: own } = useForm();
   const { store, palette } = useEditor();
   const { entries, byId } = useSnapshot(store);
-  const types = props.types.map(type => askedType(palette, own.type, type));
+  const types = props.types.map(type => referencedType(palette, own.type, type));
   return (
     <div className="vgd-nodes" role="group" aria-label={title} data-testid={testId}>
       <NodeChecks

@@ -29,10 +29,10 @@ export function NodeChecks(props: {
     name: nodeLabel(entry, palette.get(entry.type)),
     detail: detailOf(entry)
   }));
-  const lost = chosen
+  const missing = chosen
     .filter(item => !others.some(entry => entry.id === item))
     .map(item => ({ id: item, name: item, detail: 'missing' }));
-  const found = known.filter(({ name, detail }) =>
+  const matches = known.filter(({ name, detail }) =>
     `${name} ${detail}`.toLowerCase().includes(search.toLowerCase())
   );
   const toggle = (item: string): void => {
@@ -54,7 +54,7 @@ export function NodeChecks(props: {
         />
       ) : null}
       <div className="vgd-checks">
-        {[...found, ...lost].map((item, index) => (
+        {[...matches, ...missing].map((item, index) => (
           <label key={item.id}>
             <input
               type={single ? 'radio' : 'checkbox'}

@@ -2,11 +2,11 @@
 
 import { useEffect, useMemo, useRef, useState, type JSX, type ReactNode } from 'react';
 import { sameJson, tabOf, type Entry, type Json } from '../../model/entry.js';
-import { secretsPlace, secretsSet, withSecrets } from '../../model/secrets.js';
+import { secretsOwner, secretsSet, withSecrets } from '../../model/secrets.js';
 import { nodeLabel } from '../../model/labels.js';
 import { causesOf } from '../../model/problems.js';
 import { useEditor, useLive } from '../context.js';
-import { editsLeft, useKeptEdits } from './drafts.js';
+import { unappliedEdits, useDraft } from './drafts.js';
 import { FormContext, type Draft, type FormScope } from './form.js';
 import { useOpenForm } from './openForms.js';
 import { partsOf } from './parts/index.js';
@@ -31,10 +31,10 @@ interface NodeFormProps {
 export function NodeForm(props: NodeFormProps): ReactNode {
   const { entry, fresh, hidden, onClose, openForm } = props;
   const { palette, actions, live, host, store, ui } = useEditor();
-  const [before] = useState(() => editsLeft({ store, host }, entry));
+  const [before] = useState(() => unappliedEdits({ store, host }, entry));
   const [changes, setChanges] = useState(before.changes);
   const [secrets, setSecrets] = useState(before.secrets);
-  const end = useKeptEdits(entry, { changes, secrets });
+  const end = useDraft(entry, { changes, secrets });
   const [part, setPart] = useState('properties');
   const [refused, setRefused] = useState('');
   const values: Draft = { ...entry, ...changes };
@@ -84,7 +84,7 @@ export function NodeForm(props: NodeFormProps): ReactNode {
       const own = { ...entry, vgd: values['vgd'] ?? null };
       changed.push(['vgd', withSecrets(own, namesAfter(entry, secrets))]);
     }
-    if (fresh) actions.addConfig({ ...entry, ...kept(changed) });
+    if (fresh) actions.addConfig({ ...entry, ...definedFields(changed) });
     else if (changed.length > 0) actions.save(entry.id, Object.fromEntries(changed));
     setChanges({});
     setSecrets(new Map());
@@ -92,16 +92,16 @@ export function NodeForm(props: NodeFormProps): ReactNode {
     return '';
   };
   const finish = (): string | Promise<string> => {
-    const wrong = parts.find(item => item.check(values).size > 0);
-    if (wrong) {
-      setPart(wrong.id);
-      const [[path = '', text = ''] = []] = wrong.check(values);
+    const invalid = parts.find(item => item.check(values).size > 0);
+    if (invalid) {
+      setPart(invalid.id);
+      const [[path = '', text = ''] = []] = invalid.check(values);
       return `the settings of “${nodeLabel(entry, palette.get(entry.type))}” are invalid. ${path}: ${text}`;
     }
     if (secrets.size === 0) return write();
     return host
       .ask('editor.secrets.set', {
-        node: secretsPlace(entry),
+        node: secretsOwner(entry),
         type: entry.type,
         values: Object.fromEntries(secrets)
       })
@@ -111,13 +111,13 @@ export function NodeForm(props: NodeFormProps): ReactNode {
         return text;
       });
   };
-  const closeWhenDone = (wrong: string): string => {
-    if (wrong === '') close();
-    return wrong;
+  const closeWhenDone = (error: string): string => {
+    if (error === '') close();
+    return error;
   };
   const done = (): string | Promise<string> => {
-    const wrong = finish();
-    return typeof wrong === 'string' ? closeWhenDone(wrong) : wrong.then(closeWhenDone);
+    const error = finish();
+    return typeof error === 'string' ? closeWhenDone(error) : error.then(closeWhenDone);
   };
   const addNext = async (): Promise<void> => {
     if ((await done()) !== '') return;
@@ -196,7 +196,7 @@ export function NodeForm(props: NodeFormProps): ReactNode {
             <fieldset className="vgd-form-fields" disabled={host.readOnly !== undefined}>
               {shown.id === 'properties'
                 ? renderSlot(SLOTS.formActions, {
-                    node: { ...entry, ...kept(Object.entries(changes)) },
+                    node: { ...entry, ...definedFields(Object.entries(changes)) },
                     onSaved: leave
                   })
                 : null}
@@ -216,7 +216,7 @@ export function NodeForm(props: NodeFormProps): ReactNode {
       </div>
       {shown?.id === 'properties' ? renderSlot(SLOTS.formFooters, { node: entry.id }) : null}
       {host.readOnly === undefined ? (
-        <Foot
+        <Footer
           count={findings.length}
           entry={entry}
           values={values}
@@ -232,7 +232,7 @@ export function NodeForm(props: NodeFormProps): ReactNode {
   );
 }
 
-function Foot(props: {
+function Footer(props: {
   readonly count: number;
   readonly entry: Entry;
   readonly values: Draft;
@@ -309,7 +309,9 @@ function namesAfter(entry: Entry, typed: ReadonlyMap<string, string>): string[] 
   return [...names];
 }
 
-function kept(fields: readonly (readonly [string, Json | undefined])[]): Record<string, Json> {
+function definedFields(
+  fields: readonly (readonly [string, Json | undefined])[]
+): Record<string, Json> {
   return Object.fromEntries(fields.filter(([, value]) => value !== undefined)) as Record<
     string,
     Json

@@ -33,7 +33,7 @@ export function SecretFields(props: {
 }): JSX.Element | null {
   const { type, values } = props;
   const names = Object.keys(type.credentials).filter(name =>
-    type.qualified ? true : isAsked(withoutPrefix(type.type), name, values)
+    type.qualified ? true : isRelevant(withoutPrefix(type.type), name, values)
   );
   if (names.length === 0) return null;
   return (
@@ -71,7 +71,7 @@ function SecretRow({
 }
 
 /** Whether a credential applies, given the node's authentication type or provider. */
-function isAsked(type: string, name: string, values: Draft): boolean {
+function isRelevant(type: string, name: string, values: Draft): boolean {
   if (type === 'tls-config') {
     const kind = values['certType'] ?? 'files';
     return name === 'passphrase' || (kind === 'pfx') === (name === 'p12data')

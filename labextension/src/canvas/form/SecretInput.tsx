@@ -17,7 +17,7 @@ export function SecretInput(props: {
   const { entry, secrets, setSecret } = useForm();
   const typed = secrets.get(name);
   const set = secretsSet(entry).includes(name);
-  const kept = set && typed === undefined;
+  const isSaved = set && typed === undefined;
   const Field = name.endsWith('data') ? 'textarea' : 'input'; // certificates have lines
   return (
     <span className="vgd-secret" data-set={set}>
@@ -27,8 +27,8 @@ export function SecretInput(props: {
         autoComplete="new-password"
         spellCheck={false}
         value={typed ?? ''}
-        placeholder={kept ? '•••••••• (saved)' : ''}
-        aria-label={`${title}${kept ? ', saved; type to replace it' : ''}`}
+        placeholder={isSaved ? '•••••••• (saved)' : ''}
+        aria-label={`${title}${isSaved ? ', saved; type to replace it' : ''}`}
         disabled={name === ''}
         data-testid={testId}
         onChange={(event: ChangeEvent<HTMLInputElement & HTMLTextAreaElement>) => {
@@ -36,7 +36,7 @@ export function SecretInput(props: {
           setSecret(name, event.target.value === '' && !set ? undefined : event.target.value);
         }}
       />
-      {kept ? (
+      {isSaved ? (
         <button
           type="button"
           className="vgd-link"

@@ -3,13 +3,13 @@
 import { useId, useState, type JSX } from 'react';
 import { fieldsAt } from '../../model/completion.js';
 import { typedText, type Json } from '../../model/entry.js';
-import { isStored, splitStore, storesIn, withStore } from '../../model/stores.js';
+import { isStored, splitStore, storesIn, withStore } from '../../model/contextStores.js';
 import { useEditor } from '../context.js';
 import { Icon } from '../icons.js';
 import { CodeInput } from './CodeInput.js';
 import { useForm } from './form.js';
 import type { InputProps } from './inputs.js';
-import { messagesSeen } from './seen.js';
+import { messagesSeen } from './sampleMessages.js';
 
 const LABELS: Readonly<Record<string, string>> = {
   msg: 'msg.',

@@ -8,7 +8,7 @@ import { useEffect, useRef } from 'react';
 import { isObject, sameJson, type Entry, type Json } from '../../model/entry.js';
 import type { FlowStore } from '../../model/flow.js';
 import { nodeLabel } from '../../model/labels.js';
-import type { Offer } from '../../model/live.js';
+import type { NoticeAction } from '../../model/live.js';
 import { useEditor, type Editor } from '../context.js';
 import type { Draft } from './form.js';
 
@@ -21,16 +21,16 @@ type Parts = Pick<Editor, 'store' | 'host'>;
 
 const NO_SECRETS: ReadonlyMap<string, string> = new Map();
 
-const left = new WeakMap<FlowStore, Map<string, Edits & { readonly offer: Offer }>>();
+const unapplied = new WeakMap<FlowStore, Map<string, Edits & { readonly offer: NoticeAction }>>();
 
 /** The unapplied edits of an entry's form. */
-export function editsLeft({ store, host }: Parts, entry: Entry): Edits {
-  const edits = left.get(store)?.get(entry.id);
+export function unappliedEdits({ store, host }: Parts, entry: Entry): Edits {
+  const edits = unapplied.get(store)?.get(entry.id);
   return edits ?? { changes: storedDraft(host.title, entry) ?? {}, secrets: NO_SECRETS };
 }
 
 /** Preserves edits on unmount or page close. Returns a function that discards them. */
-export function useKeptEdits(entry: Entry, edits: Edits): () => void {
+export function useDraft(entry: Entry, edits: Edits): () => void {
   const { store, live, actions, palette, host } = useEditor();
   const now = useRef({ entry, edits, ended: false });
   now.current = { ...now.current, entry, edits };
@@ -43,22 +43,23 @@ export function useKeptEdits(entry: Entry, edits: Edits): () => void {
     askBeforeClosing(store, entry.id, isLost);
   }, [store, host, entry, edits.changes, edits.secrets]);
   useEffect(() => {
-    const kept = left.get(store) ?? new Map<string, Edits & { readonly offer: Offer }>();
-    left.set(store, kept);
+    const drafts =
+      unapplied.get(store) ?? new Map<string, Edits & { readonly offer: NoticeAction }>();
+    unapplied.set(store, drafts);
     const { id } = now.current.entry;
-    if (kept.has(id) && live.notice()?.offer === kept.get(id)?.offer) live.dismiss();
-    kept.delete(id);
+    if (drafts.has(id) && live.notice()?.offer === drafts.get(id)?.offer) live.dismiss();
+    drafts.delete(id);
     return () => {
       const last = now.current;
-      const there = store.getSnapshot().byId.get(id);
-      if (last.ended || !there || !isChanged(there, last.edits)) {
+      const current = store.getSnapshot().byId.get(id);
+      if (last.ended || !current || !isChanged(current, last.edits)) {
         storeDraft(host.title, last.entry, {});
         askBeforeClosing(store, id, false);
         return;
       }
       const offer = offerOf(actions, id);
-      kept.set(id, { ...last.edits, offer });
-      const label = nodeLabel(there, palette.get(there.type));
+      drafts.set(id, { ...last.edits, offer });
+      const label = nodeLabel(current, palette.get(current.type));
       live.say('info', `Your changes to “${label}” have not been applied yet.`, offer);
     };
   }, [store, live, actions, palette, host]);
@@ -70,10 +71,10 @@ export function useKeptEdits(entry: Entry, edits: Edits): () => void {
 /** Offers to reopen a form that had a draft when the page was closed. */
 export function useStoredDrafts(): void {
   const { store, live, actions, palette, waiting, host } = useEditor();
-  const told = useRef(false);
+  const notified = useRef(false);
   useEffect(() => {
-    if (waiting || told.current) return;
-    told.current = true;
+    if (waiting || notified.current) return;
+    notified.current = true;
     const { byId } = store.getSnapshot();
     const entries = storedIds(host.title).flatMap(id => byId.get(id) ?? []);
     const entry = entries.findLast(each => storedDraft(host.title, each));
@@ -86,14 +87,14 @@ export function useStoredDrafts(): void {
     () => () => {
       // this editor's forms unmount after it
       queueMicrotask(() => {
-        for (const id of asking.get(store) ?? []) askBeforeClosing(store, id, false);
+        for (const id of unsavedForms.get(store) ?? []) askBeforeClosing(store, id, false);
       });
     },
     [store]
   );
 }
 
-function offerOf(actions: Editor['actions'], id: string): Offer {
+function offerOf(actions: Editor['actions'], id: string): NoticeAction {
   return {
     label: 'Continue',
     run: () => {
@@ -103,13 +104,13 @@ function offerOf(actions: Editor['actions'], id: string): Offer {
 }
 
 /** Forms whose edits would be lost with the page. */
-const asking = new Map<FlowStore, Set<string>>();
+const unsavedForms = new Map<FlowStore, Set<string>>();
 
 function askBeforeClosing(store: FlowStore, id: string, isLost: boolean): void {
-  const ids = asking.get(store) ?? new Set();
-  if (isLost) asking.set(store, ids.add(id));
-  else if (ids.delete(id) && ids.size === 0) asking.delete(store);
-  if (asking.size > 0) window.addEventListener('beforeunload', ask);
+  const ids = unsavedForms.get(store) ?? new Set();
+  if (isLost) unsavedForms.set(store, ids.add(id));
+  else if (ids.delete(id) && ids.size === 0) unsavedForms.delete(store);
+  if (unsavedForms.size > 0) window.addEventListener('beforeunload', ask);
   else window.removeEventListener('beforeunload', ask);
 }
 
@@ -132,7 +133,7 @@ function isChanged(entry: Entry, { changes, secrets }: Edits): boolean {
 const KEY = 'vgd.drafts';
 
 /** Older drafts are dropped. */
-const MOST = 20;
+const MAX_DRAFTS = 20;
 
 /** A field's old and new value. An absent value means that the field is not set. */
 interface Field {
@@ -152,7 +153,7 @@ function read(): [string, Fields][] {
 
 function write(drafts: readonly (readonly [string, Fields])[]): boolean {
   try {
-    if (drafts.length > 0) localStorage.setItem(KEY, JSON.stringify(drafts.slice(-MOST)));
+    if (drafts.length > 0) localStorage.setItem(KEY, JSON.stringify(drafts.slice(-MAX_DRAFTS)));
     else localStorage.removeItem(KEY);
     return true;
   } catch {

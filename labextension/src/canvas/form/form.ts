@@ -2,13 +2,13 @@
 
 import { createContext, useContext, type ComponentType } from 'react';
 import type { Entry, Json } from '../../model/entry.js';
-import type { Findings } from '../../model/validate.js';
+import type { FieldErrors } from '../../model/validate.js';
 
 export type Draft = Readonly<Record<string, Json | undefined>>;
 
 export interface PartProps {
   readonly values: Draft;
-  readonly findings: Findings;
+  readonly findings: FieldErrors;
   readonly onChange: (change: Draft) => void;
 }
 
@@ -17,7 +17,7 @@ export interface FormPart {
   readonly title: string;
   readonly Body: ComponentType<PartProps>;
   /** Returns the error messages by path. */
-  readonly check: (values: Draft) => Findings;
+  readonly check: (values: Draft) => FieldErrors;
 }
 
 export interface FormScope {

@@ -58,13 +58,13 @@ export function afterForms(
       return;
     }
     // flush the top form's result into the form below before that one is applied
-    const wrong = flushSync(() => form.finish());
-    if (typeof wrong === 'string') goOn(wrong);
-    else void wrong.then(goOn);
+    const error = flushSync(() => form.finish());
+    if (typeof error === 'string') proceed(error);
+    else void error.then(proceed);
   };
-  const goOn = (wrong: string): void => {
-    if (wrong === '') next();
-    else live.say('warn', `The flow was not run: ${wrong}`);
+  const proceed = (error: string): void => {
+    if (error === '') next();
+    else live.say('warn', `The flow was not run: ${error}`);
   };
   next();
 }

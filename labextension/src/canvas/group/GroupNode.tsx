@@ -5,10 +5,10 @@ import { memo, useState, type JSX } from 'react';
 import { textOf, type Entry } from '../../model/entry.js';
 import { fitGroups } from '../../model/groups.js';
 import { useEditor } from '../context.js';
-import { sizing, type CanvasNode } from '../drawn.js';
-import { leaveInput } from '../keptFocus.js';
+import { sizing, type CanvasNode } from '../elements.js';
+import { leaveInput } from '../focus.js';
 import { GroupTools } from './GroupTools.js';
-import { groupStyle, labelPlace, showsLabel } from './look.js';
+import { groupStyle, labelPlace, showsLabel } from './style.js';
 
 /** The toolbar is above all nodes, although the frame is behind them. */
 const ABOVE = { zIndex: 1001 };

@@ -5,7 +5,7 @@ import type { Entry, Json } from '../../model/entry.js';
 import { fitGroups } from '../../model/groups.js';
 import { commandOf } from '../commands/index.js';
 import { useEditor } from '../context.js';
-import { sizing } from '../drawn.js';
+import { sizing } from '../elements.js';
 import { Icon } from '../icons.js';
 import {
   colored,
@@ -15,7 +15,7 @@ import {
   labelPlace,
   showsLabel,
   styleOf
-} from './look.js';
+} from './style.js';
 
 interface Props {
   readonly entry: Entry;

@@ -4,7 +4,7 @@ import type { NodeChange } from '@xyflow/react';
 import { guidesFor, type Guide } from '../../model/align.js';
 import { boxOf, type Box, type SizeOf } from '../../model/groups.js';
 import type { Palette } from '../../model/palette.js';
-import { sizing, type CanvasNode, type NodeData } from '../drawn.js';
+import { sizing, type CanvasNode, type NodeData } from '../elements.js';
 
 /** The snap distance, which is less than half a grid step. */
 const REACH = 4;

@@ -12,9 +12,9 @@ import {
 import { memo, useEffect, useMemo, useState, type JSX } from 'react';
 import { isTab, labelOf } from '../../model/entry.js';
 import { useEditor } from '../context.js';
-import { Paper } from '../stage/Paper.js';
+import { Background } from '../stage/Background.js';
 import { SIGNS } from './DifferenceList.js';
-import { pictureOf, tabsOf, type Compared, type ComparedNode } from './picture.js';
+import { diffGraph, tabsOf, type Compared, type ComparedNode } from './diffGraph.js';
 
 const ORIGIN: [number, number] = [0.5, 0.5];
 const FIT = { padding: 0.15, maxZoom: 1 };
@@ -42,7 +42,7 @@ function Picture({ compared, dark }: { compared: Compared; dark: boolean }): JSX
   const [chosen, setChosen] = useState('');
   const tab = tabs.find(({ id }) => id === chosen)?.id ?? tabs[0]?.id ?? '';
   const { nodes, edges } = useMemo(
-    () => pictureOf(compared, tab, palette),
+    () => diffGraph(compared, tab, palette),
     [compared, tab, palette]
   );
   const { showing } = ui;
@@ -89,7 +89,7 @@ function Picture({ compared, dark }: { compared: Compared; dark: boolean }): JSX
         fitViewOptions={FIT}
         onlyRenderVisibleElements
       >
-        <Paper />
+        <Background />
         <Controls showInteractive={false} />
       </ReactFlow>
     </>

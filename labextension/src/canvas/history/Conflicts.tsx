@@ -3,12 +3,12 @@
 import type { JSX } from 'react';
 import type { Json } from '../../model/entry.js';
 import { nodeLabel } from '../../model/labels.js';
-import type { Conflict } from '../../model/revisions/merging.js';
+import type { Conflict } from '../../model/revisions/merge.js';
 import { namingOf } from '../../model/nodeNames.js';
-import { placeOf } from '../../model/revisions/place.js';
+import { changedPath } from '../../model/revisions/changedPath.js';
 import { useEditor, useLive, useSnapshot } from '../context.js';
 
-const LONGEST = 120;
+const MAX_LENGTH = 120;
 
 /** The labels for the two sides of a merge. */
 interface Sides {
@@ -85,7 +85,7 @@ function Item({ conflict, sides }: { conflict: Conflict; sides: Sides }): JSX.El
     path,
     one: ours,
     other: theirs
-  } = placeOf(naming(conflict.field, conflict.ours), naming(conflict.field, conflict.theirs));
+  } = changedPath(naming(conflict.field, conflict.ours), naming(conflict.field, conflict.theirs));
   return (
     <li data-testid={`conflict-${key}`}>
       <span>
@@ -135,14 +135,14 @@ function Choice(props: {
         store.decide([conflict], side);
       }}
     >
-      <b>{label}</b> <span>{shown(conflict, value)}</span>
+      <b>{label}</b> <span>{valueText(conflict, value)}</span>
     </button>
   );
 }
 
-function shown(conflict: Conflict, value: Json | undefined): string {
+function valueText(conflict: Conflict, value: Json | undefined): string {
   if (conflict.field === '') return value === undefined ? 'delete' : 'keep';
   if (value === undefined) return '(not set)';
   const text = typeof value === 'string' ? value || '(empty)' : JSON.stringify(value);
-  return text.length > LONGEST ? `${text.slice(0, LONGEST)}…` : text;
+  return text.length > MAX_LENGTH ? `${text.slice(0, MAX_LENGTH)}…` : text;
 }

@@ -8,9 +8,9 @@ import type {
   FieldDifference
 } from '../../model/revisions/difference.js';
 import { namingOf, type Naming } from '../../model/nodeNames.js';
-import { placeOf } from '../../model/revisions/place.js';
+import { changedPath } from '../../model/revisions/changedPath.js';
 import { useEditor } from '../context.js';
-import type { Compared } from './picture.js';
+import type { Compared } from './diffGraph.js';
 
 /** Symbols that accompany the colors, for color-blind users. */
 export const SIGNS: Readonly<Record<DifferenceKind, string>> = {
@@ -20,7 +20,7 @@ export const SIGNS: Readonly<Record<DifferenceKind, string>> = {
   moved: '→'
 };
 
-const LONGEST = 160;
+const MAX_LENGTH = 160;
 
 export function DifferenceList({ before, after, differences }: Compared): JSX.Element {
   const naming = useMemo(() => namingOf([...before, ...after]), [before, after]);
@@ -85,7 +85,7 @@ function Field({ field, naming }: { field: FieldDifference; naming: Naming }): J
     path,
     one: before,
     other: after
-  } = placeOf(naming(field.field, field.before), naming(field.field, field.after));
+  } = changedPath(naming(field.field, field.before), naming(field.field, field.after));
   return (
     <div className="vgd-field-difference">
       <code>{field.field + path}</code>
@@ -99,17 +99,17 @@ function Field({ field, naming }: { field: FieldDifference; naming: Naming }): J
         </pre>
       ) : (
         <span className="vgd-values">
-          {before === undefined ? null : <del>{shown(before)}</del>}
-          {after === undefined ? null : <ins>{shown(after)}</ins>}
+          {before === undefined ? null : <del>{valueText(before)}</del>}
+          {after === undefined ? null : <ins>{valueText(after)}</ins>}
         </span>
       )}
     </div>
   );
 }
 
-function shown(value: Json): string {
+function valueText(value: Json): string {
   const text = typeof value === 'string' ? value || '(empty)' : JSON.stringify(value);
-  return text.length > LONGEST ? `${text.slice(0, LONGEST)}…` : text;
+  return text.length > MAX_LENGTH ? `${text.slice(0, MAX_LENGTH)}…` : text;
 }
 
 function summary(differences: readonly EntryDifference[]): string {

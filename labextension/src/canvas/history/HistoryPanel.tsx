@@ -7,7 +7,7 @@ import { titleOf, type History, type Revision } from '../../model/revisions/hist
 import { useEditor, useLive, useSnapshot } from '../context.js';
 import { DifferenceList } from './DifferenceList.js';
 import { reasonOf } from '../../model/reason.js';
-import { momentText } from '../../model/moment.js';
+import { momentText } from '../../model/time.js';
 import { Icon } from '../icons.js';
 
 const NOW = 'now';
@@ -38,17 +38,17 @@ function Body({ history }: { history: History }): JSX.Element {
   }, [history, live]);
   useEffect(refresh, [refresh]);
 
-  const found = useMemo(
+  const diff = useMemo(
     () => (before && after ? differences(before, after) : null),
     [before, after]
   );
   const { set } = ui;
   useEffect(() => {
-    set({ comparing: before && after && found ? { before, after, differences: found } : null });
+    set({ comparing: before && after && diff ? { before, after, differences: diff } : null });
     return () => {
       set({ comparing: null });
     };
-  }, [before, after, found, set]);
+  }, [before, after, diff, set]);
 
   const restore = (): void => {
     if (!before || !chosen) return;
@@ -107,8 +107,8 @@ function Body({ history }: { history: History }): JSX.Element {
               Restore
             </button>
           </div>
-          {before && after && found ? (
-            <DifferenceList before={before} after={after} differences={found} />
+          {before && after && diff ? (
+            <DifferenceList before={before} after={after} differences={diff} />
           ) : (
             <p className="vgd-quiet">Loading…</p>
           )}
@@ -124,17 +124,17 @@ function useEntries(history: History, revision: Revision | null): readonly Entry
   const [known, setKnown] = useState<{ key: string; entries: readonly Entry[] } | null>(null);
   useEffect(() => {
     if (!revision) return;
-    let over = false;
+    let cancelled = false;
     history.entries(revision).then(
       entries => {
-        if (!over) setKnown({ key: revision.key, entries });
+        if (!cancelled) setKnown({ key: revision.key, entries });
       },
       (error: unknown) => {
-        if (!over) live.say('error', reasonOf(error));
+        if (!cancelled) live.say('error', reasonOf(error));
       }
     );
     return () => {
-      over = true;
+      cancelled = true;
     };
   }, [history, revision, live]);
   return revision && known?.key === revision.key ? known.entries : null;

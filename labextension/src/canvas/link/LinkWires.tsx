@@ -5,9 +5,9 @@ import type { JSX } from 'react';
 import { labelOf, tabOf, type Entry } from '../../model/entry.js';
 import { nodeLabel } from '../../model/labels.js';
 import { boxOf } from '../../model/groups.js';
-import { linkedWith } from '../../model/healing.js';
+import { linkedWith } from '../../model/rewire.js';
 import { useEditor, useSnapshot } from '../context.js';
-import { sizing } from '../drawn.js';
+import { sizing } from '../elements.js';
 import type { Graph } from '../graph.js';
 import { Icon } from '../icons.js';
 

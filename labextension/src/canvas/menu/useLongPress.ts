@@ -2,23 +2,23 @@
 
 import { useEffect, type RefObject } from 'react';
 
-const REST_MS = 550;
+const PRESS_MS = 550;
 
 /** Movement beyond this many pixels cancels the long press. */
-const TREMBLE = 10;
+const MAX_MOVE = 10;
 
 export function useLongPress(root: RefObject<HTMLElement>): void {
   useEffect(() => {
     const element = root.current;
     if (!element) return;
-    const ended = new AbortController();
+    const controller = new AbortController();
     let timer = 0;
     let start = { x: 0, y: 0 };
     const cancel = (): void => {
       window.clearTimeout(timer);
     };
     const on = (name: 'pointerdown' | 'pointermove', run: (event: PointerEvent) => void): void => {
-      element.addEventListener(name, run, { signal: ended.signal, capture: true });
+      element.addEventListener(name, run, { signal: controller.signal, capture: true });
     };
     on('pointerdown', event => {
       cancel();
@@ -28,17 +28,17 @@ export function useLongPress(root: RefObject<HTMLElement>): void {
       timer = window.setTimeout(() => {
         const at = { clientX, clientY, bubbles: true, cancelable: true };
         target?.dispatchEvent(new MouseEvent('contextmenu', at));
-      }, REST_MS);
+      }, PRESS_MS);
     });
     on('pointermove', ({ clientX, clientY }) => {
-      if (Math.hypot(clientX - start.x, clientY - start.y) > TREMBLE) cancel();
+      if (Math.hypot(clientX - start.x, clientY - start.y) > MAX_MOVE) cancel();
     });
     for (const name of ['pointerup', 'pointercancel'] as const) {
-      window.addEventListener(name, cancel, { signal: ended.signal, capture: true });
+      window.addEventListener(name, cancel, { signal: controller.signal, capture: true });
     }
     return () => {
       cancel();
-      ended.abort();
+      controller.abort();
     };
   }, [root]);
 }

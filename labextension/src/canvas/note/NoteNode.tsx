@@ -4,11 +4,11 @@ import { NodeResizeControl, NodeToolbar, Position, type NodeProps } from '@xyflo
 import { memo, useState, type JSX } from 'react';
 import { textOf, type Entry } from '../../model/entry.js';
 import { useEditor } from '../context.js';
-import type { CanvasNode } from '../drawn.js';
+import type { CanvasNode } from '../elements.js';
 import { Icon } from '../icons.js';
-import { leaveInput } from '../keptFocus.js';
+import { leaveInput } from '../focus.js';
 import { Markdown } from '../Markdown.js';
-import { NOTE_COLORS, noteColor, noteFields, noteSize, SMALLEST } from './note.js';
+import { NOTE_COLORS, noteColor, noteFields, noteSize, MIN_SIZE } from './note.js';
 
 /** The toolbar is above all nodes, although the note is behind them. */
 const ABOVE = { zIndex: 1001 };
@@ -81,8 +81,8 @@ function NoteTools({ entry, shown }: { entry: Entry; shown: boolean }): JSX.Elem
       </NodeToolbar>
       <NodeResizeControl
         className="vgd-resize"
-        minWidth={SMALLEST.width}
-        minHeight={SMALLEST.height}
+        minWidth={MIN_SIZE.width}
+        minHeight={MIN_SIZE.height}
         onResizeEnd={(_event, { x, y, width, height }) => {
           const [w, h] = [Math.round(width), Math.round(height)];
           actions.save(entry.id, {

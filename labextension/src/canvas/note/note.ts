@@ -7,7 +7,7 @@ import { nodeWidth } from '../size.js';
 export const NOTE_COLORS = ['yellow', 'green', 'blue', 'pink', 'purple', 'grey'] as const;
 export type NoteColor = (typeof NOTE_COLORS)[number];
 
-export const SMALLEST: Size = { width: 120, height: 40 };
+export const MIN_SIZE: Size = { width: 120, height: 40 };
 const WITH_TEXT: Size = { width: 240, height: 140 };
 
 function own(entry: Entry): Record<string, Json> {
@@ -20,7 +20,7 @@ export function noteSize(entry: Entry): Size {
   const { w, h } = own(entry);
   if (typeof w === 'number' && typeof h === 'number') return { width: w, height: h };
   if (textOf(entry['info']).trim()) return WITH_TEXT;
-  return { width: nodeWidth(textOf(entry['name']) || 'comment'), height: SMALLEST.height };
+  return { width: nodeWidth(textOf(entry['name']) || 'comment'), height: MIN_SIZE.height };
 }
 
 export function noteColor(entry: Entry): NoteColor {

@@ -5,7 +5,7 @@ import { packageOf } from '../../model/packages.js';
 import { useEditor, useLive } from '../context.js';
 import { untouchedNodes } from '../form/untouched.js';
 import { FreshnessBadge } from './Freshness.js';
-import { countText, percentText } from './figures.js';
+import { countText, percentText } from './format.js';
 
 export function NodeBadges(props: {
   readonly id: string;

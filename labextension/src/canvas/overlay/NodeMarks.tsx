@@ -3,7 +3,7 @@
 import type { JSX } from 'react';
 import type { Entry } from '../../model/entry.js';
 import { pinOf, pinText } from '../../model/pins.js';
-import { glance } from '../../model/value.js';
+import { summarize } from '../../model/value.js';
 import { useEditor, useLive } from '../context.js';
 import { Icon } from '../icons.js';
 
@@ -53,7 +53,7 @@ export function NodeMarks({ entry }: { entry: Entry }): JSX.Element {
 function Replayed({ id }: { id: string }): JSX.Element | null {
   const { live, ui } = useEditor();
   const moment = useLive(live, store => store.moment(), 'moment');
-  const arrival = ui.way?.get(id);
+  const arrival = ui.arrivals?.get(id);
   if (arrival) {
     return (
       <span className="vgd-replayed" data-here data-testid={`way-${id}`}>
@@ -67,7 +67,7 @@ function Replayed({ id }: { id: string }): JSX.Element | null {
   return (
     <span className="vgd-replayed" data-here={here} data-testid={`replayed-${id}`}>
       <b>{received}</b>
-      {(moment.last[id] ?? null) !== null ? <span>{glance(moment.last[id], 22)}</span> : null}
+      {(moment.last[id] ?? null) !== null ? <span>{summarize(moment.last[id], 22)}</span> : null}
     </span>
   );
 }

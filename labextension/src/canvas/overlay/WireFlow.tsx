@@ -3,7 +3,7 @@
 import type { JSX } from 'react';
 import type { WireEnds } from '../../model/entry.js';
 import { useEditor, useLive } from '../context.js';
-import { flowLevel } from './figures.js';
+import { flowLevel } from './format.js';
 
 export interface WireFlowProps {
   readonly ends: WireEnds;

@@ -5,7 +5,7 @@ import type { JsonObject } from '../../model/entry.js';
 import { countOutputs, type NodeType } from '../../model/palette.js';
 import { useEditor } from '../context.js';
 import { Icon } from '../icons.js';
-import { toggleFavourite, usePreferences } from './preferences.js';
+import { toggleFavorite, usePreferences } from './preferences.js';
 
 /** Marks a drag that carries a node type. */
 export const NODE_TYPE_MIME = 'application/x-vgd-node-type';
@@ -35,7 +35,7 @@ export function PaletteItem({ type, place, first, fields }: PaletteItemProps): J
   const onKeyDown = (event: KeyboardEvent<HTMLElement>): void => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     if (event.key === 'Enter') add();
-    else if (event.key === '*' && !fields) toggleFavourite(type.type);
+    else if (event.key === '*' && !fields) toggleFavorite(type.type);
     else if (step !== undefined) focusBeside(event.currentTarget, step);
     else return;
     event.preventDefault();
@@ -76,7 +76,7 @@ export function PaletteItem({ type, place, first, fields }: PaletteItemProps): J
           aria-label={`Favorite: ${type.label}`}
           data-testid={`star-${place}${type.type}`}
           onClick={() => {
-            toggleFavourite(type.type);
+            toggleFavorite(type.type);
           }}
         >
           <Icon name="star" size={13} />

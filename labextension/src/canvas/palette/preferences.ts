@@ -1,7 +1,7 @@
 /** Stores favorite and recently used node types in the browser, shared by all editors. */
 
 import { useSyncExternalStore } from 'react';
-import { rememberedIds, rememberIds } from '../remembered.js';
+import { loadIds, saveIds } from '../storage.js';
 
 interface Preferences {
   readonly favourites: readonly string[];
@@ -9,22 +9,22 @@ interface Preferences {
   readonly recent: readonly string[];
 }
 
-const RECENT_KEPT = 6;
+const MAX_RECENT = 6;
 const listeners = new Set<() => void>();
 let preferences: Preferences | null = null;
 
 function current(): Preferences {
   preferences ??= {
-    favourites: [...rememberedIds('favourites')],
-    recent: [...rememberedIds('recent')]
+    favourites: [...loadIds('favourites')],
+    recent: [...loadIds('recent')]
   };
   return preferences;
 }
 
 function write(next: Preferences): void {
   preferences = next;
-  rememberIds('favourites', next.favourites);
-  rememberIds('recent', next.recent);
+  saveIds('favourites', next.favourites);
+  saveIds('recent', next.recent);
   for (const listener of [...listeners]) listener();
 }
 
@@ -35,7 +35,7 @@ export function usePreferences(): Preferences {
   }, current);
 }
 
-export function toggleFavourite(type: string): void {
+export function toggleFavorite(type: string): void {
   const { favourites, recent } = current();
   const without = favourites.filter(item => item !== type);
   const next = without.length < favourites.length ? without : [...favourites, type];
@@ -46,6 +46,6 @@ export function toggleFavourite(type: string): void {
 export function noteUsed(type: string): void {
   const { favourites, recent } = current();
   if (recent[0] === type) return;
-  const next = [type, ...recent.filter(item => item !== type)].slice(0, RECENT_KEPT);
+  const next = [type, ...recent.filter(item => item !== type)].slice(0, MAX_RECENT);
   write({ favourites, recent: next });
 }

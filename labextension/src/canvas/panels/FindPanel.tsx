@@ -7,12 +7,12 @@ import { nodeLabel } from '../../model/labels.js';
 import {
   expressionOf,
   findAll,
-  MOST,
+  MAX_MATCHES,
   replacedText,
   replaceMatches,
   type Match,
   type Query
-} from '../../model/finding.js';
+} from '../../model/findReplace.js';
 import { useEditor, useSnapshot } from '../context.js';
 
 const OPTIONS = [
@@ -43,11 +43,11 @@ export function FindPanel(): JSX.Element {
     () => (typeof expression === 'string' ? [] : findAll(entries, expression)),
     [entries, expression]
   );
-  const replace = (wanted: readonly Match[]): void => {
+  const replace = (targets: readonly Match[]): void => {
     if (typeof expression === 'string') return;
     let count = 0;
     store.change(writer => {
-      count = replaceMatches(writer, wanted, expression, replacement, query.regex);
+      count = replaceMatches(writer, targets, expression, replacement, query.regex);
     });
     live.say('info', `${count} ${count === 1 ? 'match' : 'matches'} replaced.`);
   };
@@ -109,7 +109,7 @@ export function FindPanel(): JSX.Element {
         <p className="vgd-description" role="status" data-testid="find-count">
           {typeof expression === 'string'
             ? expression
-            : `${matches.length}${matches.length === MOST ? ' and more' : ''} found`}
+            : `${matches.length}${matches.length === MAX_MATCHES ? ' and more' : ''} found`}
         </p>
       </div>
       <div className="vgd-panel-body" data-testid="find-panel">

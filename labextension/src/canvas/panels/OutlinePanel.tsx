@@ -20,9 +20,9 @@ import { causesOf } from '../../model/problems.js';
 import { useEditor, useLive, useSnapshot } from '../context.js';
 import { VirtualList } from '../debug/VirtualList.js';
 import type { Graph } from '../graph.js';
-import { rememberedIds, rememberIds } from '../remembered.js';
+import { loadIds, saveIds } from '../storage.js';
 import { Icon } from '../icons.js';
-import { countText } from '../overlay/figures.js';
+import { countText } from '../overlay/format.js';
 
 const FOLDED = 'outline-folded';
 
@@ -30,13 +30,13 @@ export function OutlinePanel({ graph }: { readonly graph: Graph }): JSX.Element 
   const { store, palette, live, actions, ui } = useEditor();
   const { entries, byId } = useSnapshot(store);
   const [search, setSearch] = useState('');
-  const [folded, setFolded] = useState(() => rememberedIds(FOLDED));
+  const [folded, setFolded] = useState(() => loadIds(FOLDED));
   const listId = useId();
   const tree = useMemo(() => outlineOf(entries, palette), [entries, palette]);
   const rows = useMemo(() => rowsOf(tree, folded, search), [tree, folded, search]);
   const keys = useMemo(() => rows.map((_row, index) => index), [rows]);
   const problems = useLive(live, view => view.state().problems, 'state');
-  const troubled = useMemo(() => countWithin(problems, byId), [problems, byId]);
+  const problemCounts = useMemo(() => countWithin(problems, byId), [problems, byId]);
   const [first = ui.tab] = graph.selected;
   const [active, setActive] = useState(first);
   useEffect(() => {
@@ -49,7 +49,7 @@ export function OutlinePanel({ graph }: { readonly graph: Graph }): JSX.Element 
     if (closed) next.add(id);
     else next.delete(id);
     setFolded(next);
-    rememberIds(FOLDED, next);
+    saveIds(FOLDED, next);
   };
   const choose = (row: OutlineRow | undefined): void => {
     if (row) setActive(row.branch.id);
@@ -147,7 +147,7 @@ export function OutlinePanel({ graph }: { readonly graph: Graph }): JSX.Element 
               id={`${listId}-${index}`}
               active={index === at}
               selected={graph.selected.has(branch.id) || branch.id === ui.tab}
-              problems={troubled.get(branch.id)}
+              problems={problemCounts.get(branch.id)}
               onFold={() => {
                 fold(branch.id, expanded === true);
               }}
@@ -172,10 +172,10 @@ export function OutlinePanel({ graph }: { readonly graph: Graph }): JSX.Element 
 function countWithin(
   problems: readonly ProblemNote[],
   byId: ReadonlyMap<string, Entry>
-): ReadonlyMap<string, Trouble> {
-  const counts = new Map<string, Trouble>();
+): ReadonlyMap<string, ProblemCount> {
+  const counts = new Map<string, ProblemCount>();
   for (const { severity, places } of causesOf(problems)) {
-    const ids = places.flatMap(({ node }) => [...homesOf(node, byId)]);
+    const ids = places.flatMap(({ node }) => [...withAncestors(node, byId)]);
     for (const id of new Set(ids)) {
       const known = counts.get(id);
       if (known?.severity === severity) counts.set(id, { severity, count: known.count + 1 });
@@ -186,14 +186,14 @@ function countWithin(
 }
 
 /** A node, its groups, and its tab or subflow. */
-function homesOf(node: string, byId: ReadonlyMap<string, Entry>): ReadonlySet<string> {
-  const homes = new Set<string>();
+function withAncestors(node: string, byId: ReadonlyMap<string, Entry>): ReadonlySet<string> {
+  const ids = new Set<string>();
   let entry = byId.get(node);
-  while (entry && !homes.has(entry.id)) {
-    homes.add(entry.id);
+  while (entry && !ids.has(entry.id)) {
+    ids.add(entry.id);
     entry = byId.get(groupOf(entry) || tabOf(entry));
   }
-  return homes;
+  return ids;
 }
 
 // One row of the outline.
@@ -210,7 +210,7 @@ const ICONS: Readonly<Record<string, string>> = {
 };
 
 /** The problem count of a node, group or tab. */
-interface Trouble {
+interface ProblemCount {
   readonly severity: 'error' | 'warning';
   readonly count: number;
 }
@@ -220,7 +220,7 @@ function Row(props: {
   readonly id: string;
   readonly active: boolean;
   readonly selected: boolean;
-  readonly problems: Trouble | undefined;
+  readonly problems: ProblemCount | undefined;
   readonly onFold: () => void;
   /** With `add`, extends the selection. */
   readonly onGo: (add: boolean) => void;
@@ -275,7 +275,7 @@ function Row(props: {
         <span
           className="vgd-outline-problems"
           data-severity={problems.severity}
-          title={troubleText(problems)}
+          title={problemText(problems)}
         >
           {problems.count}
         </span>
@@ -284,7 +284,7 @@ function Row(props: {
   );
 }
 
-function troubleText({ severity, count }: Trouble): string {
+function problemText({ severity, count }: ProblemCount): string {
   const word = severity === 'error' ? 'problem' : 'warning';
   return `${count} ${word}${count === 1 ? '' : 's'}`;
 }

@@ -4,7 +4,7 @@ import { useSyncExternalStore, type CSSProperties, type JSX } from 'react';
 import type { Peer, Presence } from '../../model/presence.js';
 import { useEditor } from '../context.js';
 
-const MOST = 5;
+const MAX_AVATARS = 5;
 
 export function Peers(): JSX.Element | null {
   const { host } = useEditor();
@@ -16,15 +16,17 @@ function List({ presence }: { presence: Presence }): JSX.Element | null {
   if (peers.length === 0) return null;
   return (
     <span className="vgd-peers" role="group" aria-label="Collaborators">
-      {peers.slice(0, MOST).map(peer => (
-        <Face key={peer.client} peer={peer} />
+      {peers.slice(0, MAX_AVATARS).map(peer => (
+        <Avatar key={peer.client} peer={peer} />
       ))}
-      {peers.length > MOST ? <span className="vgd-peers-more">+{peers.length - MOST}</span> : null}
+      {peers.length > MAX_AVATARS ? (
+        <span className="vgd-peers-more">+{peers.length - MAX_AVATARS}</span>
+      ) : null}
     </span>
   );
 }
 
-function Face({ peer }: { peer: Peer }): JSX.Element {
+function Avatar({ peer }: { peer: Peer }): JSX.Element {
   const { ui, actions } = useEditor();
   const [first] = peer.editing ? [peer.editing] : peer.selected;
   return (

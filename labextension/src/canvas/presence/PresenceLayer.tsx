@@ -17,7 +17,7 @@ const zoomOf = (state: ReactFlowState): number => state.transform[2];
 function Layer({ presence, graph }: { presence: Presence; graph: Graph }): JSX.Element {
   const { ui } = useEditor();
   const peers = useSyncExternalStore(presence.subscribe, presence.peers);
-  useTelling(presence, graph);
+  usePublishActivity(presence, graph);
   const here = peers.filter(({ tab }) => tab === ui.tab);
   return (
     <ViewportPortal>
@@ -32,30 +32,30 @@ function Layer({ presence, graph }: { presence: Presence; graph: Graph }): JSX.E
 }
 
 /** Publishes the local user's tab, selection, open form and cursor. */
-function useTelling(presence: Presence, graph: Graph): void {
+function usePublishActivity(presence: Presence, graph: Graph): void {
   const { ui } = useEditor();
   const flow = useReactFlow();
   const stage = useStore(domOf);
   const { tab, editing } = ui;
   useEffect(() => {
-    presence.tell({ tab, selected: [...graph.selected], editing: editing ?? '' });
+    presence.publish({ tab, selected: [...graph.selected], editing: editing ?? '' });
   }, [presence, tab, editing, graph.selected]);
   useEffect(() => {
     if (!stage) return;
-    const over = new AbortController();
-    const { signal } = over;
+    const controller = new AbortController();
+    const { signal } = controller;
     const onMove = ({ clientX, clientY }: PointerEvent): void => {
       // the cursor's flow position does not change during a pan
       if (stage.closest('[data-moving="pan"]')) return;
-      presence.tell({ cursor: flow.screenToFlowPosition({ x: clientX, y: clientY }) });
+      presence.publish({ cursor: flow.screenToFlowPosition({ x: clientX, y: clientY }) });
     };
     const onLeave = (): void => {
-      presence.tell({ cursor: null });
+      presence.publish({ cursor: null });
     };
     stage.addEventListener('pointermove', onMove, { signal, passive: true });
     stage.addEventListener('pointerleave', onLeave, { signal });
     return () => {
-      over.abort();
+      controller.abort();
     };
   }, [presence, flow, stage]);
 }

@@ -3,10 +3,10 @@
 import { useStoreApi } from '@xyflow/react';
 import { useMemo, useSyncExternalStore, type JSX } from 'react';
 import { nodeLabel } from '../../model/labels.js';
-import type { CanvasNode, Wire } from '../drawn.js';
-import { WIDEST } from '../size.js';
-import { areaOf, around, boxOf, meet } from './nearby.js';
-import type { Sight } from './sight.js';
+import type { CanvasNode, Wire } from '../elements.js';
+import { MAX_WIDTH } from '../size.js';
+import { areaOf, around, boxOf, overlaps } from './virtualize.js';
+import type { ViewportTracker } from './viewportTracker.js';
 
 /** A label of 13 px is 6 px high here. */
 export const READABLE_ZOOM = 0.45;
@@ -19,7 +19,7 @@ const LETTERS = 26;
 
 interface BoxLabelsProps {
   readonly nodes: readonly CanvasNode[];
-  readonly sight: Sight;
+  readonly sight: ViewportTracker;
 }
 
 export function BoxLabels({ nodes, sight }: BoxLabelsProps): JSX.Element {
@@ -29,7 +29,7 @@ export function BoxLabels({ nodes, sight }: BoxLabelsProps): JSX.Element {
     if (!readable) return [];
     const { width, height } = stage.getState();
     const seen = around(areaOf(sight.view, width, height), AHEAD);
-    return nodes.filter(node => node.type === 'flow' && meet(boxOf(node), seen));
+    return nodes.filter(node => node.type === 'flow' && overlaps(boxOf(node), seen));
   }, [readable, nodes, stage, sight]);
   return (
     <g>
@@ -47,7 +47,7 @@ function BoxLabel({ node }: { readonly node: CanvasNode }): JSX.Element | null {
   const label = nodeLabel(entry, type);
   return (
     <text x={position.x - width / 2 + (type?.alignRight ? 10 : 44)} y={position.y}>
-      {width < WIDEST ? label : label.slice(0, LETTERS)}
+      {width < MAX_WIDTH ? label : label.slice(0, LETTERS)}
     </text>
   );
 }

@@ -3,7 +3,7 @@
 import type { JSX } from 'react';
 import type { Stroke } from './useStroke.js';
 
-const SAYS = {
+const HINTS = {
   lasso: 'Draw around nodes to select them',
   slice: 'Drag across wires to cut them',
   junction: 'Drag across wires to insert junctions'
@@ -18,7 +18,7 @@ export function StrokeLine({ stroke }: { stroke: Stroke | null }): JSX.Element |
         <path d={stroke.kind === 'lasso' ? `${d} Z` : d} />
       </svg>
       <div className="vgd-hint" role="status">
-        {SAYS[stroke.kind]}
+        {HINTS[stroke.kind]}
       </div>
     </>
   );

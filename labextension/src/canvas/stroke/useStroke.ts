@@ -8,13 +8,13 @@ import { useReactFlow } from '@xyflow/react';
 import { useRef, useState, type PointerEvent as ReactPointerEvent, type RefObject } from 'react';
 import { removeWire } from '../../model/commands.js';
 import type { Point } from '../../model/geometry.js';
-import { addJunctions, type Cut } from '../../model/healing.js';
+import { addJunctions, type Cut } from '../../model/rewire.js';
 import { useEditor } from '../context.js';
-import type { CanvasNode, Wire } from '../drawn.js';
+import type { CanvasNode, Wire } from '../elements.js';
 import { useStable } from '../stable.js';
-import { offerNodes } from '../stage/splicing.js';
+import { offerNodes } from '../stage/dropOnWire.js';
 import type { Tool } from '../ui.js';
-import { encloses, meeting, piecesOf } from './crossing.js';
+import { encloses, intersection, polylineOf } from './geometry.js';
 
 export type StrokeKind = 'lasso' | 'slice' | 'junction';
 
@@ -57,7 +57,7 @@ export function useStroke(stage: RefObject<HTMLElement>): [Stroke | null, Stroke
     return [...edges].flatMap(edge => {
       const ends = byId.get(edge.dataset['id'] ?? '')?.data?.ends;
       const path = edge.querySelector<SVGPathElement>('.react-flow__edge-path');
-      const at = ends && path ? meeting(line, piecesOf(path)) : null;
+      const at = ends && path ? intersection(line, polylineOf(path)) : null;
       edge.toggleAttribute('data-cut', at !== null);
       return at && ends ? [{ wire: ends, at }] : [];
     });
@@ -94,8 +94,8 @@ export function useStroke(stage: RefObject<HTMLElement>): [Stroke | null, Stroke
     const more = event.shiftKey;
     const screen: Point[] = [{ x: event.clientX, y: event.clientY }];
     const line = (): Point[] => screen.map(point => flow.screenToFlowPosition(point));
-    const ended = new AbortController();
-    const { signal } = ended;
+    const controller = new AbortController();
+    const { signal } = controller;
     const draw = (): void => {
       setStroke({ kind, points: screen.map(({ x, y }) => ({ x: x - box.left, y: y - box.top })) });
     };
@@ -106,7 +106,7 @@ export function useStroke(stage: RefObject<HTMLElement>): [Stroke | null, Stroke
       window.addEventListener(name, run, { signal });
     };
     const stop = (): void => {
-      ended.abort();
+      controller.abort();
       setStroke(null);
     };
     listen('pointermove', ({ clientX: x, clientY: y }) => {

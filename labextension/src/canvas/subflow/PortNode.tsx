@@ -4,7 +4,7 @@ import { Handle, Position, type NodeProps } from '@xyflow/react';
 import { memo, type JSX } from 'react';
 import { textOf } from '../../model/entry.js';
 import { parsePort } from '../../model/ports.js';
-import type { CanvasNode } from '../drawn.js';
+import type { CanvasNode } from '../elements.js';
 import { Icon } from '../icons.js';
 import { PORT } from '../size.js';
 

@@ -2,12 +2,12 @@
 
 import { useEffect, useMemo, useState, type JSX } from 'react';
 import { numberOf, objectsOf, textOf, type Json } from '../../model/entry.js';
-import { endOf, wayOf, type Step } from '../../model/trace.js';
+import { endOf, traceSteps, type Step } from '../../model/trace.js';
 import { useEditor, useLive } from '../context.js';
-import { durationText } from '../overlay/figures.js';
+import { durationText } from '../overlay/format.js';
 import { NodeLink, useNodeName, When } from '../watch/parts.js';
-import type { Followed } from '../ui.js';
-import { useAnswer } from '../watch/asking.js';
+import type { TracedMessage } from '../ui.js';
+import { useAnswer } from '../watch/requests.js';
 
 const EVERY_MS = 500;
 
@@ -30,7 +30,7 @@ export function TracePanel(): JSX.Element {
 }
 
 /** Polls for the message's trace, and enables tracing of new messages until one is found. */
-function Search({ node, time, isNext }: Followed): JSX.Element {
+function Search({ node, time, isNext }: TracedMessage): JSX.Element {
   const [span, setSpan] = useState<Record<string, unknown>>();
   const search = useAnswer(span ? '' : 'trace.find', { at: node, time }, EVERY_MS);
   const [first] = objectsOf(search.value);
@@ -38,7 +38,7 @@ function Search({ node, time, isNext }: Followed): JSX.Element {
   const isWaiting = search.value !== null && !first && !span;
   const tracing = useAnswer(isWaiting ? 'trace.follow' : '', {}, RENEW_MS);
   const name = useNodeName()(node);
-  if (span) return <Way span={span} isLater={!isNext && numberOf(span['start']) > time} />;
+  if (span) return <Waterfall span={span} isLater={!isNext && numberOf(span['start']) > time} />;
   return (
     <p className="vgd-panel-hint" role="status" data-testid="trace-waiting">
       {search.reason ||
@@ -49,7 +49,7 @@ function Search({ node, time, isNext }: Followed): JSX.Element {
   );
 }
 
-function Way(props: { span: Record<string, unknown>; isLater: boolean }): JSX.Element {
+function Waterfall(props: { span: Record<string, unknown>; isLater: boolean }): JSX.Element {
   const { span, isLater } = props;
   const { set } = useEditor().ui;
   const trace = textOf(span['trace']);
@@ -60,14 +60,14 @@ function Way(props: { span: Record<string, unknown>; isLater: boolean }): JSX.El
     setSpans(value);
   }
   const text = JSON.stringify(spans);
-  const steps = useMemo(() => wayOf(JSON.parse(text) as Json), [text]);
+  const steps = useMemo(() => traceSteps(JSON.parse(text) as Json), [text]);
   useEffect(() => {
     const marks = steps.map(
       ({ node, startS }) => [node, startS ? `+${timeText(startS)}` : 'start'] as const
     );
-    set({ way: new Map(marks.reverse()) });
+    set({ arrivals: new Map(marks.reverse()) });
     return () => {
-      set({ way: null });
+      set({ arrivals: null });
     };
   }, [set, steps]);
   const totalS = Math.max(0, ...steps.map(endOf));

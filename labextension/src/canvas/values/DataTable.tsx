@@ -2,10 +2,10 @@
 
 import { useState, type JSX } from 'react';
 import {
-  glance,
+  summarize,
   itemsOfPage,
-  questionFor,
-  type Shown,
+  requestFor,
+  type ValueView,
   type ValueSource
 } from '../../model/value.js';
 import { useEditor } from '../context.js';
@@ -14,7 +14,7 @@ import { reasonOf } from '../../model/reason.js';
 /** The number of rows per request. */
 const PAGE = 100;
 
-type Table = Extract<Shown, { kind: 'table' }>;
+type Table = Extract<ValueView, { kind: 'table' }>;
 
 export function DataTable(props: {
   readonly table: Table;
@@ -30,7 +30,7 @@ export function DataTable(props: {
     setWaiting(true);
     try {
       const range = { start: rows.length, count: PAGE };
-      const page = itemsOfPage(await host.ask(...questionFor('get', source, range)));
+      const page = itemsOfPage(await host.ask(...requestFor('get', source, range)));
       setMore([...more, ...page.map(([, row]) => row as readonly unknown[])]);
     } catch (error) {
       live.say('error', reasonOf(error));
@@ -82,7 +82,7 @@ export function DataTable(props: {
 }
 
 function exactText(cell: unknown): string {
-  return typeof cell === 'string' ? cell : glance(cell, 400);
+  return typeof cell === 'string' ? cell : summarize(cell, 400);
 }
 
 function cellText(cell: unknown): string {

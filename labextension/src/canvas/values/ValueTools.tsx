@@ -1,7 +1,7 @@
 /** Buttons that copy a value or its path, or pin it. They appear on hover and focus. */
 
 import type { JSX } from 'react';
-import { isCut, pathText, questionFor, type ValueSource } from '../../model/value.js';
+import { isTruncated, pathText, requestFor, type ValueSource } from '../../model/value.js';
 import { useEditor } from '../context.js';
 import { Icon } from '../icons.js';
 import { reasonOf } from '../../model/reason.js';
@@ -23,8 +23,8 @@ export function ValueTools(props: {
     }
   };
   const valueText = async (): Promise<string> => {
-    if (source && isCut(value)) {
-      const text = await host.ask(...questionFor('text', source));
+    if (source && isTruncated(value)) {
+      const text = await host.ask(...requestFor('text', source));
       return typeof text === 'string' ? text : JSON.stringify(text);
     }
     return typeof value === 'string' ? value : JSON.stringify(value, null, 2);

@@ -2,11 +2,11 @@
 
 import { useEffect, useRef, useState, type JSX } from 'react';
 import {
-  glance,
-  isCut,
-  questionFor,
-  shownOf,
-  type Shown,
+  summarize,
+  isTruncated,
+  requestFor,
+  viewOf,
+  type ValueView,
   type ValueSource
 } from '../../model/value.js';
 import { useEditor } from '../context.js';
@@ -37,7 +37,7 @@ export interface ValueProps {
 
 export function ValueTree(props: ValueProps): JSX.Element {
   const { value, name, source, path = [] } = props;
-  const shown = shownOf(value);
+  const shown = viewOf(value);
   const label = name === undefined ? null : <span className="vgd-key">{name}: </span>;
   const tools = <ValueTools value={value} source={source} path={path} />;
   switch (shown.kind) {
@@ -91,7 +91,7 @@ export function ValueTree(props: ValueProps): JSX.Element {
 
 function Branch(
   props: ValueProps & {
-    readonly shown: Extract<Shown, { kind: 'list' | 'object' }>;
+    readonly shown: Extract<ValueView, { kind: 'list' | 'object' }>;
   }
 ): JSX.Element {
   const { shown, name, value, source, path = [] } = props;
@@ -114,7 +114,7 @@ function Branch(
           <Icon name={open ? 'down' : 'right'} size={11} />
           {name === undefined ? null : <span className="vgd-key">{name}: </span>}
           <span className="vgd-shape">{shown.name}</span>
-          {open ? null : <span className="vgd-glance">{glance(value)}</span>}
+          {open ? null : <span className="vgd-glance">{summarize(value)}</span>}
         </button>
         <ValueTools value={value} source={source} path={path} />
       </span>
@@ -157,9 +157,9 @@ function LongText(
   const [whole, setWhole] = useState<string | null>(null);
   const fetchAll = (): void => {
     if (!source) return;
-    host.ask(...questionFor('get', source)).then(
+    host.ask(...requestFor('get', source)).then(
       page => {
-        const shown = shownOf(page);
+        const shown = viewOf(page);
         if (shown.kind === 'text') setWhole(shown.text);
       },
       (error: unknown) => {
@@ -179,7 +179,7 @@ function LongText(
           </button>
         ) : null}
       </span>
-      <ValueTools value={value} source={isCut(value) ? source : undefined} path={path} />
+      <ValueTools value={value} source={isTruncated(value) ? source : undefined} path={path} />
     </div>
   );
 }
@@ -197,13 +197,13 @@ function RemotePicture({ source }: { source: ValueSource | undefined }): JSX.Ele
   const { host } = useEditor();
   const [bundle, setBundle] = useState<Readonly<Record<string, unknown>> | null>(null);
   const [failed, setFailed] = useState('');
-  const asked = useRef(false);
+  const requested = useRef(false);
   useEffect(() => {
-    if (!source || asked.current) return;
-    asked.current = true;
-    host.ask(...questionFor('bundle', source)).then(
-      found => {
-        setBundle(isObject(found) ? found : {});
+    if (!source || requested.current) return;
+    requested.current = true;
+    host.ask(...requestFor('bundle', source)).then(
+      response => {
+        setBundle(isObject(response) ? response : {});
       },
       (error: unknown) => {
         setFailed(reasonOf(error));
@@ -251,7 +251,7 @@ interface BundleProps {
 export function Bundle({ bundle, width, height, small = false }: BundleProps): JSX.Element {
   if (PLOTLY_MIME in bundle) {
     const picture = parseFigure(bundle[PLOTLY_MIME]);
-    if (picture.left.length > 0) {
+    if (picture.unsupported.length > 0) {
       return (
         <div style={{ width, height }}>
           <Figure figure={bundle[PLOTLY_MIME]} />

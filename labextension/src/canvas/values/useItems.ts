@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from 'react';
 import { reasonOf } from '../../model/reason.js';
-import { itemsOfPage, questionFor, type Shown, type ValueSource } from '../../model/value.js';
+import { itemsOfPage, requestFor, type ValueView, type ValueSource } from '../../model/value.js';
 import { useEditor } from '../context.js';
 
 export type Item = readonly [string | number, unknown];
@@ -17,9 +17,9 @@ interface Items {
 
 /** @param limit The number of items to load. With 0, none are requested. */
 export function useItems(
-  shown: Extract<Shown, { kind: 'list' | 'object' }>,
+  shown: Extract<ValueView, { kind: 'list' | 'object' }>,
   source: ValueSource | undefined,
-  wanted: number
+  limit: number
 ): Items {
   const { host } = useEditor();
   const [more, setMore] = useState<{
@@ -34,27 +34,27 @@ export function useItems(
   const rest = more && more.ref === source?.ref ? more.items : [];
   const reason = failed && failed.ref === source?.ref ? failed.reason : '';
   const start = shown.items.length + rest.length;
-  const count = Math.min(wanted, shown.size) - start;
+  const count = Math.min(limit, shown.size) - start;
   const waiting = source !== undefined && count > 0 && !reason;
   const place = JSON.stringify(source);
 
   useEffect(() => {
     if (!waiting) return;
-    let gone = false;
+    let cancelled = false;
     const { ref } = source;
-    host.ask(...questionFor('get', source, { start, count })).then(
+    host.ask(...requestFor('get', source, { start, count })).then(
       page => {
-        const found = itemsOfPage(page);
-        if (gone) return;
-        if (found.length === 0) setFailed({ ref, reason: 'No more items.' });
-        else setMore({ ref, items: [...rest, ...found] });
+        const fetched = itemsOfPage(page);
+        if (cancelled) return;
+        if (fetched.length === 0) setFailed({ ref, reason: 'No more items.' });
+        else setMore({ ref, items: [...rest, ...fetched] });
       },
       (error: unknown) => {
-        if (!gone) setFailed({ ref, reason: reasonOf(error) });
+        if (!cancelled) setFailed({ ref, reason: reasonOf(error) });
       }
     );
     return () => {
-      gone = true;
+      cancelled = true;
     };
   }, [host, place, start, count, waiting]); // oxlint-disable-line react-hooks/exhaustive-deps -- `place` and `start` stand for `source` and `rest`
   return { items: [...shown.items, ...(more?.items ?? [])].slice(0, shown.size), waiting, reason };

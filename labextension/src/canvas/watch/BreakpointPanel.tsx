@@ -14,7 +14,7 @@ import { CommandButton } from '../CommandButton.js';
 import { useEditor, useLive, useSnapshot } from '../context.js';
 import { Icon } from '../icons.js';
 import { ValueTree } from '../values/ValueTree.js';
-import { askDebugger, askOrSay } from './asking.js';
+import { askDebugger, askOrNotify } from './requests.js';
 import { JsonDraft } from './JsonDraft.js';
 
 export function BreakpointPanel(): JSX.Element {
@@ -91,7 +91,7 @@ function Held({ held }: { held: HeldMessage }): JSX.Element {
   const [draft, setDraft] = useState<string | null>(null);
   const edit = async (): Promise<void> => {
     if (held.ref === null) return;
-    const text = await askOrSay(host, live, 'value.text', { ref: held.ref, path: ['msg'] });
+    const text = await askOrNotify(host, live, 'value.text', { ref: held.ref, path: ['msg'] });
     if (typeof text === 'string') setDraft(text);
   };
   const save = async (msg: Json): Promise<void> => {

@@ -6,7 +6,7 @@ import { useEditor, useLive } from '../context.js';
 import { Icon } from '../icons.js';
 import { ToolButton } from '../ToolButton.js';
 import { ValueTree } from '../values/ValueTree.js';
-import { askOrSay, useAnswer } from './asking.js';
+import { askOrNotify, useAnswer } from './requests.js';
 import { JsonDraft } from './JsonDraft.js';
 import { useScopes } from './useScopes.js';
 
@@ -111,17 +111,17 @@ function Values({ scoped, everyMs }: { scoped: Scoped; everyMs: number }): JSX.E
   const { scope, store } = scoped;
   const { value, take, reason } = useAnswer('context.read', { scope, store }, everyMs);
   const [editing, setEditing] = useState<{ key: string; text: string } | null>(null);
-  const found = isObject(value) ? value : {};
-  const values = isObject(found['values']) ? Object.entries(found['values']) : [];
-  const ref = typeof found['ref'] === 'number' ? found['ref'] : null;
+  const response = isObject(value) ? value : {};
+  const values = isObject(response['values']) ? Object.entries(response['values']) : [];
+  const ref = typeof response['ref'] === 'number' ? response['ref'] : null;
 
   const change = async (question: string, args: JsonObject): Promise<void> => {
-    const answer = await askOrSay(host, live, question, { scope, store, ...args });
+    const answer = await askOrNotify(host, live, question, { scope, store, ...args });
     if (answer !== null) take(answer);
   };
   const edit = async (key: string): Promise<void> => {
     if (ref === null) return;
-    const text = await askOrSay(host, live, 'value.text', { ref, path: [key] });
+    const text = await askOrNotify(host, live, 'value.text', { ref, path: [key] });
     const shown = (values.find(([each]) => each === key) ?? [])[1];
     if (typeof text !== 'string') return;
     setEditing({ key, text: typeof shown === 'string' ? JSON.stringify(text) : text });
@@ -194,7 +194,7 @@ function pathOf(key: string): string {
 function scopesOf(answer: Json): Scoped[] {
   const stores: unknown = isObject(answer) ? answer['stores'] : null;
   if (!Array.isArray(stores)) return [];
-  const found = stores.filter(isObject).flatMap(item =>
+  const scopes = stores.filter(isObject).flatMap(item =>
     Object.entries(isObject(item['scopes']) ? item['scopes'] : {}).map(([scope, size]) => ({
       store: textOf(item['name']),
       scope,
@@ -203,5 +203,5 @@ function scopesOf(answer: Json): Scoped[] {
   );
   const rank = ({ scope }: Scoped): number =>
     scope === 'global' ? 0 : scope.includes(':') ? 2 : 1;
-  return found.sort((one, other) => rank(one) - rank(other));
+  return scopes.sort((one, other) => rank(one) - rank(other));
 }

@@ -4,14 +4,14 @@ import { useCallback, useEffect, useRef, useState, type JSX } from 'react';
 import { NO_RECORDING, parseRecording } from '../../model/debugger.js';
 import { isObject, textOf, type Json } from '../../model/entry.js';
 import { nodeLabel } from '../../model/labels.js';
-import { glance } from '../../model/value.js';
+import { summarize } from '../../model/value.js';
 import { CommandButton } from '../CommandButton.js';
 import { useEditor, useLive, useSnapshot } from '../context.js';
 import { VirtualList } from '../debug/VirtualList.js';
 import { ToolButton } from '../ToolButton.js';
 import { ValueTree } from '../values/ValueTree.js';
-import { askOrSay, askRecording } from './asking.js';
-import { showStep, testOfRecording } from './playing.js';
+import { askOrNotify, askRecording } from './requests.js';
+import { showStep, testOfRecording } from './testsAndReplay.js';
 import { useScopes } from './useScopes.js';
 
 /** Steps of a recording that are listed. */
@@ -54,8 +54,8 @@ export function RecordingPanel(): JSX.Element {
     if (recording.running) return;
     if (recording.steps === 0) setSteps([]);
     else {
-      void askOrSay(host, live, 'record.steps', { start: 0, count: LISTED }).then(found => {
-        setSteps(stepsOf(found));
+      void askOrNotify(host, live, 'record.steps', { start: 0, count: LISTED }).then(response => {
+        setSteps(stepsOf(response));
       });
     }
   }, [host, live, recording]);
@@ -147,7 +147,7 @@ function Tools(props: {
   const { host, live, scope } = useEditor();
   const file = useRef<HTMLInputElement>(null);
   const save = async (): Promise<void> => {
-    const text = await askOrSay(host, live, 'record.text');
+    const text = await askOrNotify(host, live, 'record.text');
     if (typeof text === 'string') download(`${host.title || 'flow'}.recording.json`, text);
   };
   const load = async (chosen: File | undefined): Promise<void> => {
@@ -262,7 +262,7 @@ function StepLine(props: {
         {source ? `${name(source)} → ` : ''}
         <b>{name(node)}</b>
       </span>
-      <span className="vgd-glance">{value === null ? '' : glance(value, 40)}</span>
+      <span className="vgd-glance">{value === null ? '' : summarize(value, 40)}</span>
       <time>{time.toFixed(3)} s</time>
     </button>
   );

@@ -15,14 +15,14 @@ import {
   testsOf,
   testText,
   type FlowTest,
-  type Verdict
+  type TestResult
 } from '../../model/pins.js';
 import { useEditor, useSnapshot } from '../context.js';
 import { Icon } from '../icons.js';
 import { ToolButton } from '../ToolButton.js';
 import { ValueTree } from '../values/ValueTree.js';
 import { JsonDraft } from './JsonDraft.js';
-import { playTests } from './playing.js';
+import { runTests } from './testsAndReplay.js';
 
 /** A template test case for the nodes of the current tab. */
 function newTest(nodes: readonly Entry[]): JsonObject {
@@ -39,7 +39,7 @@ function newTest(nodes: readonly Entry[]): JsonObject {
 
 export function TestsPanel(): JSX.Element {
   const { store, host, scope, ui } = useEditor();
-  const { playing, verdicts } = ui.tested;
+  const { playing, verdicts } = ui.testRun;
   const tests = testsOf(useSnapshot(store).entries);
   const [editing, setEditing] = useState<{ readonly test: FlowTest | null } | null>(null);
   const known = tests.flatMap(({ name }) => verdicts.get(name) ?? []);
@@ -63,7 +63,7 @@ export function TestsPanel(): JSX.Element {
           disabled={!host.capabilities.test || tests.length === 0 || playing}
           data-testid="tests-run"
           onClick={() => {
-            playTests(scope(), null);
+            runTests(scope(), null);
           }}
         >
           <Icon name="run" size={11} /> {playing ? 'Running…' : 'Run all'}
@@ -103,7 +103,7 @@ export function TestsPanel(): JSX.Element {
             result={verdicts.get(test.name)}
             playing={playing}
             onPlay={() => {
-              playTests(scope(), [test.name]);
+              runTests(scope(), [test.name]);
             }}
             onEdit={() => {
               setEditing({ test });
@@ -117,7 +117,7 @@ export function TestsPanel(): JSX.Element {
 
 function TestCase(props: {
   readonly test: FlowTest;
-  readonly result: Verdict | undefined;
+  readonly result: TestResult | undefined;
   readonly playing: boolean;
   readonly onPlay: () => void;
   readonly onEdit: () => void;

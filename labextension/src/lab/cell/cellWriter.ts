@@ -1,7 +1,7 @@
 /** Writes a canvas's code into a notebook cell, as one undo step. */
 
 import type { ISignal } from '@lumino/signaling';
-import type { CellSource } from '../../canvas/kept/cell.js';
+import type { CellSource } from '../../canvas/changes/cell.js';
 
 /** The server of a shared notebook saves a second after an edit, unless autosave is off. */
 const AUTOSAVE_MS = 10_000;

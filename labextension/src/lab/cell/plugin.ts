@@ -3,7 +3,7 @@
 import type { JupyterFrontEnd, JupyterFrontEndPlugin } from '@jupyterlab/application';
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
 import { NEW_CELL, type NewCellRequest } from '../../canvas/host.js';
-import { CELL_EVENT, type CellRequest } from '../../canvas/kept/cell.js';
+import { CELL_EVENT, type CellRequest } from '../../canvas/changes/cell.js';
 import { storeChanges } from './changes.js';
 import { insertCell, writeSource, type NotebookPanel } from './cellWriter.js';
 

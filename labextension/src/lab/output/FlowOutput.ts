@@ -26,7 +26,7 @@ import {
 import { OutputView } from './OutputView.js';
 import { readSaved, type SavedFlow } from './savedFlow.js';
 import { SaveQueue } from './saveQueue.js';
-import { StillFlow } from '../../canvas/stillFlow.js';
+import { ReadOnlyFlow } from '../../canvas/readOnlyFlow.js';
 
 export interface Services {
   readonly app: JupyterFrontEnd;
@@ -47,7 +47,7 @@ const OTHERS_MS = 3000;
 export class FlowOutput extends Widget implements IRenderMime.IRenderer {
   private readonly root = createRoot(this.node);
   private saved: SavedFlow | null = null;
-  private still: StillFlow | null = null;
+  private still: ReadOnlyFlow | null = null;
   private palette: Palette = new Map();
   private surroundings: OutputHost | null = null;
   private connection: Connection | null = null;
@@ -65,7 +65,7 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
   renderModel(model: IRenderMime.IMimeModel): Promise<void> {
     this.saved = readSaved(model);
     const { title, entries, widget } = this.saved;
-    this.still = entries && new StillFlow(title, entries);
+    this.still = entries && new ReadOnlyFlow(title, entries);
     this.connection?.look(widget);
     this.draw();
     return Promise.resolve();
@@ -92,7 +92,7 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
         const lost = this.connection?.lost;
         if (lost) {
           const { entries } = lost.session.doc.getSnapshot();
-          this.still = new StillFlow(this.saved?.title ?? '', entries);
+          this.still = new ReadOnlyFlow(this.saved?.title ?? '', entries);
         }
         this.draw();
       },

@@ -7,7 +7,7 @@ import type { Palette } from '../../model/palette.js';
 import { numberTrait } from '../../widget/model.js';
 import type { Link } from './link.js';
 import type { SavedFlow } from './savedFlow.js';
-import type { StillFlow } from '../../canvas/stillFlow.js';
+import type { ReadOnlyFlow } from '../../canvas/readOnlyFlow.js';
 
 /** A canvas narrower than this starts with its palette closed. */
 const NARROW_PX = 620;
@@ -20,7 +20,7 @@ export interface OutputViewProps {
   /** The notebook's path. */
   readonly path: string;
   /** Null when the output has no data that can be drawn. */
-  readonly still: StillFlow | null;
+  readonly still: ReadOnlyFlow | null;
   /** Null while no kernel has the flow. */
   readonly flow: Link | null;
   readonly palette: Palette;

@@ -30,19 +30,23 @@ const PLACES = new Set(['x', 'y', 'w', 'h']);
 export function differences(before: readonly Entry[], after: readonly Entry[]): EntryDifference[] {
   const old = new Map(before.map(entry => [entry.id, entry]));
   const fresh = new Set(after.map(entry => entry.id));
-  const found = after.flatMap(entry => entryDifference(old.get(entry.id), entry) ?? []);
-  const gone = before.filter(entry => !fresh.has(entry.id));
-  return [...found, ...gone.map(entry => told(entry, 'removed'))];
+  const changes = after.flatMap(entry => entryDifference(old.get(entry.id), entry) ?? []);
+  const removed = before.filter(entry => !fresh.has(entry.id));
+  return [...changes, ...removed.map(entry => differenceOf(entry, 'removed'))];
 }
 
 function entryDifference(before: Entry | undefined, after: Entry): EntryDifference | null {
-  if (!before) return told(after, 'added');
+  if (!before) return differenceOf(after, 'added');
   if (before === after) return null;
   const fields = canonicalKeys([...Object.keys(before), ...Object.keys(after)]).flatMap(
     field => fieldDifference(field, before, after) ?? []
   );
   if (fields.length === 0) return null;
-  return told(after, fields.every(({ field }) => PLACES.has(field)) ? 'moved' : 'changed', fields);
+  return differenceOf(
+    after,
+    fields.every(({ field }) => PLACES.has(field)) ? 'moved' : 'changed',
+    fields
+  );
 }
 
 function fieldDifference(field: string, before: Entry, after: Entry): FieldDifference | null {
@@ -59,7 +63,7 @@ function fieldDifference(field: string, before: Entry, after: Entry): FieldDiffe
   };
 }
 
-function told(
+function differenceOf(
   entry: Entry,
   kind: DifferenceKind,
   fields: readonly FieldDifference[] = []

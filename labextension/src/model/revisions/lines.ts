@@ -4,30 +4,30 @@
 export type Line = readonly [' ' | '-' | '+', string];
 
 /** The size limit of the LCS table. Larger changes are reported as a full replacement. */
-const CELLS = 1_000_000;
+const MAX_CELLS = 1_000_000;
 
 /** Diffs two strings by their longest common subsequence of lines. Removals come first. */
 export function lineDifference(before: string, after: string): Line[] {
   const old = before.split('\n');
   const fresh = after.split('\n');
-  const most = Math.min(old.length, fresh.length);
+  const shorter = Math.min(old.length, fresh.length);
   let start = 0;
-  while (start < most && old[start] === fresh[start]) start += 1;
+  while (start < shorter && old[start] === fresh[start]) start += 1;
   let end = 0;
-  while (end < most - start && old[old.length - 1 - end] === fresh[fresh.length - 1 - end])
+  while (end < shorter - start && old[old.length - 1 - end] === fresh[fresh.length - 1 - end])
     end += 1;
-  const stays = (line: string): Line => [' ', line];
+  const unchanged = (line: string): Line => [' ', line];
   return [
-    ...old.slice(0, start).map(stays),
+    ...old.slice(0, start).map(unchanged),
     ...middle(old.slice(start, old.length - end), fresh.slice(start, fresh.length - end)),
-    ...old.slice(old.length - end).map(stays)
+    ...old.slice(old.length - end).map(unchanged)
   ];
 }
 
 function middle(old: readonly string[], fresh: readonly string[]): Line[] {
-  const goes = (line: string): Line => ['-', line];
-  const comes = (line: string): Line => ['+', line];
-  if (old.length * fresh.length > CELLS) return [...old.map(goes), ...fresh.map(comes)];
+  const removed = (line: string): Line => ['-', line];
+  const added = (line: string): Line => ['+', line];
+  if (old.length * fresh.length > MAX_CELLS) return [...old.map(removed), ...fresh.map(added)];
   const longest = longestOf(old, fresh);
   const at = (i: number, j: number): number => longest[i]?.[j] ?? 0;
   const lines: Line[] = [];
@@ -39,10 +39,10 @@ function middle(old: readonly string[], fresh: readonly string[]): Line[] {
       i += 1;
       j += 1;
     } else if (other === undefined || (one !== undefined && at(i + 1, j) >= at(i, j + 1))) {
-      lines.push(goes(one ?? ''));
+      lines.push(removed(one ?? ''));
       i += 1;
     } else {
-      lines.push(comes(other));
+      lines.push(added(other));
       j += 1;
     }
   }

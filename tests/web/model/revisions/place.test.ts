@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Json } from '../../../../labextension/src/model/entry.js';
-import { placeOf } from '../../../../labextension/src/model/revisions/place.js';
+import { changedPath } from '../../../../labextension/src/model/revisions/changedPath.js';
 
 const rule = (v: string, t = 'gt'): Json => ({ t, v, vt: 'num' });
 
@@ -12,5 +12,5 @@ test.each<[string, Json | undefined, Json | undefined, [string, unknown, unknown
   ['plain values', 'a', 'b', ['', 'a', 'b']],
   ['a value that was not there', undefined, 'b', ['', undefined, 'b']]
 ])('%s', (_name, one, other, [path, first, second]) => {
-  expect(placeOf(one, other)).toEqual({ path, one: first, other: second });
+  expect(changedPath(one, other)).toEqual({ path, one: first, other: second });
 });

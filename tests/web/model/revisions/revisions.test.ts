@@ -4,11 +4,7 @@ import {
   differences,
   type EntryDifference
 } from '../../../../labextension/src/model/revisions/difference.js';
-import {
-  decide,
-  merge,
-  type Merged
-} from '../../../../labextension/src/model/revisions/merging.js';
+import { decide, merge, type Merged } from '../../../../labextension/src/model/revisions/merge.js';
 import data from '../../fixtures/revisions.json';
 
 interface Cases {

@@ -9,7 +9,7 @@ import {
   labelPlace,
   showsLabel,
   styleOf
-} from '../../group/look.js';
+} from '../../group/style.js';
 import { useForm, type FormPart, type PartProps } from '../form.js';
 import { CheckRow, ChoiceRow, TextRow } from '../rows.js';
 

@@ -15,10 +15,10 @@ import { TextRow } from '../rows.js';
 import { SecretInput } from '../SecretInput.js';
 import { TypedInput } from '../TypedInput.js';
 
-const made = new WeakMap<Entry, FormPart>();
+const cache = new WeakMap<Entry, FormPart>();
 
 export function instancePart(subflow: Entry): FormPart {
-  const known = made.get(subflow);
+  const known = cache.get(subflow);
   if (known) return known;
   const part: FormPart = {
     id: 'properties',
@@ -26,7 +26,7 @@ export function instancePart(subflow: Entry): FormPart {
     Body: props => <Instance {...props} subflow={subflow} />,
     check: () => new Map()
   };
-  made.set(subflow, part);
+  cache.set(subflow, part);
   return part;
 }
 

@@ -9,10 +9,10 @@ import { Fields } from '../Fields.js';
 import type { FormPart, PartProps } from '../form.js';
 import { SecretFields } from '../SecretFields.js';
 
-const made = new WeakMap<readonly Field[], FormPart>();
+const cache = new WeakMap<readonly Field[], FormPart>();
 
 export function propertiesPart(fields: readonly Field[], type: NodeType): FormPart {
-  const known = made.get(fields);
+  const known = cache.get(fields);
   if (known) return known;
   const Body = (props: PartProps): JSX.Element => (
     <>
@@ -38,6 +38,6 @@ export function propertiesPart(fields: readonly Field[], type: NodeType): FormPa
     Body,
     check: values => validateForm(fields, values)
   };
-  made.set(fields, part);
+  cache.set(fields, part);
   return part;
 }

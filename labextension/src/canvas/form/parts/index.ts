@@ -4,7 +4,7 @@ import { isObject, textOf, type Entry } from '../../../model/entry.js';
 import type { FlowSnapshot } from '../../../model/flow.js';
 import type { Palette } from '../../../model/palette.js';
 import { formFields, type Field } from '../../../model/schema.js';
-import { validateForm, type Findings } from '../../../model/validate.js';
+import { validateForm, type FieldErrors } from '../../../model/validate.js';
 import { Appearance } from './Appearance.js';
 import { Description } from './Description.js';
 import { Environment } from './Environment.js';
@@ -19,28 +19,28 @@ import { reasonOf } from '../../../model/reason.js';
 import type { FormPart } from '../form.js';
 import { SLOTS } from '../../slots.js';
 
-const NOTHING: Findings = new Map();
-const fine = (): Findings => NOTHING;
+const NOTHING: FieldErrors = new Map();
+const noErrors = (): FieldErrors => NOTHING;
 
 const description: FormPart = {
   id: 'description',
   title: 'Description',
   Body: Description,
-  check: fine
+  check: noErrors
 };
 const environment: FormPart = {
   id: 'environment',
   title: 'Environment',
   Body: Environment,
-  check: fine
+  check: noErrors
 };
 const appearance: FormPart = {
   id: 'appearance',
   title: 'Appearance',
   Body: Appearance,
-  check: fine
+  check: noErrors
 };
-const inputs: FormPart = { id: 'inputs', title: 'Inputs', Body: SubflowInputs, check: fine };
+const inputs: FormPart = { id: 'inputs', title: 'Inputs', Body: SubflowInputs, check: noErrors };
 
 export function partsOf(entry: Entry, palette: Palette, snapshot: FlowSnapshot): FormPart[] {
   const added = SLOTS.formParts.filter(part => part.appliesTo(entry, snapshot));
@@ -77,22 +77,22 @@ const cache = new WeakMap<object, { fields: Field[] | null; broken: string }>();
 function readSchema(schema: object): { fields: Field[] | null; broken: string } {
   const known = cache.get(schema);
   if (known) return known;
-  let found: { fields: Field[] | null; broken: string };
+  let result: { fields: Field[] | null; broken: string };
   try {
     const reason = brokenOf(schema);
     if (reason) throw new Error(reason);
     const fields = formFields(schema);
     validateForm(fields, {});
-    found =
+    result =
       fields.length > 0
         ? { fields, broken: '' }
         : { fields: null, broken: 'This node type has no settings.' };
   } catch (error) {
     const reason = reasonOf(error).replace(/[^.!?]$/, '$&.');
-    found = { fields: null, broken: `The settings form for this node type is invalid: ${reason}` };
+    result = { fields: null, broken: `The settings form for this node type is invalid: ${reason}` };
   }
-  cache.set(schema, found);
-  return found;
+  cache.set(schema, result);
+  return result;
 }
 
 /** Why the class of the node type has no schema, in the words of `model/catalog/palette.py`. */

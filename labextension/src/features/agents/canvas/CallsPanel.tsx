@@ -11,7 +11,7 @@ import {
 import { useEditor, useLive } from '../../../canvas/context.js';
 import { NodeLink, When } from '../../../canvas/watch/parts.js';
 import { ValueTree } from '../../../canvas/values/ValueTree.js';
-import { askOrSay, useAnswer } from '../../../canvas/watch/asking.js';
+import { askOrNotify, useAnswer } from '../../../canvas/watch/requests.js';
 
 const EVERY_MS = 1000;
 
@@ -39,7 +39,7 @@ function Lists(): JSX.Element {
   const calls = parseCalls(useAnswer('calls.recent', { most: PAGE }, EVERY_MS).value);
   const hasMore = letters.length >= limit;
   const decide: Decide = (question, ids) => {
-    void askOrSay(host, live, question, { ids }).then(waiting.refresh);
+    void askOrNotify(host, live, question, { ids }).then(waiting.refresh);
   };
   return (
     <div className="vgd-panel-body vgd-log" data-testid="calls-panel">

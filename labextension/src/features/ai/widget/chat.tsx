@@ -2,7 +2,7 @@
 
 import { createRoot } from 'react-dom/client';
 import './style.css';
-import { Asking } from '../../../canvas/asking.js';
+import { RequestClient } from '../../../canvas/requestClient.js';
 import { Chat, createChatStore } from '../canvas/chat/Chat.js';
 import { LexerContext } from '../canvas/chat/lexer.js';
 import { lexMarkdown } from '../canvas/chat/marked.js';
@@ -20,7 +20,7 @@ interface Props {
 }
 
 function render({ model, el, signal }: Props): () => void {
-  const requests = new Asking(frame => {
+  const requests = new RequestClient(frame => {
     try {
       model.send(frame);
       return true;

@@ -8,7 +8,7 @@ import {
   type FieldDifference
 } from '../../../model/revisions/difference.js';
 import { lineDifference } from '../../../model/revisions/lines.js';
-import { merge } from '../../../model/revisions/merging.js';
+import { merge } from '../../../model/revisions/merge.js';
 
 export interface Proposal {
   /** Set if `flow.assist` made it. */

@@ -9,7 +9,7 @@ import { useEffect, useRef, useState, type JSX } from 'react';
 import { isObject, textOf, type Entry, type Json, type JsonObject } from '../../../model/entry.js';
 import { formInput, savedEntries, type SavedEntry } from '../model/originalForm.js';
 import { reasonOf } from '../../../model/reason.js';
-import { secretsPlace, secretsSet, withSecrets } from '../../../model/secrets.js';
+import { secretsOwner, secretsSet, withSecrets } from '../../../model/secrets.js';
 import type { Scope } from '../../../canvas/commands/command.js';
 import { useEditor } from '../../../canvas/context.js';
 import { Dialog } from '../../../canvas/dialog/Dialog.js';
@@ -205,7 +205,7 @@ async function save({ host, store, actions }: Scope, saved: readonly SavedEntry[
     saved
       .filter(({ secrets }) => Object.keys(secrets).length > 0)
       .map(each => {
-        const args = { node: secretsPlace(before(each)), type: each.type, values: each.secrets };
+        const args = { node: secretsOwner(before(each)), type: each.type, values: each.secrets };
         return host.ask('editor.secrets.set', args);
       })
   );

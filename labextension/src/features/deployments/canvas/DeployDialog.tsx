@@ -2,9 +2,9 @@
 
 import { useEffect, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
-import { granting } from '../../../model/reach.js';
-import { ReachSection } from '../../../canvas/dialog/ReachSection.js';
-import { useAnswer } from '../../../canvas/watch/asking.js';
+import { withGrant } from '../../../model/access.js';
+import { AccessSection } from '../../../canvas/dialog/AccessSection.js';
+import { useAnswer } from '../../../canvas/watch/requests.js';
 import type { JsonObject } from '../../../model/entry.js';
 import { checkPlacement, placementIn } from '../model/placement.js';
 import { reasonOf } from '../../../model/reason.js';
@@ -23,11 +23,11 @@ import { RolloutFields } from './RolloutFields.js';
 import { checkName, suggestedName } from '../model/deploymentName.js';
 import { Section } from '../../../canvas/form/Section.js';
 import { CheckRow, ChoiceRow, TextRow } from '../../../canvas/form/rows.js';
-import type { Naming, Placing } from '../../../canvas/host.js';
+import type { DeploymentName, DeployTarget } from '../../../canvas/host.js';
 import { Dialog } from '../../../canvas/dialog/Dialog.js';
 
 export function DeployDialog(props: {
-  readonly placing: Placing;
+  readonly placing: DeployTarget;
   /** Advanced starts expanded. */
   readonly isAdvanced: boolean;
 }): JSX.Element {
@@ -79,7 +79,7 @@ export function DeployDialog(props: {
       isCanceled = true;
     };
   }, [placing, live]);
-  const [naming, setNaming] = useState<Naming | null>(null);
+  const [naming, setNaming] = useState<DeploymentName | null>(null);
   const [typedName, setTypedName] = useState<string | null>(null);
   useEffect(() => {
     let isCanceled = false;
@@ -195,7 +195,7 @@ export function DeployDialog(props: {
         open={isAdvanced}
         wrong={isInvalid || Boolean(reach?.refused.length)}
       >
-        <ReachSection
+        <AccessSection
           reach={reach}
           problem={answer.reason}
           chosen={access.sandbox}
@@ -204,7 +204,7 @@ export function DeployDialog(props: {
             setAccess({ sandbox });
           }}
           onGrant={refusal => {
-            setAccess({ ...access, grants: granting(reach?.sandbox.grants ?? {}, refusal) });
+            setAccess({ ...access, grants: withGrant(reach?.sandbox.grants ?? {}, refusal) });
           }}
         />
         <RolloutFields value={rollout} strategies={strategies} onChange={setRollout} />

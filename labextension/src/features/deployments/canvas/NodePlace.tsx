@@ -2,7 +2,7 @@
 
 import type { JSX } from 'react';
 import { useEditor, useLive } from '../../../canvas/context.js';
-import { GROUP_COLORS } from '../../../canvas/group/look.js';
+import { GROUP_COLORS } from '../../../canvas/group/style.js';
 
 /** Skips the first color, which is gray. */
 const COLORS = GROUP_COLORS.slice(1);

@@ -3,7 +3,7 @@
 import type { JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
-import { accessLines } from '../../../model/reach.js';
+import { accessLines } from '../../../model/access.js';
 
 export function Access({ sandbox }: { readonly sandbox: Rest.Sandbox }): JSX.Element {
   return (

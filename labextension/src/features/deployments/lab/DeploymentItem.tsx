@@ -1,7 +1,7 @@
 /** A deployment in the sidebar, with its state, actions, partitions, log and revisions. */
 
 import type { JSX } from 'react';
-import { rateText } from '../../../canvas/overlay/figures.js';
+import { rateText } from '../../../canvas/overlay/format.js';
 import { UrlList } from '../canvas/UrlList.js';
 import { isRunning, rateOf, type Deployment } from '../model/cluster.js';
 import { Item } from '../../../lab/sidebar/Item.js';

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'react';
 import { Icon } from '../../../canvas/icons.js';
-import { rateText } from '../../../canvas/overlay/figures.js';
+import { rateText } from '../../../canvas/overlay/format.js';
 import { isRunning, partitionsOf, type Replica } from '../model/cluster.js';
 import { OFFLINE_BEHAVIORS } from '../model/placement.js';
 import { useCluster, type PageProps } from './store.js';

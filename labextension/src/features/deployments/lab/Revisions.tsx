@@ -2,7 +2,7 @@
 
 import { useEffect, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
-import { momentText, spanText } from '../../../model/moment.js';
+import { momentText, spanText } from '../../../model/time.js';
 import { countText, shareText, UNKNOWN } from '../../../model/quantities.js';
 import { reasonOf } from '../../../model/reason.js';
 import { useCluster, useClusterStore, type PageProps } from './store.js';

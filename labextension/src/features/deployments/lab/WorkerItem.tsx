@@ -2,7 +2,7 @@
 
 import type { JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
-import { durationText, percentText } from '../../../canvas/overlay/figures.js';
+import { durationText, percentText } from '../../../canvas/overlay/format.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
 import { Item } from '../../../lab/sidebar/Item.js';
 import { useCluster, useClusterStore } from './store.js';

@@ -2,9 +2,9 @@
 
 import type * as Rest from '../../../generated/rest.js';
 import type { Extras } from '../../../canvas/extras.js';
-import type { Capabilities, Placing } from '../../../canvas/host.js';
-import { Asking } from '../../../canvas/asking.js';
-import { rememberedIds, rememberIds } from '../../../canvas/remembered.js';
+import type { Capabilities, DeployTarget } from '../../../canvas/host.js';
+import { RequestClient } from '../../../canvas/requestClient.js';
+import { loadIds, saveIds } from '../../../canvas/storage.js';
 import {
   parseDeployment,
   partitionsOf,
@@ -15,7 +15,7 @@ import {
 import { isObject, textOf, type Json, type JsonObject } from '../../../model/entry.js';
 import { placesOf } from '../model/nodeWorkers.js';
 import { reasonOf } from '../../../model/reason.js';
-import { groupsWith, parseBelonging, parsePermissions } from '../../../model/spaces.js';
+import { groupsWith, parseMembership, parsePermissions } from '../../../model/spaces.js';
 import { parseFrame, parseProblems, type StateFrame } from '../../../model/frames.js';
 import { ApiError, type Api } from '../../../lab/api.js';
 import { Stream } from './stream.js';
@@ -56,7 +56,7 @@ export class DeploymentHost implements Deployer {
   readonly keepKeys = false;
   capabilities: Capabilities = NOTHING;
   private stream: Stream | null = null;
-  private readonly asking = new Asking(frame => this.stream?.send(frame) ?? false);
+  private readonly asking = new RequestClient(frame => this.stream?.send(frame) ?? false);
   private streamed = '';
   readonly readOnly?: string;
   /** The deployment's space; empty for the user's personal space. */
@@ -66,7 +66,7 @@ export class DeploymentHost implements Deployer {
   private mayRead = false;
   /** The user's permissions have been loaded. */
   isConnected = false;
-  readonly placing: Placing = {
+  readonly placing: DeployTarget = {
     placement: () => this.placement,
     spaces: async () => {
       if (this.options.visit) return { space: this.space, groups: [] };
@@ -129,13 +129,13 @@ export class DeploymentHost implements Deployer {
   }
 
   private async groups(): Promise<string[]> {
-    const belonging = parseBelonging(await this.options.api.request('GET', ['spaces']));
+    const belonging = parseMembership(await this.options.api.request('GET', ['spaces']));
     return groupsWith(belonging, 'deployments:change');
   }
 
   /** Restores the group of the last deployment, if the user can still deploy there. */
   private async recallGroup(): Promise<void> {
-    const [group, name = ''] = this.options.visit ? [] : rememberedIds(this.groupKey);
+    const [group, name = ''] = this.options.visit ? [] : loadIds(this.groupKey);
     if (group === undefined || !(await this.groups()).includes(group)) return;
     this.space = group;
     this.chosenName = name;
@@ -210,7 +210,7 @@ export class DeploymentHost implements Deployer {
       const { space, groupKey, name } = this;
       const body = this.draft(space, fields);
       await this.showChange(this.api.request('PUT', ['deployments', name], body), true);
-      if (!visit) rememberIds(groupKey, space ? [space, this.chosenName] : []);
+      if (!visit) saveIds(groupKey, space ? [space, this.chosenName] : []);
     });
   }
 

@@ -1,7 +1,7 @@
 /** Reads, edits and validates `vgd.placement` (`vgd_kernel/model/distribution/placement.py`). */
 
 import { isObject, typedText, type Json, type JsonObject } from '../../../model/entry.js';
-import type { Findings } from '../../../model/validate.js';
+import type { FieldErrors } from '../../../model/validate.js';
 
 export const MAX_REPLICAS = 1000;
 
@@ -47,7 +47,7 @@ export function amountOf(text: string): number | string {
 }
 
 /** Returns the validation errors by field, as the server would. */
-export function checkPlacement(placement: JsonObject): Findings {
+export function checkPlacement(placement: JsonObject): FieldErrors {
   const { resources, replicas } = placement;
   const errors = new Map<string, string>();
   for (const [name, amount] of Object.entries(isObject(resources) ? resources : {})) {

@@ -2,7 +2,7 @@
 
 import { useCallback, useState, type JSX } from 'react';
 import { isObject } from '../../../model/entry.js';
-import { momentText } from '../../../model/moment.js';
+import { momentText } from '../../../model/time.js';
 import { reasonOf } from '../../../model/reason.js';
 import { Item } from '../../../lab/sidebar/Item.js';
 import { RequestError } from '../../../lab/sidebar/RequestError.js';

@@ -4,7 +4,7 @@ import { useCallback, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
 import type { Requests, SideStore } from '../../../lab/sidebar/store.js';
 import { usePolling } from '../../../lab/sidebar/usePolling.js';
-import { momentOfDay } from '../../../model/moment.js';
+import { momentOfDay } from '../../../model/time.js';
 import { listPath, type Place } from '../model/history.js';
 import { openHistory } from './events.js';
 import { useGet } from './useGet.js';

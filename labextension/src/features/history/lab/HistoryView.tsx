@@ -5,11 +5,11 @@ import { FlowEditor } from '../../../canvas/FlowEditor.js';
 import type { Host } from '../../../canvas/host.js';
 import type * as Rest from '../../../generated/rest.js';
 import type { Api } from '../../../lab/api.js';
-import { StillFlow } from '../../../canvas/stillFlow.js';
+import { ReadOnlyFlow } from '../../../canvas/readOnlyFlow.js';
 import { isObject, tabOf, type Json, type JsonObject } from '../../../model/entry.js';
 import { parseFrame } from '../../../model/frames.js';
 import { nodeLabel } from '../../../model/labels.js';
-import { momentOfDay } from '../../../model/moment.js';
+import { momentOfDay } from '../../../model/time.js';
 import { parsePalette } from '../../../model/palette.js';
 import { checkEntries } from '../../../model/parse.js';
 import { reasonOf } from '../../../model/reason.js';
@@ -75,7 +75,7 @@ function Run(props: RunProps): JSX.Element {
   const route = JSON.stringify(pathOf({ ...place, entry: history.id }));
   const flowText = JSON.stringify(history.flow);
   const { store, host } = useMemo(() => {
-    const still = new StillFlow(place.name, checkEntries(JSON.parse(flowText)), READ_ONLY);
+    const still = new ReadOnlyFlow(place.name, checkEntries(JSON.parse(flowText)), READ_ONLY);
     return { store: still, host: hostOf(still.host, api, JSON.parse(route) as string[]) };
   }, [api, route, flowText, place.name]);
   const { entries, byId } = store.getSnapshot();

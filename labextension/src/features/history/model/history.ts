@@ -2,7 +2,7 @@
 
 import type * as Rest from '../../../generated/rest.js';
 import type { Entry, JsonObject } from '../../../model/entry.js';
-import { spanText } from '../../../model/moment.js';
+import { spanText } from '../../../model/time.js';
 
 export type History = Rest.RunHistory;
 

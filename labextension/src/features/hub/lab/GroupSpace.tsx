@@ -9,7 +9,7 @@ import { Pages } from '../../../lab/sidebar/Pages.js';
 import { ConnectionStatus } from '../../../lab/sidebar/Section.js';
 import { useSide } from '../../../lab/sidebar/store.js';
 import { useDeploymentsOf, useJobsOf } from './stores.js';
-import { momentText } from '../../../model/moment.js';
+import { momentText } from '../../../model/time.js';
 import { usePolling } from '../../../lab/sidebar/usePolling.js';
 import type { Hub } from '../../../lab/spaces.js';
 import type { Space } from '../../../model/spaces.js';

@@ -3,7 +3,7 @@
 import { ReactWidget, type IThemeManager } from '@jupyterlab/apputils';
 import type { JSX } from 'react';
 import { FlowEditor } from '../../../canvas/FlowEditor.js';
-import { calmSchedule } from '../../../canvas/schedule.js';
+import { throttledSchedule } from '../../../canvas/throttle.js';
 import { isObject, textOf } from '../../../model/entry.js';
 import { FlowDoc, type FlowStore } from '../../../model/flow.js';
 import { Live } from '../../../model/live.js';
@@ -13,11 +13,11 @@ import { reasonOf } from '../../../model/reason.js';
 import type { Api } from '../../../lab/api.js';
 import { DeploymentHost, deploymentName } from '../../deployments/lab/api.js';
 import { flowIcon } from '../../../lab/icon.js';
-import { StillFlow } from '../../../canvas/stillFlow.js';
+import { ReadOnlyFlow } from '../../../canvas/readOnlyFlow.js';
 import type { SpaceItem } from '../../../lab/spaces.js';
 
 export class SpaceCanvas extends ReactWidget {
-  private readonly live = new Live(calmSchedule());
+  private readonly live = new Live(throttledSchedule());
   private readonly api: Api;
   private readonly host: DeploymentHost;
   private readonly mayEdit: boolean;
@@ -146,7 +146,7 @@ export class SpaceCanvas extends ReactWidget {
   private draw(flow: unknown): void {
     const { readOnly } = this.host;
     if (readOnly !== undefined) {
-      this.store = new StillFlow(this.shown.name, checkEntries(flow), readOnly);
+      this.store = new ReadOnlyFlow(this.shown.name, checkEntries(flow), readOnly);
       return;
     }
     const doc = this.store instanceof FlowDoc ? this.store : new FlowDoc();

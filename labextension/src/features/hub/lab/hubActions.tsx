@@ -4,7 +4,7 @@ import type { JupyterFrontEnd } from '@jupyterlab/application';
 import { Dialog, Notification, showDialog, type IThemeManager } from '@jupyterlab/apputils';
 import type { JSX } from 'react';
 import { reasonOf } from '../../../model/reason.js';
-import type { Belonging } from '../../../model/spaces.js';
+import type { Membership } from '../../../model/spaces.js';
 import type { Api } from '../../../lab/api.js';
 import { FileCopier } from './fileCopier.js';
 import type { HubActions, Shareable, SpaceItem } from '../../../lab/spaces.js';
@@ -23,7 +23,7 @@ export class LabHubActions implements HubActions {
     private readonly app: JupyterFrontEnd,
     private readonly api: Api,
     private readonly themes: IThemeManager | null,
-    private readonly belonging: () => Belonging
+    private readonly belonging: () => Membership
   ) {
     this.copier = new FileCopier(app.serviceManager.contents, api);
   }

@@ -2,7 +2,7 @@
 
 import { useState, type JSX } from 'react';
 import { isObject } from '../../../model/entry.js';
-import { momentOfDay } from '../../../model/moment.js';
+import { momentOfDay } from '../../../model/time.js';
 import { reasonOf } from '../../../model/reason.js';
 import { useEditor } from '../../../canvas/context.js';
 import { Dialog } from '../../../canvas/dialog/Dialog.js';

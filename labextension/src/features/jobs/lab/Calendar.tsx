@@ -15,7 +15,7 @@ import {
 import { addDays, boundsOf, daysOf, type Day } from '../model/calendar.js';
 import { usePolling } from '../../../lab/sidebar/usePolling.js';
 import { useJobs, useJobsStore } from './store.js';
-import { spanText, timeText } from '../../../model/moment.js';
+import { spanText, timeText } from '../../../model/time.js';
 import { useIsGuest } from '../../../lab/sidebar/store.js';
 
 const WEEK = 7;

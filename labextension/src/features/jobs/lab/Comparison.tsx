@@ -2,7 +2,7 @@
 
 import { useState, type JSX } from 'react';
 import type { Job, JobRun } from '../model/jobs.js';
-import { momentOfDay } from '../../../model/moment.js';
+import { momentOfDay } from '../../../model/time.js';
 import { compareRuns } from '../model/comparison.js';
 import { NodeComparison } from '../../history/lab/api.js';
 import { useJobsStore } from './store.js';

@@ -3,7 +3,7 @@
 import type { JSX } from 'react';
 import { hasSchedule } from '../model/backfills.js';
 import { undeliveredText, type Job } from '../model/jobs.js';
-import { comingText } from '../../../model/moment.js';
+import { comingText } from '../../../model/time.js';
 import { Item } from '../../../lab/sidebar/Item.js';
 import { Pages } from '../../../lab/sidebar/Pages.js';
 import { RemoveButton } from '../../../lab/sidebar/RemoveButton.js';

@@ -6,7 +6,7 @@ import { Icon } from '../../../canvas/icons.js';
 import { dueText } from '../model/backfills.js';
 import { typedText, type JsonObject } from '../../../model/entry.js';
 import { durationOf, isOver, undeliveredText, type Job, type JobRun } from '../model/jobs.js';
-import { momentText, spanText } from '../../../model/moment.js';
+import { momentText, spanText } from '../../../model/time.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
 import { RequestError } from '../../../lab/sidebar/RequestError.js';
 import { useIsGuest } from '../../../lab/sidebar/store.js';

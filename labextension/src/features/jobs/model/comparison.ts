@@ -2,7 +2,7 @@
 
 import { sameJson, typedText, type JsonObject } from '../../../model/entry.js';
 import { durationOf, type JobRun } from './jobs.js';
-import { spanText } from '../../../model/moment.js';
+import { spanText } from '../../../model/time.js';
 
 export interface Row {
   readonly kind: 'run' | 'parameter' | 'result';

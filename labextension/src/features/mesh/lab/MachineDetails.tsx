@@ -1,7 +1,7 @@
 /** The details of a machine in the Mesh panel: its properties, flows and links. */
 
 import type { JSX } from 'react';
-import { rateText } from '../../../canvas/overlay/figures.js';
+import { rateText } from '../../../canvas/overlay/format.js';
 import { shortName, type Machine, type MeshSnapshot } from '../model/mesh.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
 import { Section } from '../../../lab/sidebar/Section.js';

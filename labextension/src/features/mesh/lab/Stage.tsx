@@ -1,7 +1,7 @@
 /** The mesh diagram: machines as buttons, and links as lines between them. */
 
 import { useEffect, useMemo, useRef, useState, type JSX, type KeyboardEvent } from 'react';
-import { flowLevel, percentText } from '../../../canvas/overlay/figures.js';
+import { flowLevel, percentText } from '../../../canvas/overlay/format.js';
 import {
   machineMatches,
   shortName,

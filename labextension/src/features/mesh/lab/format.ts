@@ -1,6 +1,6 @@
 /** Formats the latency, loss, roles and times of the Mesh panel. */
 
-import { durationText, percentText, rateText } from '../../../canvas/overlay/figures.js';
+import { durationText, percentText, rateText } from '../../../canvas/overlay/format.js';
 import type { Machine, MeshLink } from '../model/mesh.js';
 
 export function latencyText({ latency_s }: MeshLink): string {

@@ -1,7 +1,7 @@
 /** The Events section of the Operations panel: alerts, incidents and revisions in one list. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
-import { momentText, spanText } from '../../../model/moment.js';
+import { momentText, spanText } from '../../../model/time.js';
 import type { OperationsEvent } from '../model/events.js';
 import { Section } from '../../../lab/sidebar/Section.js';
 import { AlertTools } from './AlertTools.js';

@@ -1,7 +1,7 @@
 /** Lists the active alert silences and self-healing rules, with buttons to remove them. */
 
 import type { JSX } from 'react';
-import { momentOfDay } from '../../../model/moment.js';
+import { momentOfDay } from '../../../model/time.js';
 import { RequestError } from '../../../lab/sidebar/RequestError.js';
 import { Section } from '../../../lab/sidebar/Section.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';

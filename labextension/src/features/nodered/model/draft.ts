@@ -2,7 +2,7 @@
 
 import { sameJson, tabOf, type Entry, type JsonObject } from '../../../model/entry.js';
 import { FlowDoc } from '../../../model/flow.js';
-import { secretsPlace, secretsSet } from '../../../model/secrets.js';
+import { secretsOwner, secretsSet } from '../../../model/secrets.js';
 
 export interface Deployed {
   readonly flows: readonly Entry[];
@@ -77,7 +77,7 @@ export class Draft {
 
   /** Answers `editor.secrets.set`. */
   setSecrets(place: string, values: Secrets['values']): void {
-    const id = this.entries.find(entry => secretsPlace(entry) === place)?.id ?? place;
+    const id = this.entries.find(entry => secretsOwner(entry) === place)?.id ?? place;
     const origin = this.secrets.get(id)?.origin ?? '';
     this.secrets.set(id, { origin, values: { ...this.typedSecrets(id), ...values } });
   }
@@ -86,7 +86,7 @@ export class Draft {
   copySecrets(id: string, place: string): string[] {
     const typed = this.secrets.get(place);
     const source = typed?.origin || place;
-    const deployed = this.base.flows.find(entry => secretsPlace(entry) === source);
+    const deployed = this.base.flows.find(entry => secretsOwner(entry) === source);
     const values = this.typedSecrets(typed ? place : (deployed?.id ?? ''));
     this.secrets.set(id, { origin: deployed?.id ?? '', values });
     const names = [...(deployed ? secretsSet(deployed) : []), ...Object.keys(values)];

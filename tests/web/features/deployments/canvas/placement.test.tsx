@@ -4,7 +4,7 @@ import {
   FlowEditor,
   type CommandRunner
 } from '../../../../../labextension/src/canvas/FlowEditor.js';
-import type { Host, Placing } from '../../../../../labextension/src/canvas/host.js';
+import type { Host, DeployTarget } from '../../../../../labextension/src/canvas/host.js';
 import { FlowDoc } from '../../../../../labextension/src/model/flow.js';
 import { IDLE, Live } from '../../../../../labextension/src/model/live.js';
 import { placesOf } from '../../../../../labextension/src/features/deployments/model/nodeWorkers.js';
@@ -22,13 +22,13 @@ const doc = new FlowDoc();
 let live: Live;
 let runner: CommandRunner | null = null;
 const deploy = vi.fn();
-const placing: Placing = {
+const placing: DeployTarget = {
   placement: () => ({ labels: { site: 'office' } }),
   deploy,
   labels: () => Promise.resolve([['site', 'plant-1'] as const, ['site', 'office'] as const])
 };
 
-async function show(more: Partial<Placing> = {}, parts: Partial<Host> = {}): Promise<Host> {
+async function show(more: Partial<DeployTarget> = {}, parts: Partial<Host> = {}): Promise<Host> {
   doc.load(JSON.stringify(ENTRIES));
   live = new Live(callback => {
     callback();
@@ -111,7 +111,7 @@ describe('the placement of a node', () => {
 
 describe('the placement of the whole flow', () => {
   it('has the consent to install packages, if the flow declares some', async () => {
-    const deployed = vi.fn<Placing['deploy']>();
+    const deployed = vi.fn<DeployTarget['deploy']>();
     await show({ deploy: deployed });
     act(() => runner?.run('deploy-to'));
     await act(() => Promise.resolve());

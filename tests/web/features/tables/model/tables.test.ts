@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { copies } from '../../../../../labextension/src/model/copying.js';
+import { copies } from '../../../../../labextension/src/model/copy.js';
 import {
   completeExpression,
   parsePreview,

@@ -3,7 +3,7 @@
 import { useState, type JSX } from 'react';
 import { parseQuestions, parseThreads } from '../../model/threads.js';
 import { useEditor, useLive } from '../../../../canvas/context.js';
-import { useAnswer } from '../../../../canvas/watch/asking.js';
+import { useAnswer } from '../../../../canvas/watch/requests.js';
 import { QuestionCard } from './QuestionCard.js';
 import { ThreadRow } from './ThreadRow.js';
 

@@ -6,7 +6,7 @@ import { parseCheckpoints, type Checkpoint, type Thread } from '../../model/thre
 import { useEditor } from '../../../../canvas/context.js';
 import { Icon } from '../../../../canvas/icons.js';
 import { ValueTree } from '../../../../canvas/values/ValueTree.js';
-import { askOrSay, useAnswer } from '../../../../canvas/watch/asking.js';
+import { askOrNotify, useAnswer } from '../../../../canvas/watch/requests.js';
 import { NodeLink, useNodeName, When } from '../../../../canvas/watch/parts.js';
 
 /** Polling interval for the checkpoints of an expanded thread. */
@@ -26,7 +26,7 @@ export function ThreadRow(props: {
   const name = useNodeName();
   const act: Act = (question, args = {}) => {
     const about = { thread: thread.name, node: thread.node, ...args };
-    void askOrSay(host, live, question, about).then(props.onChanged);
+    void askOrNotify(host, live, question, about).then(props.onChanged);
   };
   return (
     <section className="vgd-thread" data-testid={`thread-${thread.name}`}>

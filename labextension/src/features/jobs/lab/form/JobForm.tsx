@@ -19,7 +19,7 @@ import { fieldAt, withField } from '../../model/plan.js';
 import { withTypedValues } from '../../model/parameterValues.js';
 import { catchUpChoices, hasTrigger, withoutUnused } from '../../model/unusedOptions.js';
 import { groupsWith } from '../../../../model/spaces.js';
-import type { Findings } from '../../../../model/validate.js';
+import type { FieldErrors } from '../../../../model/validate.js';
 import { ApiError } from '../../../../lab/api.js';
 import { useIsGuest } from '../../../../lab/sidebar/store.js';
 import { useHub, type Hub } from '../../../../lab/spaces.js';
@@ -170,7 +170,7 @@ async function addInGroup(hub: Hub, space: string, plan: JsonObject): Promise<vo
 const RETRIES = ['retries'];
 const LIMITS = ['timeout_s', 'catch_up', 'at_once', 'when_busy', 'keep', 'placement', 'kernel'];
 
-function isWrong(findings: Findings, fields: readonly string[]): boolean {
+function isWrong(findings: FieldErrors, fields: readonly string[]): boolean {
   return [...findings.keys()].some(path => fields.includes(path.split('.')[0] ?? ''));
 }
 

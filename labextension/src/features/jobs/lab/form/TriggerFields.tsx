@@ -5,7 +5,7 @@ import { TextRow } from '../../../../canvas/form/rows.js';
 import { SchedulePicker, ZONE } from '../../canvas/SchedulePicker.js';
 import { objectOf } from '../../model/jobs.js';
 import { textOf, type JsonObject } from '../../../../model/entry.js';
-import { momentOfDay } from '../../../../model/moment.js';
+import { momentOfDay } from '../../../../model/time.js';
 import { useJobs } from '../store.js';
 import { isBuiltIn } from './ParameterFields.js';
 import { useField, usePlan } from './plan.js';

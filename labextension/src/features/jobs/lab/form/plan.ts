@@ -4,7 +4,7 @@ import { createContext, useContext } from 'react';
 import { typedText, type Json, type JsonObject } from '../../../../model/entry.js';
 import type { Parameter } from '../../model/check.js';
 import { fieldAt } from '../../model/plan.js';
-import type { Findings } from '../../../../model/validate.js';
+import type { FieldErrors } from '../../../../model/validate.js';
 
 export interface JobFormState {
   readonly plan: JsonObject;
@@ -13,7 +13,7 @@ export interface JobFormState {
   /** Possible mistakes that do not prevent saving. */
   readonly warnings: readonly string[];
   /** The server's validation errors, by field path. */
-  readonly findings: Findings;
+  readonly findings: FieldErrors;
   readonly set: (path: string, value: Json | undefined) => void;
 }
 

@@ -6,7 +6,7 @@ import { installFeatures } from '../../../../canvas/features.js';
 import { FlowEditor } from '../../../../canvas/FlowEditor.js';
 import { PALETTE_CHANGED } from '../../../../canvas/host.js';
 import { SLOTS } from '../../../../canvas/slots.js';
-import { StillFlow } from '../../../../canvas/stillFlow.js';
+import { ReadOnlyFlow } from '../../../../canvas/readOnlyFlow.js';
 import { textOf } from '../../../../model/entry.js';
 import { isDark, onThemeChange } from '../../../../widget/theme.js';
 import { OPENING_PAGE, type PageRequest } from '../../../community/canvas/api.js';
@@ -56,7 +56,7 @@ function Page({ session }: { readonly session: EditorSession }): JSX.Element {
   const { doc, base } = session.draft;
   const host = useMemo(() => about && hostOf(session, about), [session, about]);
   const store = useMemo(
-    () => (host?.readOnly ? new StillFlow(host.title, base.flows, host.readOnly) : doc),
+    () => (host?.readOnly ? new ReadOnlyFlow(host.title, base.flows, host.readOnly) : doc),
     [host, doc, base]
   );
   return (

@@ -1,6 +1,6 @@
 /** Requests to the admin API of `vgd serve`, with the user's token. */
 
-import { AskError } from '../../../../canvas/asking.js';
+import { AskError } from '../../../../canvas/requestClient.js';
 import { isObject, textOf, type Json, type JsonObject } from '../../../../model/entry.js';
 
 export const UNAUTHORIZED = 'unauthorized';

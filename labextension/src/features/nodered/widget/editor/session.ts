@@ -1,8 +1,8 @@
 /** The editor's connection to `vgd serve`: login, live frames and deployment. */
 
-import { AskError } from '../../../../canvas/asking.js';
+import { AskError } from '../../../../canvas/requestClient.js';
 import { afterForms, hasOpenForm } from '../../../../canvas/form/openForms.js';
-import { calmSchedule } from '../../../../canvas/schedule.js';
+import { throttledSchedule } from '../../../../canvas/throttle.js';
 import { textOf, type Json, type JsonObject } from '../../../../model/entry.js';
 import { parseFrame } from '../../../../model/frames.js';
 import { Live } from '../../../../model/live.js';
@@ -41,7 +41,7 @@ export interface SessionState {
 
 export class EditorSession {
   readonly draft = new Draft();
-  readonly live = new Live(calmSchedule());
+  readonly live = new Live(throttledSchedule());
   state: SessionState = {
     about: null,
     palette: new Map(),

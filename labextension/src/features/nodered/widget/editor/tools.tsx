@@ -6,7 +6,7 @@ import { useEditor, useSnapshot } from '../../../../canvas/context.js';
 import type { CanvasFeature } from '../../../../canvas/features.js';
 import { Icon } from '../../../../canvas/icons.js';
 import { MenuButton } from '../../../../canvas/menu/MenuButton.js';
-import { rememberedIds, rememberIds } from '../../../../canvas/remembered.js';
+import { loadIds, saveIds } from '../../../../canvas/storage.js';
 import { deployChecked } from '../../../deployments/canvas/api.js';
 import type { DeployKind, EditorSession } from './session.js';
 
@@ -24,7 +24,7 @@ const FOR_EDITORS = {
 
 export function toolsOf(session: EditorSession): CanvasFeature {
   const allKinds = Object.keys(KINDS) as DeployKind[];
-  let kind = allKinds.find(each => rememberedIds(KIND_KEY).has(each)) ?? 'full';
+  let kind = allKinds.find(each => loadIds(KIND_KEY).has(each)) ?? 'full';
   const deploy: EditorCommand = {
     ...FOR_EDITORS,
     id: 'deploy-flows',
@@ -44,7 +44,7 @@ export function toolsOf(session: EditorSession): CanvasFeature {
     toggled: () => kind === each,
     run: () => {
       kind = each;
-      rememberIds(KIND_KEY, [each]);
+      saveIds(KIND_KEY, [each]);
       session.update();
     }
   }));

@@ -1,0 +1,68 @@
+/** A read-only `FlowStore` and host for a saved view of a flow. */
+
+import type { Host } from './host.js';
+import type { Entry } from '../model/entry.js';
+import type { FlowSnapshot, FlowStore } from '../model/flow.js';
+import { Live } from '../model/live.js';
+import { throttledSchedule } from './throttle.js';
+
+const REFUSAL = 'This is a saved view of the flow. Run its cell to edit it.';
+
+export class ReadOnlyFlow implements FlowStore {
+  readonly live = new Live(throttledSchedule());
+  readonly host: Host;
+  private readonly snapshot: FlowSnapshot;
+
+  /** @param refusal The notice shown when the user tries to edit. */
+  constructor(
+    title: string,
+    entries: readonly Entry[],
+    private readonly refusal = REFUSAL
+  ) {
+    const locked = entries.map(lock);
+    this.host = readOnlyHost(title);
+    this.snapshot = {
+      entries: locked,
+      byId: new Map(locked.map(entry => [entry.id, entry])),
+      broken: null,
+      conflicts: [],
+      canUndo: false,
+      canRedo: false
+    };
+  }
+
+  getSnapshot = (): FlowSnapshot => this.snapshot;
+  subscribe = (): (() => void) => () => undefined;
+
+  change(): void {
+    this.live.say('info', this.refusal);
+  }
+
+  undo(): void {}
+  redo(): void {}
+  decide(): void {}
+}
+
+/** Forms, menus and the stage offer no changes on a locked tab. */
+function lock(entry: Entry): Entry {
+  return entry.type === 'tab' || entry.type === 'subflow' ? { ...entry, locked: true } : entry;
+}
+
+function readOnlyHost(title: string): Host {
+  const refuse = (): Promise<never> => Promise.reject(new Error(REFUSAL));
+  const nothing = (): void => undefined;
+  return {
+    title,
+    readOnly: REFUSAL,
+    keepKeys: true,
+    capabilities: { run: false, stop: false, press: false, deploy: false },
+    run: nothing,
+    stop: nothing,
+    press: nothing,
+    send: nothing,
+    runPart: nothing,
+    deploy: nothing,
+    ask: refuse,
+    extras: refuse
+  };
+}

@@ -1,0 +1,58 @@
+/** Computes the width available to a node's status and metrics before they overlap a neighbor. */
+
+import { useStore } from '@xyflow/react';
+import type { CanvasNode } from '../elements.js';
+
+/** Widest and narrowest status, the height of two lines of it, and the gap to the neighbour. */
+const [MAX_WIDTH, MIN_WIDTH, FOOT, GAP] = [260, 80, 33, 10];
+
+export function footerWidth(nodes: readonly CanvasNode[], id: string): number {
+  const own = nodes.find(node => node.id === id);
+  if (!own) return MAX_WIDTH;
+  const left = own.position.x - (own.width ?? 0) / 2;
+  const bottom = own.position.y + (own.height ?? 0) / 2;
+  let room = MAX_WIDTH;
+  for (const { type, position, width = 0, height = 0 } of nodes) {
+    const distance = position.x - width / 2 - left;
+    const isLevel = Math.abs(position.y - bottom) < height / 2 + FOOT;
+    if (type !== 'frame' && isLevel && distance >= MIN_WIDTH) room = Math.min(room, distance - GAP);
+  }
+  return Math.round(room);
+}
+
+/** The distance of the first line from its node, and the height of a line. */
+const [TOP, LINE] = [5, 14];
+
+/** How far badges reach above a node, and along its top from the right. */
+const BADGES = { above: 9, width: 70 };
+
+/** Like `footerWidth` for one line, which also ends before the nodes below it and their badges. */
+export function lineWidth(nodes: readonly CanvasNode[], id: string, line: number): number {
+  const own = nodes.find(node => node.id === id);
+  if (!own) return MAX_WIDTH;
+  const left = own.position.x - (own.width ?? 0) / 2;
+  const top = own.position.y + (own.height ?? 0) / 2 + TOP + line * LINE;
+  let room = footerWidth(nodes, id);
+  for (const { type, position, width = 0, height = 0 } of nodes) {
+    const [right, upper] = [position.x + width / 2, position.y - height / 2];
+    if (type === 'frame' || right <= left || upper + height <= top) continue;
+    if (upper < top + LINE) room = Math.min(room, right - width - left - GAP);
+    else if (upper - BADGES.above < top + LINE) room = Math.min(room, right - BADGES.width - left);
+  }
+  return Math.round(room);
+}
+
+/** Caches the widths, which every status requests on each pan step. */
+const cache = new WeakMap<object, Map<string, number>>();
+
+/** The room of the status, or of an optional line. */
+export function useFooterWidth(id: string, line?: number): number {
+  return useStore(({ nodes }) => {
+    const known = cache.get(nodes) ?? new Map<string, number>();
+    const [all, key] = [nodes as CanvasNode[], `${line} ${id}`];
+    const room =
+      known.get(key) ?? (line === undefined ? footerWidth(all, id) : lineWidth(all, id, line));
+    cache.set(nodes, known.set(key, room));
+    return room;
+  });
+}

@@ -1,0 +1,84 @@
+/** Fits a tab to the view until the user interacts, and preserves the zoom afterward. */
+
+import { useEffect, useRef, type RefObject } from 'react';
+import { useEditor } from './context.js';
+import type { Graph } from './graph.js';
+import { focusedElement } from './shadowDom.js';
+
+/** The events that count as user interaction. */
+const INTERACTIONS = ['pointerdown', 'keydown', 'click', 'wheel'] as const;
+
+/**
+ * Fits the view on a tab's first render, during page layout, when a node displays its first chart,
+ * and when a cell or collaborator adds nodes. When a panel opens or the window is resized, the view
+ * pans and keeps its zoom.
+ */
+export function useAutoFit(stage: RefObject<HTMLElement>, graph: Graph, tab: string): void {
+  const { actions, live, scope } = useEditor();
+  const { view } = actions;
+  const count = graph.nodes.length;
+  const interacted = useRef(false);
+
+  useEffect(() => {
+    const editor = stage.current?.closest('.vgd-editor');
+    const controller = new AbortController();
+    for (const name of INTERACTIONS) {
+      const note = (): void => {
+        interacted.current = true;
+      };
+      editor?.addEventListener(name, note, {
+        capture: true,
+        passive: true,
+        signal: controller.signal
+      });
+    }
+    return () => {
+      controller.abort();
+    };
+  }, [stage]);
+
+  useEffect(() => {
+    const editor = stage.current?.closest('.vgd-editor');
+    if (count === 0 || !tab || !editor || editor.contains(focusedElement())) return;
+    const frame = requestAnimationFrame(() => {
+      view.open(tab);
+    });
+    return () => {
+      cancelAnimationFrame(frame);
+    };
+  }, [count, tab, view, stage]);
+
+  useEffect(() => {
+    const element = stage.current;
+    if (!tab || !element) return;
+    let frame = 0;
+    const later = (run: () => void): void => {
+      cancelAnimationFrame(frame);
+      frame = requestAnimationFrame(run);
+    };
+    let room = window.innerWidth;
+    const observer = new ResizeObserver(() => {
+      interacted.current ||= window.innerWidth !== room || scope().ui.panel !== null;
+      room = window.innerWidth;
+      later(() => {
+        view.open(tab, interacted.current);
+      });
+    });
+    observer.observe(element);
+    let pictures = live.displays().length;
+    const stop = live.subscribe(() => {
+      const { length } = live.displays();
+      if (length > pictures) {
+        later(() => {
+          view.open(tab);
+        });
+      }
+      pictures = length;
+    }, 'displays');
+    return () => {
+      stop();
+      observer.disconnect();
+      cancelAnimationFrame(frame);
+    };
+  }, [tab, view, live, stage, scope]);
+}

@@ -1,0 +1,77 @@
+/** Reserves space for the chart previews below nodes during layout. */
+
+import type { Entry } from './entry.js';
+import type { Box } from './groups.js';
+import type { Size } from './geometry.js';
+
+/** Returns the size of the footer below an entry, from its left edge. */
+export type FooterOf = (entry: Entry) => Size;
+
+export const NO_FOOTER: Size = { width: 0, height: 0 };
+
+/** The size of a preview, including the status and metrics lines above it. */
+export const PREVIEW: Size = { width: 220, height: 160 };
+
+const GRID = 10;
+const STEP = 50;
+
+export interface LayoutBox {
+  readonly id: string;
+  readonly box: Box;
+  readonly foot: Size;
+}
+
+const overlaps = (one: Box, other: Box): boolean =>
+  one.x < other.x + other.w &&
+  other.x < one.x + one.w &&
+  one.y < other.y + other.h &&
+  other.y < one.y + one.h;
+
+/** A box extended by its footer. */
+export function withFooter({ x, y, w, h }: Box, foot: Size): Box {
+  return { x, y, w: Math.max(w, foot.width), h: h + foot.height };
+}
+
+export function isClear(box: Box, others: readonly Box[]): boolean {
+  return !others.some(other => overlaps(box, other));
+}
+
+/** The distance that a box must move down to overlap no other box. */
+export function downTo(box: Box, others: readonly Box[]): number {
+  let by = 0;
+  while (!isClear({ ...box, y: box.y + by }, others)) by += STEP;
+  return by;
+}
+
+/** The distance that each box must move down to clear all previews. Rows move together. */
+export function clearedRows(boxes: readonly LayoutBox[]): ReadonlyMap<string, number> {
+  const by = new Map(boxes.map(({ id }) => [id, 0]));
+  const topOf = ({ id, box }: LayoutBox): number => box.y + (by.get(id) ?? 0);
+  for (const item of boxes.toSorted((one, other) => one.box.y - other.box.y)) {
+    const { box, foot } = item;
+    if (foot.height === 0) continue;
+    const top = topOf(item) + box.h;
+    const picture = { x: box.x, y: top, w: Math.max(box.w, foot.width), h: foot.height };
+    const under = boxes.filter(
+      other => topOf(other) > topOf(item) && overlaps(picture, { ...other.box, y: topOf(other) })
+    );
+    if (under.length === 0) continue;
+    const row = Math.min(...under.map(topOf));
+    const shift = Math.ceil((top + foot.height - row) / GRID) * GRID;
+    for (const other of boxes) {
+      if (topOf(other) >= row) by.set(other.id, (by.get(other.id) ?? 0) + shift);
+    }
+  }
+  return by;
+}
+
+/** How far pictures hang out of a frame, below it and at its right. */
+export function overhang(frame: Box, members: readonly LayoutBox[]): Size {
+  const rooms = members
+    .filter(({ foot }) => foot.height > 0)
+    .map(({ box, foot }) => withFooter(box, foot));
+  const lowest = Math.max(...rooms.map(({ y, h }) => y + h), 0);
+  const rightmost = Math.max(...rooms.map(({ x, w }) => x + w), 0);
+  const height = Math.max(0, lowest - frame.y - frame.h);
+  return height > 0 ? { width: Math.max(frame.w, rightmost - frame.x), height } : NO_FOOTER;
+}
