@@ -87,7 +87,7 @@ export function sizing(palette: Palette): SizeOf {
   return entry => sizeOf(entry, palette);
 }
 
-/** An entry as a node: with its size and ports, so that only what is visible has to be drawn. */
+/** Converts an entry to a node with its size and ports, so that it need not be measured. */
 export function nodeOf(
   entry: Entry,
   palette: Palette,

@@ -42,7 +42,7 @@ const FONT_AWESOME: Readonly<Record<string, string>> = {
   copy: 'copy'
 };
 
-/** Node-RED's own pictures. */
+/** Node-RED's built-in icon files. */
 const PICTURES: Readonly<Record<string, string>> = {
   'alert.svg': 'catch',
   'batch.svg': 'batch',

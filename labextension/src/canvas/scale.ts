@@ -15,7 +15,7 @@ export interface Tick {
   readonly label: string;
 }
 
-/** More points than this cannot be told apart in a picture of this size. */
+/** More points than this are indistinguishable at this size. */
 const POINTS_DRAWN = 600;
 
 /** Width of a character of a label, in pixels: names must not run into each other. */
@@ -105,7 +105,7 @@ export function axis(scale: Scale, count: number): Tick[] {
 
 const DAY_MS = 86_400_000;
 
-/** The start of the day or month that a label names, so that it stands below that day's bar. */
+/** Rounds down to the labeled day or month, so that the label is below that day's bar. */
 function labeledTime(value: number, span: number): number {
   if (span < 2 * DAY_MS) return value;
   const day = Math.floor(value / DAY_MS) * DAY_MS;

@@ -332,7 +332,7 @@ export class View {
     return getViewportForBounds(bounds, width, height, minZoom, largest, PADDING);
   }
 
-  /** The box around entries and what a run shows above and below them. */
+  /** The bounding box of entries, including their previews and metrics. */
   private box(entries: readonly Entry[]): Box {
     const { graph, live, palette } = this.now();
     const pictures = placePreviews(graph.nodes, new Set(live.displays().map(({ node }) => node)));

@@ -6,7 +6,7 @@ import type { Box } from './groups.js';
 export type Edge = 'left' | 'right' | 'top' | 'bottom' | 'centre' | 'middle';
 export type Axis = 'across' | 'down';
 
-/** How far each box has to move so that all of them meet at the outermost edge, or at the middle. */
+/** The offsets that align the boxes at the outermost edge or the middle. */
 export function aligned(boxes: ReadonlyMap<string, Box>, edge: Edge): Map<string, Point> {
   const all = [...boxes.values()];
   const left = Math.min(...all.map(box => box.x));
@@ -32,7 +32,7 @@ export function aligned(boxes: ReadonlyMap<string, Box>, edge: Edge): Map<string
   return new Map([...boxes].map(([id, box]) => [id, shift(box)]));
 }
 
-/** How far each box has to move so that the gaps between neighbours are equal; the outer two stay. */
+/** The offsets that equalize the gaps between boxes. The outer two do not move. */
 export function distributed(boxes: ReadonlyMap<string, Box>, axis: Axis): Map<string, Point> {
   const [at, size] = axis === 'across' ? (['x', 'w'] as const) : (['y', 'h'] as const);
   const row = [...boxes].sort(([, one], [, other]) => one[at] - other[at]);

@@ -13,7 +13,7 @@ export function withStore(store: string, path: string): string {
   return store ? `#:(${store})::${path}` : path;
 }
 
-/** Whether a typed value of this type lies in a store. */
+/** Whether values of this type are in a context store. */
 export function isStored(type: string): boolean {
   return type === 'flow' || type === 'global';
 }

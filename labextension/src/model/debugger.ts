@@ -2,7 +2,7 @@
 
 import { isObject, numberOf, objectsOf, textOf } from './entry.js';
 
-/** Where messages are held: before a node, or on a wire that ends there. */
+/** A breakpoint location: a node's input, or one wire into it. */
 export interface DebugPlace {
   readonly node: string;
   /** Id of the node at the start of the wire; empty for the input of the node. */

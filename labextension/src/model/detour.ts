@@ -8,7 +8,7 @@ export interface Ends {
   readonly to: Point;
 }
 
-/** A picture, and the box of it and its node: a wire may pass beside the node, over the picture. */
+/** A preview, and the box around it and its node. Only the preview triggers a detour. */
 export interface Obstacle {
   readonly picture: Box;
   readonly box: Box;

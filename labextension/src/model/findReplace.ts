@@ -11,12 +11,12 @@ export interface Query {
   readonly regex: boolean;
 }
 
-/** One occurrence, in a text of an entry. */
+/** One match in a string of an entry. */
 export interface Match {
   readonly id: string;
   /** Keys and indices that lead to the text. */
   readonly path: readonly (string | number)[];
-  /** Which occurrence in the text, from 0. */
+  /** The zero-based index of the match in the string. */
   readonly index: number;
   readonly start: number;
   readonly end: number;

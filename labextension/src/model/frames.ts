@@ -50,7 +50,7 @@ export interface LogEvent {
   readonly node: string;
   readonly text: string;
   readonly time: number;
-  /** How often the same warning came; absent: once. */
+  /** The number of times the warning occurred. Absent if once. */
   readonly count?: number;
 }
 
@@ -85,7 +85,7 @@ export interface ProblemNote {
   readonly text: string;
   /** The problem and its remedy, without the location. */
   readonly finding?: string;
-  /** What kind of problem it is (`unknown-type`), as `vgd_kernel/model/errors.py` names it. */
+  /** The problem's code, such as `unknown-type`; see `vgd_kernel/model/errors.py`. */
   readonly code?: string;
 }
 
@@ -140,7 +140,7 @@ export interface ChangesFrame {
   readonly key: string;
   /** Why the notebook's changes cannot be read or are unclear, as a sentence; else empty. */
   readonly missing: string;
-  /** Where the changes may come from, while that is unclear; else null. */
+  /** The candidate sources of the changes if that is ambiguous, or else null. */
   readonly choices: readonly string[] | null;
   /** The front end saves the changes with the notebook only after the cell has run again. */
   readonly needsRun: boolean;

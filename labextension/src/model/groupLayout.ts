@@ -10,7 +10,7 @@ export interface LayoutInput {
   readonly nodes: readonly Entry[];
   readonly groups: readonly Entry[];
   readonly sizeOf: SizeOf;
-  /** What nodes display below themselves; absent: nothing. */
+  /** Returns the size of a node's footer. Defaults to none. */
   readonly footerOf?: FooterOf;
   readonly arrange: Arrange;
 }
@@ -20,7 +20,7 @@ interface GroupLayout {
   readonly group: Entry;
   readonly places: ReadonlyMap<string, Point>;
   readonly frame: Box;
-  /** What its nodes display below the frame. */
+  /** The overhang of its nodes' footers below the frame. */
   readonly foot: Size;
 }
 

@@ -31,7 +31,7 @@ export type Choice = 'copy' | 'replace' | 'skip';
 export interface Clash {
   readonly entry: Entry;
   readonly old: Entry;
-  /** `id`: the same id; `same`: a config node that says the same under another id. */
+  /** `id` for the same ID, or `same` for an identical config node with another ID. */
   readonly kind: 'id' | 'same';
 }
 

@@ -59,7 +59,7 @@ export interface Pinned {
   readonly path: readonly (string | number)[];
 }
 
-/** What has happened since a node displayed its chart. */
+/** Changes since a node displayed its chart. */
 export interface SinceDisplay {
   readonly isOfEarlierRun: boolean;
   /** The nodes that have reported an error. */
@@ -127,7 +127,7 @@ export interface LiveStore {
   freshness(): FreshnessFrame;
   proposal(): string;
   tables(): TablesFrame['tables'];
-  /** What runs each tab; empty if Python runs them all, or nothing runs. */
+  /** The engine of each tab. Empty if Python runs them all or nothing is running. */
   engines(): ReadonlyMap<string, TabEngine>;
   notice(): Notice | null;
   /** A persistent banner over the canvas, such as for a lost kernel. Empty if there is none. */

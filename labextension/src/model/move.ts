@@ -57,11 +57,9 @@ export function shifted(
 }
 
 /**
- * The group that entries belong to where they have been dropped: the innermost one whose frame
- * holds their centres. `frames` are the frames as they were when the drag began, so that a node
- * dropped a little beyond the frame of its own group widens it, and one dropped clear of it leaves.
- *
- * @returns The id of the group, or an empty text for none.
+ * Returns the ID of the innermost group whose frame contains the centers of the dropped boxes, or
+ * an empty string. `frames` are those from the start of the drag, so a node dropped slightly
+ * outside its own group enlarges it, and one dropped clear of it leaves.
  */
 export function groupUnder(
   boxes: readonly Box[],
@@ -79,7 +77,7 @@ export function groupUnder(
   return innermost?.[0] ?? '';
 }
 
-/** Puts what was dropped into the group under it, or out of its group. */
+/** Moves dropped entries into the group under them, or out of their group. */
 export function regroup(
   writer: FlowWriter,
   ids: ReadonlySet<string>,

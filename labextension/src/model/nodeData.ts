@@ -10,7 +10,7 @@ export interface DataMessage {
   readonly time: number;
   readonly kind: 'table' | 'image' | 'message';
   readonly preview: unknown;
-  /** What the retained copy lacks; empty if it is whole. */
+  /** Describes the data omitted from the retained copy. Empty if it is complete. */
   readonly omitted: string;
   readonly is_shared: boolean;
   /** `msg.warnings` of a table or chart. */
@@ -47,7 +47,7 @@ export interface TableColumn {
   readonly is_index: boolean;
 }
 
-/** A text, or the name of a missing value in a list: `['NaN']`. */
+/** A string, or the name of a missing value in an array: `['NaN']`. */
 export type Cell = string | readonly [string];
 
 /** A number with thousands separators. */
@@ -62,7 +62,7 @@ export const totalOf = (ports: readonly DataPort[]): number =>
 export const newestOf = (ports: readonly DataPort[]): number =>
   Math.max(0, ...ports.map(({ messages }) => messages.at(-1)?.time ?? 0));
 
-/** Says which messages of a port are missing; empty if none is. */
+/** Describes which messages of a port were not retained. Empty if all were. */
 export function gapText({ count, messages }: DataPort): string {
   if (messages.length >= count) return '';
   const [first] = messages;

@@ -20,7 +20,7 @@ export interface NodeType {
   readonly outputLabels: readonly string[];
   readonly button: '' | 'press' | 'toggle';
   readonly alignRight: boolean;
-  /** Its nodes display a picture below themselves. */
+  /** Its nodes display a chart preview. */
   readonly displays: boolean;
   /** Its form has a preview of tables. */
   readonly previews?: boolean;
@@ -34,7 +34,7 @@ export interface NodeType {
   readonly schema: JsonObject;
   /** Its secrets: name to `text` or `password`. */
   readonly credentials: JsonObject;
-  /** What the form of a community node calls its credentials. */
+  /** The labels of a community node's credentials. */
   readonly credentialLabels?: Readonly<Record<string, string>>;
   /** Of a community node, its package on npm; else empty. */
   readonly package: string;
@@ -88,7 +88,7 @@ export function referencedType(palette: Palette, owner: string, plain: string): 
   return isBuiltin && palette.has(name) ? name : plain;
 }
 
-/** Flows begin with nodes to press and end with nodes to look at, so these come first. */
+/** Inject and debug nodes begin and end most flows, so they are listed first. */
 const FIRST: readonly NodeType['button'][] = ['press', 'toggle', ''];
 
 /** Reads the palette; items that are no node types are left out. */

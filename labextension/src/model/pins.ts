@@ -10,7 +10,7 @@ export interface Pin {
   readonly isTruncated: boolean;
 }
 
-/** What is known of a node's pin without decoding it; null when it has none. */
+/** Summarizes a node's pin without decoding it. Null if it has none. */
 export function pinOf(entry: Entry): Pin | null {
   const pin = ownOf(entry)['pin'];
   if (isObject(pin) && 'format' in pin) {

@@ -65,7 +65,7 @@ export function clearedRows(boxes: readonly LayoutBox[]): ReadonlyMap<string, nu
   return by;
 }
 
-/** How far pictures hang out of a frame, below it and at its right. */
+/** The size by which previews extend below and to the right of a frame. */
 export function overhang(frame: Box, members: readonly LayoutBox[]): Size {
   const rooms = members
     .filter(({ foot }) => foot.height > 0)

@@ -4,7 +4,7 @@ import type { ProblemNote } from './frames.js';
 
 export interface Cause {
   readonly severity: ProblemNote['severity'];
-  /** What is wrong and what to do, without the place. */
+  /** The problem and its remedy, without the location. */
   readonly text: string;
   /** The affected nodes, each listed once. */
   readonly places: readonly { readonly node: string; readonly field: string }[];

@@ -50,7 +50,7 @@ export type Field =
   | (Common & { readonly kind: 'boolean' })
   | (Common & {
       readonly kind: 'span';
-      /** What zero, more and less mean. */
+      /** The labels for zero, positive and negative values. */
       readonly labels: Readonly<Record<'zero' | 'more' | 'less', string>>;
     })
   | (Common & {
@@ -99,7 +99,7 @@ export type Field =
   | (Common & { readonly kind: 'json' })
   | TableField;
 
-/** A field that knows the table; `vgd_kernel/model/form.py` says what each widget is. */
+/** A field with table-aware options. `vgd_kernel/model/form.py` describes each widget. */
 export interface TableField extends Common {
   readonly kind: 'table';
   readonly widget:
@@ -312,7 +312,7 @@ function fieldOf(
   }
 }
 
-/** What pydantic's path types pick, by their format. */
+/** The kind of path to pick for each of pydantic's path formats. */
 const PATH_FORMATS: Readonly<Record<string, string>> = {
   path: 'any',
   'file-path': 'file',

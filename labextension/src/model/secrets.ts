@@ -25,7 +25,7 @@ export function withSecrets(entry: Entry, names: readonly string[]): Json | unde
   return Object.keys(own).length > 0 ? own : undefined;
 }
 
-/** An entry without the marks of its secrets: they are kept for its id alone. */
+/** Removes an entry's secret markers, since its secrets are stored only for its own ID. */
 export function withoutMarks(entry: Entry): Entry {
   if (secretsSet(entry).length === 0) return entry;
   const own = withSecrets(entry, []);
@@ -34,7 +34,7 @@ export function withoutMarks(entry: Entry): Entry {
   return { ...Object.fromEntries(rest), id, type, ...(own === undefined ? {} : { vgd: own }) };
 }
 
-/** A copy that has secrets of its own, under its id. */
+/** Makes a copy store its secrets under its own ID. */
 export function withOwnSecrets<T extends Entry>(copy: T): T {
   const own = copy['vgd'];
   if (!isObject(own) || !('secretsOf' in own)) return copy;

@@ -16,7 +16,7 @@ export interface Step {
   /** Between the step before and this one: in a queue, on a wire, or held by that node. */
   readonly waitS: number;
   readonly error: string;
-  /** What the node has counted, such as tokens. */
+  /** The node's counters, such as tokens. */
   readonly counts: string;
 }
 

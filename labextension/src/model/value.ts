@@ -13,7 +13,7 @@ export interface ValueSource {
   readonly ref: number | string;
   /** Present: the value is in the retained data of this node. */
   readonly node?: string;
-  /** Keys and indices from the kept value to this one. */
+  /** Keys and indices from the retained value to this one. */
   readonly path: readonly (string | number)[];
 }
 
@@ -141,7 +141,7 @@ function between(
   let length = 0;
   for (const [key, item] of shown.items) {
     if (length > maxLength) break;
-    if (key === '_msgid') continue; // every message has one, and it says nothing
+    if (key === '_msgid') continue; // every message has one, so it is noise
     const text = brief(item, maxLength);
     parts.push(shown.kind === 'list' ? text : `${key}: ${text}`);
     length += text.length + String(key).length;

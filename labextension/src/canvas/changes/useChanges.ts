@@ -10,7 +10,7 @@ import type { Compared } from '../history/diffGraph.js';
 import { parseCellSource, writeCell } from './cell.js';
 
 export interface ChangesActions {
-  /** Shows what differs between the code's flow and the one on the canvas. */
+  /** Compares the code's flow with the canvas. */
   readonly show: () => void;
   readonly write: () => void;
   readonly drop: () => void;

@@ -7,7 +7,7 @@ import { place, shifted } from '../../model/move.js';
 import { sizing } from '../elements.js';
 import type { EditorCommand, Scope } from './command.js';
 
-/** The boxes of what is selected; a group counts as one box, with all that is in it. */
+/** The boxes of the selection. A group and its members count as one box. */
 function boxes({ graph, snapshot, palette }: Scope): Map<string, Box> {
   const roots = new Set(rootsOf(graph.selected, id => snapshot.byId.get(id)));
   return new Map(

@@ -33,10 +33,10 @@ const blockOf = (row: number, column: number): string =>
   `${Math.floor(row / BLOCK_ROWS)}/${Math.floor(column / BLOCK_COLUMNS)}`;
 
 /**
- * One request is under way at a time, so dragging the scroll bar does not fetch what it passes.
+ * Sends one request at a time, so dragging the scroll bar does not fetch the rows it passes.
  *
- * @param args The table, and how it is sorted and searched.
- * @param view Returns the rows and columns in view, as of the last render.
+ *  @param args The table, its sort order and the search.
+ *  @param view Returns the rows and columns in view, as of the last render.
  */
 export function useRows(args: JsonObject, view: () => readonly [Span, Span]): Rows {
   const { host } = useEditor();

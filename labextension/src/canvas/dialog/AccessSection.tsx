@@ -8,7 +8,7 @@ import { CheckRow } from '../form/rows.js';
 interface Props {
   /** Null while loading. */
   readonly reach: Rest.Reach | null;
-  /** Why it is unknown, or why the last change was refused. */
+  /** The error from loading or from the last change. */
   readonly problem: string;
   /** The switch as the user has set it; undefined: untouched. */
   readonly chosen: boolean | undefined;

@@ -40,7 +40,7 @@ export function useForm(): FormScope {
   return scope;
 }
 
-/** What a feature knows about the fields of a form, by their path. */
+/** Hints that a feature provides for the fields of a form, by path. */
 export interface FieldHints {
   /** Shown at its field, but it does not prevent saving. */
   readonly problem: { readonly field?: string; readonly text: string } | null;

@@ -27,7 +27,7 @@ function useMark(id: string): keyof typeof TITLES | undefined {
   );
 }
 
-/** Says in the data panel that what it shows is out of date. */
+/** Warns in the data panel that the data is out of date. */
 export function StaleDataNote({ id }: { readonly id: string }): JSX.Element | null {
   return useMark(id) === 'stale' ? (
     <p className="vgd-data-note" data-testid="data-stale">

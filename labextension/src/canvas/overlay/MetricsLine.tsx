@@ -6,7 +6,7 @@ import { useEditor, useLive } from '../context.js';
 import { useFooterWidth } from '../stage/footerWidth.js';
 import { durationText, rateText } from './format.js';
 
-/** Fewer timed messages than these say nothing about a percentile. */
+/** The number of timed messages needed for a meaningful percentile. */
 const MIN_SAMPLES = { p50: 20, p99: 100 };
 
 /** The narrowest line that is still of use. */

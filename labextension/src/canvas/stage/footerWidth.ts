@@ -45,7 +45,7 @@ export function lineWidth(nodes: readonly CanvasNode[], id: string, line: number
 /** Caches the widths, which every status requests on each pan step. */
 const cache = new WeakMap<object, Map<string, number>>();
 
-/** The room of the status, or of an optional line. */
+/** The width available to the status, or to a metrics line. */
 export function useFooterWidth(id: string, line?: number): number {
   return useStore(({ nodes }) => {
     const known = cache.get(nodes) ?? new Map<string, number>();

@@ -9,7 +9,7 @@ export interface PlacedPreview {
   /** `none` means that it would cover something, so it starts collapsed. */
   readonly side: 'below' | 'above' | 'none';
   readonly picture: Box;
-  /** The picture and its node. */
+  /** The box around the preview and its node. */
   readonly box: Box;
 }
 

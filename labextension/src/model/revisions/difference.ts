@@ -9,7 +9,7 @@ export interface FieldDifference {
   readonly field: string;
   readonly before?: Json;
   readonly after?: Json;
-  /** The lines of two texts when one of them has several. */
+  /** A line diff, if either string has several lines. */
   readonly lines?: readonly Line[];
 }
 

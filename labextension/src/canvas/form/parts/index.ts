@@ -95,7 +95,7 @@ function readSchema(schema: object): { fields: Field[] | null; broken: string } 
   return result;
 }
 
-/** Why the class of the node type has no schema, in the words of `model/catalog/palette.py`. */
+/** The schema error that `model/catalog/palette.py` reported, if any. */
 function brokenOf(schema: object): string {
   const hints: unknown = 'x-vgd' in schema ? schema['x-vgd'] : null;
   return isObject(hints) ? textOf(hints['broken']) : '';
