@@ -30,7 +30,7 @@ from vgd_kernel.features.hub.usage.limits import (
     Table,
     effective_limits,
 )
-from vgd_kernel.features.hub.usage.meter import DiskUse, measure_disk, Key, Meter, UsageSample
+from vgd_kernel.features.hub.usage.meter import DiskUse, Key, Meter, UsageSample, measure_disk
 from vgd_kernel.features.hub.usage.policy import Kind, LimitPolicy, StopDecision, Use
 from vgd_kernel.features.hub.usage.throttle import Throttle
 from vgd_kernel.features.jobs.model import Job
