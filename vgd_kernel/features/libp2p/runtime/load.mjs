@@ -1,2 +1,2 @@
 // Installed beside node_modules, so that scripts elsewhere can import packages through it.
-export default (name) => import(name);
+export default name => import(name);

@@ -1,5 +1,5 @@
 // Reports a peer's status and connections to Python.
-"use strict";
+'use strict';
 
 const MAX_CONNECTIONS = 200;
 const MAX_TOPICS = 20;
@@ -10,9 +10,9 @@ const SETTLE_MS = 50;
 const REFRESH_MS = 10000;
 
 function transportOf(address) {
-  if (address.includes("/webrtc")) return "webrtc";
-  if (address.includes("/p2p-circuit")) return "relay";
-  return /\/wss?(\/|$)/.test(address) ? "websocket" : "tcp";
+  if (address.includes('/webrtc')) return 'webrtc';
+  if (address.includes('/p2p-circuit')) return 'relay';
+  return /\/wss?(\/|$)/.test(address) ? 'websocket' : 'tcp';
 }
 
 /** Call `tell` with the status now and after each change; returns a status getter. */
@@ -33,41 +33,29 @@ function watchFacts(node, tell) {
     const facts = {
       id: String(node.peerId),
       addresses: node.getMultiaddrs().map(String),
-      connections: connections.map(
-        ({ remotePeer, remoteAddr, direction, rtt }) => ({
-          peer: String(remotePeer),
-          address: String(remoteAddr),
-          transport: transportOf(String(remoteAddr)),
-          direction,
-          agent: agents.get(String(remotePeer)) ?? "",
-          latency_ms: rtt ?? null,
-          topics: topics.get(String(remotePeer)) ?? [],
-        }),
-      ),
+      connections: connections.map(({ remotePeer, remoteAddr, direction, rtt }) => ({
+        peer: String(remotePeer),
+        address: String(remoteAddr),
+        transport: transportOf(String(remoteAddr)),
+        direction,
+        agent: agents.get(String(remotePeer)) ?? '',
+        latency_ms: rtt ?? null,
+        topics: topics.get(String(remotePeer)) ?? []
+      }))
     };
     if (last !== (last = JSON.stringify(facts))) tell(facts);
     return facts;
   }
 
   const soon = () => (timer ??= setTimeout(look, SETTLE_MS));
-  node.addEventListener("peer:identify", ({ detail }) => {
+  node.addEventListener('peer:identify', ({ detail }) => {
     if (detail.agentVersion)
-      agents.set(
-        String(detail.peerId),
-        detail.agentVersion.slice(0, MAX_CHARACTERS),
-      );
+      agents.set(String(detail.peerId), detail.agentVersion.slice(0, MAX_CHARACTERS));
   });
-  node.addEventListener("peer:disconnect", ({ detail }) =>
-    agents.delete(String(detail)),
-  );
-  for (const event of [
-    "connection:open",
-    "connection:close",
-    "peer:identify",
-    "self:peer:update",
-  ])
+  node.addEventListener('peer:disconnect', ({ detail }) => agents.delete(String(detail)));
+  for (const event of ['connection:open', 'connection:close', 'peer:identify', 'self:peer:update'])
     node.addEventListener(event, soon);
-  pubsub.addEventListener("subscription-change", soon);
+  pubsub.addEventListener('subscription-change', soon);
   setInterval(soon, REFRESH_MS);
   look();
   return look;

@@ -2,17 +2,17 @@
 //
 // Python tells `start` once, then `route`, `unroute` and `hold` for what nodes listen to, and `ask`
 // with one of the verbs below. This end tells `facts`, `failed`, `answer`, `arrival` and `refusal`.
-"use strict";
-const path = require("node:path");
-const { pathToFileURL } = require("node:url");
-const border = require("../../../services/nodejs/scripts/border");
-const { dhtVerbs } = require("./dht");
-const { watchFacts } = require("./facts");
-const { startPeer } = require("./peer");
-const { Streams } = require("./streams");
+'use strict';
+const path = require('node:path');
+const { pathToFileURL } = require('node:url');
+const border = require('../../../services/nodejs/scripts/border');
+const { dhtVerbs } = require('./dht');
+const { watchFacts } = require('./facts');
+const { startPeer } = require('./peer');
+const { Streams } = require('./streams');
 
-const loader = import(pathToFileURL(path.join(process.argv[2], "load.mjs")));
-const load = async (name) => (await loader).default(name);
+const loader = import(pathToFileURL(path.join(process.argv[2], 'load.mjs')));
+const load = async name => (await loader).default(name);
 
 /** Topics by the number of their route. */
 const topics = new Map();
@@ -28,7 +28,7 @@ async function start(options) {
   try {
     node = await startPeer(load, options);
   } catch (error) {
-    border.tell("failed", error.message);
+    border.tell('failed', error.message);
     border.exitAfterTurn();
   }
   streams = await Streams.open(load, node, options.mostBytes);
@@ -36,29 +36,22 @@ async function start(options) {
     ...(await dhtVerbs(load, node, options)),
     publish,
     send: (what, signal) => streams.send(what, signal),
-    reply: (what, signal) => streams.reply(what, signal),
+    reply: (what, signal) => streams.reply(what, signal)
   };
-  node.services.pubsub.addEventListener("message", ({ detail }) => {
+  node.services.pubsub.addEventListener('message', ({ detail }) => {
     if (detail.data.length > options.mostBytes) return;
     for (const [number, topic] of topics)
       if (topic === detail.topic)
-        border.tell(
-          "arrival",
-          number,
-          String(detail.from),
-          Buffer.from(detail.data),
-          "",
-        );
+        border.tell('arrival', number, String(detail.from), Buffer.from(detail.data), '');
   });
-  const tell = (facts) => border.tell("facts", facts);
+  const tell = facts => border.tell('facts', facts);
   inTurn(() => (verbs.self = watchFacts(node, tell))); // after the first routes
 }
 
 /** Returns the number of other peers that the message was sent to. */
 async function publish({ topic, data }) {
   const { recipients } = await node.services.pubsub.publish(topic, data);
-  return recipients.filter((peer) => String(peer) !== String(node.peerId))
-    .length;
+  return recipients.filter(peer => String(peer) !== String(node.peerId)).length;
 }
 
 async function route(number, what) {
@@ -67,47 +60,34 @@ async function route(number, what) {
     topics.set(number, what.topic);
     node.services.pubsub.subscribe(what.topic);
   } catch (error) {
-    border.tell("refusal", number, error.message);
+    border.tell('refusal', number, error.message);
   }
 }
 
 async function unroute(number) {
   const topic = topics.get(number);
   if (!topics.delete(number)) return streams.unroute(number);
-  if (![...topics.values()].includes(topic))
-    node.services.pubsub.unsubscribe(topic);
+  if (![...topics.values()].includes(topic)) node.services.pubsub.unsubscribe(topic);
 }
 
 async function ask(number, verb, what, timeoutS) {
   const signal = AbortSignal.timeout(Math.ceil(timeoutS * 1000));
   try {
-    border.tell(
-      "answer",
-      number,
-      null,
-      (await verbs[verb](what, signal)) ?? null,
-    );
+    border.tell('answer', number, null, (await verbs[verb](what, signal)) ?? null);
   } catch (error) {
     const late = `No response within ${timeoutS} s. Check the peer's address and the bootstrap addresses, or increase the timeout.`;
-    border.tell(
-      "answer",
-      number,
-      signal.aborted ? late : error.message || String(error),
-      null,
-    );
+    border.tell('answer', number, signal.aborted ? late : error.message || String(error), null);
   }
 }
 
 border.listen({
-  start: (options) => inTurn(() => start(options)),
+  start: options => inTurn(() => start(options)),
   route: (number, what) => inTurn(() => route(number, what)),
-  unroute: (number) => inTurn(() => unroute(number)),
+  unroute: number => inTurn(() => unroute(number)),
   hold: (number, isHeld) => inTurn(() => streams.hold(number, isHeld)),
   ask: (...call) => inTurn(() => void ask(...call)),
-  stop: () => inTurn(() => node.stop().finally(border.exitAfterTurn)),
+  stop: () => inTurn(() => node.stop().finally(border.exitAfterTurn))
 });
 
 // An error that a remote peer causes in one connection must not close the others.
-process.on("unhandledRejection", (error) =>
-  console.error(String(error?.stack ?? error)),
-);
+process.on('unhandledRejection', error => console.error(String(error?.stack ?? error)));

@@ -1,4 +1,4 @@
-// Runs a settings.js and prints its data as the last line; reading.py is the other end.
+// Runs a settings.js and prints its data as the last line; reader.py is the other end.
 'use strict';
 const DEEPEST = 5;
 
