@@ -6,7 +6,7 @@ from pydantic import BaseModel, ConfigDict
 
 
 class UpgradeSettings(BaseModel):
-    """Whether a server can upgrade this machine's workers."""
+    """Controls whether a server can upgrade this machine's workers."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
