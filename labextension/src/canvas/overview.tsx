@@ -103,7 +103,7 @@ interface Path {
   readonly path: string;
 }
 
-/** One path for each square of the tab and each colour. */
+/** One path for each square of the tab and each color. */
 class Paths {
   private readonly parts = new Map<string, { square: string; color: string; list: string[] }>();
 

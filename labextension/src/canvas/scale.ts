@@ -2,7 +2,7 @@
 
 export interface Scale {
   place(value: number | string): number;
-  /** Distance between two neighbours, for the width of bars. */
+  /** Distance between two neighbors, for the width of bars. */
   readonly step: number;
   readonly low: number;
   readonly high: number;

@@ -91,7 +91,7 @@ export interface Place {
   /** Names of the partitions; more than one for nodes that listen to others. */
   readonly partitions: readonly string[];
   readonly workers: readonly string[];
-  /** Number of the first partition in the deployment: its colour. */
+  /** Number of the first partition in the deployment: its color. */
   readonly color: number;
 }
 

@@ -15,7 +15,7 @@ export interface Activity {
 export interface Peer extends Activity {
   readonly client: number;
   readonly name: string;
-  /** A CSS colour. */
+  /** A CSS color. */
   readonly color: string;
 }
 

@@ -68,7 +68,7 @@ export type Field =
       readonly labels: Readonly<Record<string, string>>;
       /** Values that mean another one. */
       readonly aliases: Readonly<Record<string, string>>;
-      /** Other types while a neighbour has a value. */
+      /** Other types while a neighbor has a value. */
       readonly typesBy: TypesBy | null;
     })
   | (Common & {
@@ -115,7 +115,7 @@ export interface TableField extends Common {
   readonly table: string;
   /** Only columns of these types are offered; empty: all. */
   readonly types: readonly string[];
-  /** The neighbour that names the column whose values are offered. */
+  /** The neighbor that names the column whose values are offered. */
   readonly of: string;
   /** The label of the empty choice. */
   readonly empty: string;
@@ -136,7 +136,7 @@ export function formFields(schema: unknown): Field[] {
   return fieldsOf(schema, definitions);
 }
 
-/** Whether a field is shown, given the values of its neighbours. */
+/** Whether a field is shown, given the values of its neighbors. */
 export function isShown(field: Field, values: Readonly<Record<string, Json | undefined>>): boolean {
   return Object.entries(field.when).every(([key, allowed]) => {
     // older files hold "true" for true
@@ -145,7 +145,7 @@ export function isShown(field: Field, values: Readonly<Record<string, Json | und
   });
 }
 
-/** The types that a typed value may have, given its neighbours. */
+/** The types that a typed value may have, given its neighbors. */
 export function typesOf(
   field: Field & { kind: 'typed' },
   values: Readonly<Record<string, Json | undefined>>

@@ -10,7 +10,7 @@ import { UNTYPED } from './portTypes.js';
 
 const PREFIX = 'subflow:';
 
-/** Node-RED's colour and category of subflows that have none of their own. */
+/** Node-RED's color and category of subflows that have none of their own. */
 const COLOR = '#DDAA99';
 export const CATEGORY = 'subflows';
 

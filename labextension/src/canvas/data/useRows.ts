@@ -35,8 +35,8 @@ const blockOf = (row: number, column: number): string =>
 /**
  * Sends one request at a time, so dragging the scroll bar does not fetch the rows it passes.
  *
- *  @param args The table, its sort order and the search.
- *  @param view Returns the rows and columns in view, as of the last render.
+ * @param args The table, its sort order and the search.
+ * @param view Returns the rows and columns in view, as of the last render.
  */
 export function useRows(args: JsonObject, view: () => readonly [Span, Span]): Rows {
   const { host } = useEditor();

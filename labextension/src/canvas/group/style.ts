@@ -34,7 +34,7 @@ export function showsLabel(group: Entry): boolean {
   return styleOf(group)['label'] !== false;
 }
 
-/** The colour that the swatches mark: the frame's, else the fill's. */
+/** The color that the swatches mark: the frame's, else the fill's. */
 export function colorOf(group: Entry): string {
   const style = styleOf(group);
   return textOf(style['stroke']) || textOf(style['fill']);

@@ -3,7 +3,7 @@
 import { useStore } from '@xyflow/react';
 import type { CanvasNode } from '../elements.js';
 
-/** Widest and narrowest status, the height of two lines of it, and the gap to the neighbour. */
+/** Widest and narrowest status, the height of two lines of it, and the gap to the neighbor. */
 const [MAX_WIDTH, MIN_WIDTH, FOOT, GAP] = [260, 80, 33, 10];
 
 export function footerWidth(nodes: readonly CanvasNode[], id: string): number {
