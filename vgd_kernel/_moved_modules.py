@@ -1,7 +1,7 @@
-"""Keeps the module paths of earlier versions importable.
+"""Keeps the module paths of earlier versions importable, with the names that they had.
 
 Programs, configuration files and stored pickles name such paths. ``moved_modules.txt`` maps them to
-today's; it is read only when an import below `vgd_kernel` or `vgd_server` would otherwise fail.
+today's; it is read only when an old path is needed.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 import importlib
 import importlib.util
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import cache
 from importlib.machinery import ModuleSpec, PathFinder
 from types import CodeType, ModuleType
@@ -21,27 +21,39 @@ NamedT = TypeVar("NamedT")
 
 
 @cache
+def _rows() -> dict[str, list[str]]:
+    from pathlib import Path
+
+    lines = Path(__file__).with_name("moved_modules.txt").read_text("utf-8").splitlines()
+    rows = (line.split() for line in lines if line and not line.startswith("#"))
+    return {row[0] if row[0].startswith(_SERVER) else _ROOT + row[0]: row[1:] for row in rows}
+
+
+@cache
 def moved() -> dict[str, tuple[str, ...]]:
     """Return each old module with the modules that define its names now."""
-    from importlib.resources import files
-
-    lines = files("vgd_kernel").joinpath("moved_modules.txt").read_text("utf-8").splitlines()
-    rows = (line.split() for line in lines if line and not line.startswith("#"))
     return {
-        old if old.startswith(_SERVER) else _ROOT + old: tuple(_ROOT + name for name in new)
-        for old, *new in rows
+        old: tuple(_ROOT + word for word in words if "=" not in word)
+        for old, words in _rows().items()
+        if "=" not in words[0]
     }
 
 
+def renamed(module: str) -> dict[str, str]:
+    """Return the old names of a current module's classes, functions and constants, with today's."""
+    return dict(word.split("=") for word in _rows().get(module, ()) if "=" in word)
+
+
 def keep_moved_names(module: str) -> None:
-    """Have a module offer the names that it has lost, from the modules that the table lists."""
+    """Make the names that a module has lost available again, as the table lists them."""
 
     def look_up(name: str) -> Any:
-        if name == "__all__" or not (name.startswith("_") or f"{module}.{name}" in moved()):
-            homes = map(importlib.import_module, moved().get(module, ()))
-            if name == "__all__":
-                return [each for home in homes for each in vars(home) if each[0] != "_"]
-            for home in homes:
+        if name == "__all__" and module in moved():
+            return [each for home in _homes(module) for each in vars(home) if each[0] != "_"]
+        if not (name.startswith("_") or f"{module}.{name}" in moved()):
+            if name in renamed(module):
+                return getattr(sys.modules[module], renamed(module)[name])
+            for home in _homes(module):
                 if hasattr(home, name):
                     return getattr(home, name)
         raise AttributeError(f"module {module!r} has no attribute {name!r}")
@@ -49,11 +61,20 @@ def keep_moved_names(module: str) -> None:
     vars(sys.modules[module])["__getattr__"] = look_up
 
 
+def _homes(old: str) -> Iterator[ModuleType]:
+    """Import the successors of an old module, and give them their old names."""
+    for name in moved().get(old, ()):
+        home = importlib.import_module(name)
+        if renamed(name):
+            keep_moved_names(name)
+        yield home
+
+
 def pickled_as(module: str) -> Callable[[NamedT], NamedT]:
-    """Have a class or function pickled under its old path, which older workers can import."""
+    """Pickle a class or function under its old path, which older workers can import."""
 
     def rename(value: NamedT) -> NamedT:
-        importlib.import_module(module)  # else cloudpickle would send a copy of its code
+        importlib.import_module(module)  # or cloudpickle would send a copy of its code
         value.__module__ = module
         return value
 
@@ -90,9 +111,8 @@ class MovedModules:
         A package is always a view. With the new package's ``__path__``, Python would load the
         modules in it a second time, under their old names.
         """
-        homes = moved()[module.__name__]
-        if len(homes) == 1 and not hasattr(module, "__path__"):
-            sys.modules[module.__name__] = importlib.import_module(homes[0])
+        if len(moved()[module.__name__]) == 1 and not hasattr(module, "__path__"):
+            sys.modules[module.__name__] = next(_homes(module.__name__))
         else:
             keep_moved_names(module.__name__)
 

@@ -8,7 +8,7 @@ from importlib.util import find_spec
 
 import pytest
 
-from vgd_kernel._moved_modules import moved
+from vgd_kernel._moved_modules import moved, renamed
 from vgd_kernel.model import installed
 
 
@@ -97,3 +97,20 @@ def test_all_names_of_an_old_package_can_be_imported_at_once():
     names = {}
     exec("from vgd_kernel.services.audit import *", names)
     assert "AuditLog" in names
+
+
+def test_every_renamed_name_in_the_table_exists():
+    homes = {home for homes in moved().values() for home in homes}
+    for home in filter(renamed, homes):
+        assert set(renamed(home).values()) <= set(vars(importlib.import_module(home))), home
+
+
+def test_an_old_path_has_the_names_that_it_had():
+    from vgd_kernel.model.libraries import load_beside
+    from vgd_kernel.notebook.desk import Desk
+
+    from vgd_kernel.model.fields import doubt, field_warning
+    from vgd_kernel.model.python.libraries import import_in_background
+    from vgd_kernel.notebook.canvas_backend import CanvasBackend
+
+    assert (load_beside, Desk, doubt) == (import_in_background, CanvasBackend, field_warning)

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.builder.defaults import first_tab, free_position, start_behind
 from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, NODE_ATTRIBUTES, attribute_name
 from vgd_kernel.model.builder.signatures import Signature, signature_of
@@ -179,3 +180,6 @@ def _place(call: Call, entry: Mapping[str, Any], built: Built, registry: Registr
         arguments["raw"] = arguments.get("raw", {}) | raw
     if omit := [key for key in expected if key not in entry]:
         arguments["omit"] = [*arguments.get("omit", ()), *omit]
+
+
+keep_moved_names(__name__)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.document.wiring import is_structural
 from vgd_kernel.model.errors import Problem, ProblemCode, Severity
 from vgd_kernel.model.flow import FlowDocument
@@ -76,3 +77,6 @@ def make_problem(
         action=action,
         code=code,
     )
+
+
+keep_moved_names(__name__)

@@ -19,6 +19,7 @@ from uuid import UUID
 
 import msgspec
 
+from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.context import DEFAULT_STORE, Context
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.jsonata_contexts import selection, with_selections
@@ -488,3 +489,6 @@ class ThreadOwned(Generic[Held]):
     def __del__(self) -> None:
         if get_native_id() != self._thread:
             _ORPHANS.setdefault(self._thread, []).append(self.held)
+
+
+keep_moved_names(__name__)

@@ -32,6 +32,3 @@ def defer_iri_grammar() -> None:
     is_imported = "jsonschema" in sys.modules or _NAME in sys.modules
     if not is_imported and find_spec(_NAME) and not find_spec("rfc3987"):  # it prefers the latter
         sys.modules[_NAME] = _Stub(_NAME)
-
-
-load_addresses_later = defer_iri_grammar  # the name in earlier versions
