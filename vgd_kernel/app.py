@@ -21,7 +21,7 @@ from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import Registry, installed
 from vgd_kernel.services.confinement.config import Place
 from vgd_kernel.services.confinement.entries import asked_by, confined
-from vgd_kernel.services.contexts import ContextStores, FileKeeper
+from vgd_kernel.services.contexts import ContextStores, FilePersister
 from vgd_kernel.services.revisions import RevisionStore
 from vgd_kernel.services.run_record import FOLDER_VARIABLE, HistoryFactory, RunHistory
 from vgd_kernel.services.secrets import ExternalSecrets, SecretStore
@@ -132,9 +132,9 @@ async def start_run(
     secrets = SecretStore(secrets_folder(settings), registry, _external(settings))
     resolved = await asyncio.to_thread(secrets.give, entries)
     stores = await ContextStores.open(settings.context, folder)
-    keeper = None
+    persister = None
     try:
-        keeper = None if state is None else await asyncio.to_thread(FileKeeper, state)
+        persister = None if state is None else await asyncio.to_thread(FilePersister, state)
         requested = options or RunOptions()
         effective = replace(
             stores.options(requested),
@@ -143,15 +143,15 @@ async def start_run(
                 **asked_by(entries).visible(process_environment()),
                 **requested.environment,
             },
-            keeper=keeper,
+            persister=persister,
             on_stopped=stores.close,
         )
         effective = effective if history is None else history.added_to(effective)
         started = document if resolved == entries else FlowDocument(resolved)
         run = await start(started, registry, effective)
     except BaseException:
-        if keeper is not None:
-            await keeper.end()
+        if persister is not None:
+            await persister.end()
         await stores.close()
         raise
     try:

@@ -1,4 +1,4 @@
-"""A papermill engine that tells the kernel which notebook it executes.
+"""A papermill engine that passes the path of the executed notebook to the kernel.
 
 A notebook stores its canvas changes, but papermill sends a kernel only the source of each cell.
 This engine is papermill's own, plus what JupyterLab's extension does: it adds the relevant parts of

@@ -98,13 +98,13 @@ class Settings(_FeatureSettings):
     store: StoreSettings = Field(default_factory=StoreSettings)
     """Storage location and retention."""
     cluster: ClusterSettings = Field(default_factory=ClusterSettings)
-    """Which workers run deployments."""
+    """The workers that run deployments."""
     mesh: MeshSettings = Field(default_factory=MeshSettings)
     """How machines discover and monitor each other."""
     flows: FlowSettings = Field(default_factory=FlowSettings)
     """Limits and permissions of nodes."""
     sandbox: SandboxSettings = Field(default_factory=SandboxSettings)
-    """Which code is sandboxed, and how."""
+    """The code that is sandboxed, and the sandbox's rules."""
     network: NetworkSettings = Field(default_factory=NetworkSettings)
     """Where flows are reached over the network."""
     context: ContextSettings = Field(default_factory=ContextSettings)
@@ -112,9 +112,9 @@ class Settings(_FeatureSettings):
     rights: RightsSettings = Field(default_factory=RightsSettings)
     """Roles and permissions for the REST API."""
     secrets: SecretSettings = Field(default_factory=SecretSettings)
-    """Which secrets can be read from variables, files and Vault."""
+    """The secrets that can be read from variables, files and Vault."""
     nodejs: NodeJsSettings = Field(default_factory=NodeJsSettings)
-    """Which Node.js runs community nodes, and where they are installed."""
+    """The Node.js that runs community nodes, and their install location."""
     telemetry: TelemetrySettings = Field(default_factory=TelemetrySettings)
     """How metrics, logs, traces and alerts are exported."""
 

@@ -64,8 +64,8 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         settings = cache(partial(self._read, environment))
         self._log_with_the_server(settings)
         self.settings["vgd_settings"] = settings
-        keeper = extended(PlatformManager, "extension")
-        self.settings[SETTING] = keeper(self.serverapp, environment, settings)
+        manager_class = extended(PlatformManager, "extension")
+        self.settings[SETTING] = manager_class(self.serverapp, environment, settings)
         self.settings["vgd_forwarder"] = Forwarder()
         hub_token = environment.get("JUPYTERHUB_API_TOKEN", "")
         self.settings["vgd_moves"] = MoveFollower(self.serverapp, hub_token)

@@ -77,10 +77,10 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
     async def platform(self) -> Platform:
         """Return the running platform of this server."""
         await self.settings["vgd_moves"].settled()
-        keeper = self.settings["vgd_platform"]
+        manager = self.settings["vgd_platform"]
         if self._changing_permission:
-            await keeper.await_leader(self.election_deadline_s)
-        platform: Platform = await keeper.get()
+            await manager.await_leader(self.election_deadline_s)
+        platform: Platform = await manager.get()
         person = person_of(self)
         # A space calls itself under its account name, which may match a user without permissions.
         is_person = person.space or not has_token(self.identity_provider, self)

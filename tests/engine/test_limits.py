@@ -228,7 +228,7 @@ async def test_a_full_asynchronous_node_fails_each_message_under_fail(flow, node
 
 async def test_a_loop_that_doubles_its_messages_ends_with_a_name(flow, node):
     entries = [TAB, node("d", ["d", "d"], name="Doubler"), node("c", type="catch")]
-    async with flow(entries, tap=["c"], most_queued=20_000) as bench:
+    async with flow(entries, tap=["c"], max_queued=20_000) as bench:
         bench.run.send("d", {})
         assert await bench.run.idle(60)
         (caught,) = bench.got["c"]
@@ -240,7 +240,7 @@ async def test_a_loop_that_doubles_its_messages_ends_with_a_name(flow, node):
 async def test_the_fuse_gives_up_the_flow_that_has_most_and_no_other(flow, node):
     entries = [TAB, {"id": "other", "type": "tab"}]
     entries += [node("d", ["d", "d"]), node("b") | {"z": "other"}]
-    async with flow(entries, tap=["b"], most_queued=20_000) as bench:
+    async with flow(entries, tap=["b"], max_queued=20_000) as bench:
         bench.run.send("d", {})
         for _ in range(50):
             bench.run.send("b", {})
@@ -258,7 +258,7 @@ async def test_a_handler_that_queues_without_end_is_interrupted_and_named(flow, 
         return receive
 
     entries = [TAB, node("f", "b", type="code", name="Flood"), node("b")]
-    async with flow(entries, code={"f": floods}, most_queued=20_000) as bench:
+    async with flow(entries, code={"f": floods}, max_queued=20_000) as bench:
         await bench.send("f", {})
         texts = [record.text for record in bench.of(LogRecord)]
         assert texts[0].startswith('node "Flood" (code) queued more than 20,000 messages')

@@ -173,7 +173,7 @@ async def test_work_that_is_cancelled_before_its_first_step_is_closed(flow, node
 
 
 async def test_a_flow_that_sends_to_itself_without_end_is_stopped(flow, node):
-    async with flow([node("a", ["b", "b"]), node("b", "a")], most_queued=50_000) as bench:
+    async with flow([node("a", ["b", "b"]), node("b", "a")], max_queued=50_000) as bench:
         bench.run.send("a", {})
         assert not await bench.run.idle(0.02)
         await bench.run.stop()

@@ -41,7 +41,7 @@ LOWEST = {
         services/test_parcels.py services/network/test_http_protocol.py
         services/test_lossless.py
         features/deployments/test_dashboard.py features/monitoring/test_tracing.py
-        features/jobs/nodes/test_sending.py services/mesh/test_node.py
+        features/jobs/nodes/test_sending.py features/deployments/mesh/test_node.py
         features/servers/test_member.py::test_a_server_that_still_believes_it_leads_is_fenced
         nodes/function/test_javascript_modules.py::test_results_are_those_of_nodejs
         features/documents/vectors/test_encoders.py

@@ -21,7 +21,7 @@ from vgd_kernel.model.errors import FlowError
 pytestmark = [
     pytest.mark.integration,
     pytest.mark.asyncio,
-    pytest.mark.long("features/upgrades/test_installing.py"),
+    pytest.mark.long("features/upgrades/test_installer.py"),
     pytest.mark.timeout(900),
 ]
 

@@ -11,11 +11,11 @@ from vgd_kernel.settings import Settings
 def test_a_hub_hears_of_the_work_by_the_last_activity(monkeypatch):
     times = {}
     web_app = SimpleNamespace(settings={"last_activity_times": times})
-    keeper = PlatformManager(SimpleNamespace(web_app=web_app), {}, Settings)
-    keeper.note_activity()
+    manager = PlatformManager(SimpleNamespace(web_app=web_app), {}, Settings)
+    manager.note_activity()
     assert times == {}
-    monkeypatch.setattr(keeper, "has_work", lambda: True)
-    keeper.note_activity()
+    monkeypatch.setattr(manager, "has_work", lambda: True)
+    manager.note_activity()
     assert (datetime.now(UTC) - times["vgd"]).total_seconds() < 60
 
 

@@ -39,8 +39,8 @@ def borrow(name, request):
     return HttpResponse(request, lambda *answer: True)
 
 
-def travel(*payloads, most_bytes=10**9, arrow=False):
-    pack = Packer(lend, most_bytes, arrow=arrow).pack
+def travel(*payloads, max_bytes=10**9, arrow=False):
+    pack = Packer(lend, max_bytes, arrow=arrow).pack
     parcels = [pack({"payload": payload}) for payload in payloads]
     apart = [part for parcel in parcels for part in parcel[1:]]
     messages = Unpacker().unpack(join(parcels), [bytes(part) for part in apart], borrow)
@@ -180,7 +180,7 @@ def test_what_cannot_travel_is_named(value, reason):
 
 def test_a_message_over_the_limit_says_how_large_it_is():
     with pytest.raises(MessageError, match=r"is 20,01. bytes, .* carries at most 10,000"):
-        travel(b"x" * 20_000, most_bytes=10_000)
+        travel(b"x" * 20_000, max_bytes=10_000)
 
 
 def test_text_columns_of_pandas_3_are_read_by_older_versions_too():

@@ -52,7 +52,7 @@ from vgd_kernel.engine.scheduling.sampling import Sampler
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
 from vgd_kernel.engine.scheduling.timers import Timers
 from vgd_kernel.engine.scheduling.watchdog import Watch
-from vgd_kernel.engine.state.change_tracker import StateKeeper
+from vgd_kernel.engine.state.change_tracker import Persister
 from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.engine.state.custody import Custody
 from vgd_kernel.model.checks.validation import refuse
@@ -121,8 +121,8 @@ class Run:
         self.on_halt: list[Callable[[], None]] = []
         self._stopping = False
         self._stopped = asyncio.Event()
-        self._watch = Watch(options.node_time_limit_s, most_entries=2 * options.most_queued)
-        self._starter = Starter(self._watch, options.most_queued)
+        self._watch = Watch(options.node_time_limit_s, max_entries=2 * options.max_queued)
+        self._starter = Starter(self._watch, options.max_queued)
         ids = new_ids(rng)
         self._new_id = ids.__next__
         self._make_queue(
@@ -144,8 +144,8 @@ class Run:
         self.meter = Meter(self._world, self._scheduler, self.counters)
         if options.observer is not None:
             self._world.reports.observe(options.observer)
-        if options.keeper is not None:
-            options.keeper.begin(self._world.contexts)
+        if options.persister is not None:
+            options.persister.begin(self._world.contexts)
 
     def _make_queue(self, plan: Plan, ids: Iterator[str], call_soon: Callable[..., Any]) -> None:
         """Create the scheduler, the queue limits and the lineage tracker."""
@@ -153,7 +153,7 @@ class Run:
         self._limits = Limits(
             plan.flow,
             QueueLimit(limit=options.queue_limit, policy=options.queue_policy),
-            options.most_queued,
+            options.max_queued,
             self._starter.owner,
             self._give_up,
         )
@@ -198,7 +198,7 @@ class Run:
             contexts=Contexts(
                 plan.flow,
                 options.global_context,
-                (options.keeper and options.keeper.snapshot) or options.snapshot,
+                (options.persister and options.persister.snapshot) or options.snapshot,
                 backends=options.context_stores,
                 default=options.default_store,
                 warn=self._warn,
@@ -709,8 +709,8 @@ class Run:
     async def _persist(self) -> None:
         """Persist the state and the contexts, then close the run's resources."""
         try:
-            if self.options.keeper is not None:
-                await self.options.keeper.end()
+            if self.options.persister is not None:
+                await self.options.persister.end()
             await self._world.contexts.flush()
         finally:
             if self.options.on_stopped is not None:
@@ -731,7 +731,7 @@ class RunOptions:
         queue_limit: The queue limit of each flow (tab) that does not set its own.
         queue_policy: The policy for a flow over its limit; see
             `vgd_kernel.model.document.queue_limits`.
-        most_queued: The queue limit of all flows together. Above it, the fullest flow's messages
+        max_queued: The queue limit of all flows together. Above it, the fullest flow's messages
             are dropped, and its node with the longest queue fails.
         lineage: The number of recent message IDs whose origin is remembered (`Run.lineage`).
         hooks: Hook functions by ``NAME`` or ``NAME.LABEL``; see `vgd_kernel.model.runtime.hooks`.
@@ -740,7 +740,7 @@ class RunOptions:
         context_stores: The backend of each store (None for memory); defaults to one memory store.
         default_store: The name of the default store; the first one if empty.
         snapshot: A result of `Run.snapshot` to resume from.
-        keeper: Persists states and memory contexts; its saved data overrides ``snapshot``.
+        persister: Persists states and memory contexts; its saved data overrides ``snapshot``.
         observer: Gets every event of the run, including those during startup.
         one_by_one: Disable the shortcuts of `vgd_kernel.engine.planning.order`: same results, but
             slower.
@@ -758,7 +758,7 @@ class RunOptions:
     node_time_limit_s: float | None = 30.0
     queue_limit: int = 100_000
     queue_policy: QueuePolicy = "wait"
-    most_queued: int = 1_000_000
+    max_queued: int = 1_000_000
     lineage: int = 4096
     hooks: Mapping[str, Hook] = field(default_factory=dict)
     clock: Clock | None = None
@@ -766,7 +766,7 @@ class RunOptions:
     context_stores: Mapping[str, ContextBackend | None] = field(default_factory=dict)
     default_store: str = ""
     snapshot: Mapping[str, Any] | None = None
-    keeper: StateKeeper | None = None
+    persister: Persister | None = None
     observer: Callable[[Event], None] | None = None
     one_by_one: bool = False
     counts_by_deploy: bool = True
@@ -811,7 +811,7 @@ async def start(
             refuse(plan.problems, strict=True)
         run = Run(plan, document, registry, options)
         undo.callback(run._folder.close)
-        run.commons.keeper = options.keeper
+        run.commons.persister = options.persister
         if options.prepare is not None:
             options.prepare(run)
         run.start_nodes(installation)

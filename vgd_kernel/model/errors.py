@@ -88,7 +88,7 @@ class VgdError(Exception):
 
     @cached_property
     def seen(self) -> str:
-        """What went wrong, without the advice; suitable for a node's status."""
+        """The problem, without the advice; suitable for a node's status."""
         return _parts(str(self))[0]
 
     @cached_property

@@ -291,7 +291,7 @@ class Registry:
         """Return entries in which types that override built-in ones have their qualified names.
 
         A process that lacks the package then reports an unknown type instead of running the
-        built-in one. Built-in types that are made to stand in for a package are exempt.
+        built-in one. Built-in types that are designed to replace a package are exempt.
         """
         entries, names = list(entries), {}
         for name in {str(entry.get("type")) for entry in entries}:

@@ -82,7 +82,7 @@ def _lasting() -> Client:
     return _client_class().connect(whole_environment(), near=Path.cwd(), lasting=True)
 
 
-def _find(tell: Callable[[str], None], *, private: bool) -> Client:
+def _find(warn: Callable[[str], None], *, private: bool) -> Client:
     try:
         return _lasting()
     except ServerError as error:
@@ -90,7 +90,7 @@ def _find(tell: Callable[[str], None], *, private: bool) -> Client:
             raise
     client = _client_class().embedded()
     if not private:
-        tell(
+        warn(
             f"No server is running for {Path.cwd()}, so a private one was started. It stops when "
             "this Python process exits, along with everything that you deploy or schedule here. "
             "To keep those running, start `vgd serve` or JupyterLab in that folder, then restart "

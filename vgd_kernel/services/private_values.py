@@ -18,7 +18,7 @@ _SCALARS = IMMUTABLE | {
     datetime.date, datetime.datetime, datetime.time, datetime.timedelta, decimal.Decimal,
 }  # fmt: skip
 _PLAIN = frozenset({str, int, bool, bytes, type(None), datetime.date})
-"""Types whose equal values cannot be told apart."""
+"""Types whose equal values are indistinguishable."""
 
 
 def is_pandas(value: Any, *names: str) -> bool:

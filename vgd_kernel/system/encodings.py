@@ -28,7 +28,7 @@ _ALPHABETS = {
 }
 """One-byte sets for Latin letters, the likeliest first, with the alphabets written in them.
 
-A table has too few words for charset-normalizer to tell these apart.
+A table has too few words for charset-normalizer to distinguish these.
 """
 
 _RARE = ("iso8859_2", "cp852", "iso8859_15")

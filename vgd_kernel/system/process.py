@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 Command = str | Sequence[str | os.PathLike[str]]
 
 BROKEN_PIPE: type[OSError] = OSError if sys.platform == "win32" else BrokenPipeError
-"""What a write raises when the reader is gone; Windows reports it as EINVAL."""
+"""The errors of a write when the reader is gone; Windows reports it as EINVAL."""
 
 _CHUNK_BYTES = 2**16
 

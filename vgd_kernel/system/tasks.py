@@ -48,7 +48,7 @@ async def cancel_and_wait(*tasks: asyncio.Future[Any] | None, ignore_errors: boo
     Args:
         *tasks: None stands for a task that was never started.
         ignore_errors: Their exceptions are expected or already reported. Otherwise asyncio logs
-            those that nobody retrieves.
+            those that are never retrieved.
     """
     started = [task for task in tasks if task is not None]
     for task in started:

@@ -22,7 +22,7 @@ from goals import Row, middle_of
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.services.contexts import FileKeeper
+from vgd_kernel.services.contexts import FilePersister
 
 GOAL = 1.3
 STEPS = 10
@@ -85,12 +85,12 @@ async def _pairs_s(durability: str, folder: Path | None, count: int) -> list[tup
     from langgraph.checkpoint.sqlite.aio import AsyncSqliteSaver
 
     async with contextlib.AsyncExitStack() as stack:
-        saver, keeper = InMemorySaver(), None
+        saver, persister = InMemorySaver(), None
         if folder is not None:
             opening = AsyncSqliteSaver.from_conn_string(str(folder / "plain.sqlite"))
-            saver, keeper = await stack.enter_async_context(opening), FileKeeper(folder)
+            saver, persister = await stack.enter_async_context(opening), FilePersister(folder)
         plain, mode = _plain(saver), "sync" if durability == "step" else "exit"
-        options = RunOptions(services=runtime_services(), keeper=keeper)
+        options = RunOptions(services=runtime_services(), persister=persister)
         run = await start(_flow(durability), installed(), options)
         stack.push_async_callback(run.stop)
         results: list[int] = []

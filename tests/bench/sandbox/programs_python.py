@@ -130,7 +130,7 @@ _CODE: dict[str, dict[str, str]] = {
         "class Trap:\n    __reduce__ = lambda self: (open, ('@OUTSIDE@/new', 'w'))\n"
         "data = pickle.dumps(Trap())\n"
         + _CHANNELS.format("os.write(fd, struct.pack('<BII', 4, 1, len(data)) + data)"),
-        "calls what the platform does not offer": "node._ctx._link.tell('close')\ntime.sleep(20)",
+        "calls what the platform does not offer": "node._ctx._link.notify('close')\ntime.sleep(20)",
     },
 }
 

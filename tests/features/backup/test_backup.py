@@ -295,7 +295,9 @@ def test_cancelling_leaves_no_archive_and_no_restored_file(archive, work, machin
 
     before = tree(work.parent)
     with pytest.raises(KeyboardInterrupt):
-        write_backup(of_folder(places_of(work, Settings())), archive.parent, keep=1, tell=cancel)
+        write_backup(
+            of_folder(places_of(work, Settings())), archive.parent, keep=1, on_progress=cancel
+        )
     machine("second")
     places = places_of(work.with_name("other"), Settings())
     with open_archive(archive, str, cancel) as opened, pytest.raises(KeyboardInterrupt):

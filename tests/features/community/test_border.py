@@ -48,7 +48,7 @@ class Peer:
         self.process = NodeProcess(launch, handlers, self.lines.append)
 
     def run(self, code, value=None):
-        self.process.tell("run", code, value)
+        self.process.notify("run", code, value)
         while not self.results:
             assert self.process.pump(60)
         return self.results.pop()
@@ -212,7 +212,9 @@ async def test_a_process_that_loops_is_ended_and_says_where_it_was_if_it_can(
     looping = Peer(tmp_path, silence_s=60)
     process = looping.process
     looping.run("0")
-    process.tell("run", "(function spin() { process.stdout.write('hello\\n'); for (;;); })()", None)
+    process.notify(
+        "run", "(function spin() { process.stdout.write('hello\\n'); for (;;); })()", None
+    )
     await until(lambda: looping.lines and process._has_answered)
     os.kill(process.pid, signal.SIGSTOP)  # as on a busy machine
     process.silence_s = 0.2

@@ -20,7 +20,7 @@ from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.confinement.config import SandboxSettings
-from vgd_kernel.services.contexts.persistence import FileKeeper
+from vgd_kernel.services.contexts.persistence import FilePersister
 from vgd_kernel.services.inspection.retention import Retention
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
@@ -87,7 +87,7 @@ async def test_packages_and_functions_share_live_objects_the_flow_and_hooks(pale
     ]
     state = palette.folder / "state.sqlite"
     async with (
-        palette.run(entries, keeper=FileKeeper(state)) as flow,
+        palette.run(entries, persister=FilePersister(state)) as flow,
         aiohttp.ClientSession() as http,
     ):
         assert payloads(await flow.ask("owner")) == [2]
@@ -109,7 +109,7 @@ async def test_packages_and_functions_share_live_objects_the_flow_and_hooks(pale
             await flow.ask("begins")
             assert payloads(await flow.ask("typed"))[0][1] == [1, 2, 3]
         await flow.ask("js2")
-    async with palette.run([], keeper=FileKeeper(state)) as flow:
+    async with palette.run([], persister=FilePersister(state)) as flow:
         assert flow.run.contexts.read("t") == {"n": 601, "list": [1, 2, 3]}
 
 
@@ -310,14 +310,14 @@ async def test_a_table_in_the_context_follows_its_users_between_v8_and_node_js(p
         ),
     ]
     state, total, rng = palette.folder / "state.sqlite", 0, random.Random(1)
-    async with palette.run(plain, keeper=FileKeeper(state)) as flow:
+    async with palette.run(plain, persister=FilePersister(state)) as flow:
         await flow.ask("fill")
         for entries in (plain, [*plain, guest("g", "out", body=bump)], plain):
             await flow.deploy(entries)
             for entry in [*rng.choices(entries[1:], k=15), entries[1]]:
                 total += 1
                 assert payloads(await flow.ask(entry["id"])) == [total], entry["id"]
-    async with palette.run([], keeper=FileKeeper(state)) as flow:
+    async with palette.run([], persister=FilePersister(state)) as flow:
         table = flow.run.contexts.read("t")["all"]
         assert (len(table), table["d7"]) == (3000, {"n": total})
 

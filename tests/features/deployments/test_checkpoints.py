@@ -299,7 +299,7 @@ async def test_an_acknowledged_message_that_changes_is_stored_or_counted(worker,
     first, Slow.gate = Slow.gate, asyncio.Event()
     first.set()
     await until(lambda: [each["node"] for each in worker.run.custody.pending()[0]] == ["n2"])
-    await worker.host.get("f").state.keeper.flush()
+    await worker.host.get("f").state.persister.flush()
     await worker.restart(crash=True)
     assert (worker.run.custody.lost, len(worker.run.custody.pending()[0])) == (lost, 1 - lost)
 
@@ -320,7 +320,7 @@ async def test_a_checkpoint_writes_only_what_changed(worker):
     await worker.deploy(chain(HOLDERS["delay"]))
     await worker.send(*range(200))
     await until(lambda: not worker.run.queued)
-    await worker.host.get("f").state.keeper.flush()
+    await worker.host.get("f").state.persister.flush()
     before = worker.on_disk()
     await worker.send(200)
     assert len(worker.on_disk().items() - before.items()) == 1
@@ -329,7 +329,7 @@ async def test_a_checkpoint_writes_only_what_changed(worker):
 async def test_a_write_during_an_acknowledgement_covers_no_later_message(worker, monkeypatch):
     await worker.deploy(chain(("python", {"code": "state['last'] = msg['payload']"})))
     await worker.send(0)
-    keeper = worker.run.custody.checkpoint.__self__
+    persister = worker.run.custody.checkpoint.__self__
     confirmations, writes = asyncio.Queue(), asyncio.Queue()
 
     async def wait_in(queue, *_):
@@ -341,14 +341,14 @@ async def test_a_write_during_an_acknowledgement_covers_no_later_message(worker,
         worker.run.custody.accept(send, partial(worker.acknowledged.append, payload))
 
     with monkeypatch.context() as patch:
-        patch.setattr(keeper, "_stored", partial(wait_in, confirmations))
+        patch.setattr(persister, "_stored", partial(wait_in, confirmations))
         accept(1)
         accept(2)
         confirmation = await confirmations.get()
-        patch.setattr(keeper, "_write", partial(wait_in, writes))
-        patch.setattr(keeper, "_stored", None)
-        keeper._contexts.state("n0")["last"] = None
-        periodic = asyncio.ensure_future(keeper.flush(whole=True))
+        patch.setattr(persister, "_write", partial(wait_in, writes))
+        patch.setattr(persister, "_stored", None)
+        persister._contexts.state("n0")["last"] = None
+        periodic = asyncio.ensure_future(persister.flush(whole=True))
         write = await writes.get()
         confirmation.set()
         await until(lambda: worker.acknowledged == [0, 1, 2])

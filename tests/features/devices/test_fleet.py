@@ -44,7 +44,7 @@ class Fleet:
         running = run_platform(self.folder, cluster=cluster, mesh={"mesh": "off"})
         self.platform = await self.stack.enter_async_context(running)
         self.devices, self.service = self.platform.devices, self.platform.deployments
-        await until(lambda: self.service.controller.trust.door)
+        await until(lambda: self.service.controller.trust.endpoint)
 
     def boot(self, disk, *, identity_of=None):
         folder, stop = self.folder / "disks" / disk, asyncio.Event()

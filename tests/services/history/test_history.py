@@ -54,7 +54,7 @@ class Runs:
             history.retried, document = retry_of, retry.silenced(document)
             history.facts["is_partial"] = retry.plan.is_partial
         options = RunOptions(
-            folder=RunFolder(self.folder), observer=lambda _: None, most_queued=20_000,
+            folder=RunFolder(self.folder), observer=lambda _: None, max_queued=20_000,
             snapshot=retry and retry.snapshot(),
         )  # fmt: skip
         run = await start_run(document, installed(), options, history=history)

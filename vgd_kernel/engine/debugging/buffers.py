@@ -92,11 +92,11 @@ ItemT = TypeVar("ItemT")
 class BoundedBuffer(Generic[ItemT]):
     """A buffer that evicts its oldest items beyond a maximum count or total message size."""
 
-    def __init__(self, most: int, *, most_bytes: int = MAX_BUFFER_BYTES) -> None:
-        """``most_bytes`` limits the estimated size of the messages; the newest is never evicted."""
+    def __init__(self, most: int, *, max_bytes: int = MAX_BUFFER_BYTES) -> None:
+        """``max_bytes`` limits the estimated size of the messages; the newest is never evicted."""
         self._items: deque[tuple[ItemT, int]] = deque()
         self._max_items = most
-        self._max_bytes = most_bytes
+        self._max_bytes = max_bytes
         self._bytes = 0
 
     def __len__(self) -> int:

@@ -298,6 +298,6 @@ class Debugger:
         if hit is not None:
             source, port, node = place
             hit_event = BreakpointHit(node, source, port, number, clone(event.msg), time_s)
-            self._reports.tell(hit_event)
+            self._reports.publish(hit_event)
             if hit.pause_all:
                 self.pause()

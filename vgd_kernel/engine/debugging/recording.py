@@ -27,7 +27,7 @@ class Delivery:
     """One message that reached a node.
 
     Attributes:
-        time_s: Seconds since the start of the recording, by the clock of the run.
+        time_s: Seconds since the start of the recording, on the run's clock.
         node: Id of the node that got it.
         origin: Where it came from.
         source: Id of the node that sent it, empty when it came over no wire.

@@ -5,7 +5,7 @@ the queue is longer, it is counted by flow, and the counts determine the next th
 therefore accurate to one chunk (a quarter of the limit, below 512), or to an eighth of the run's
 whole queue.
 
-The run's *fuse* overrides every policy: when more than `RunOptions.most_queued` messages are
+The run's *fuse* overrides every policy: when more than `RunOptions.max_queued` messages are
 queued, those of the fullest flow are dropped, and its node with the longest queue fails. A loop
 that multiplies messages thus ends with a named error before memory runs out.
 """
@@ -219,19 +219,19 @@ class Limits:
     """
 
     def __init__(
-        self, flow: Expanded, default: QueueLimit, most_queued: int, owner: Owner, give_up: GiveUp
+        self, flow: Expanded, default: QueueLimit, max_queued: int, owner: Owner, give_up: GiveUp
     ) -> None:
         """Read the limits of the tabs.
 
         Args:
             flow: The expanded document.
             default: The limit of tabs that set none, or an invalid one.
-            most_queued: The run's fuse, in deliveries.
+            max_queued: The run's fuse, in deliveries.
             owner: Returns the node that owns a target.
             give_up: Called with the failing node, the error and its last dropped message.
         """
         self._default = default
-        self._max_queued = most_queued
+        self._max_queued = max_queued
         self.owner = owner
         self._give_up = give_up
         self.look: Callable[[], None] = lambda: None

@@ -72,7 +72,7 @@ class Hosts:
             if demand or plan.has_guests:
                 promises = Guarantees(
                     is_confined=self._is_confined(plan),
-                    keeps_state=self._world.commons.keeper is not None,
+                    keeps_state=self._world.commons.persister is not None,
                     is_deployed=self._world.custody.is_available,
                     has_folder=self.folder() is not NO_FOLDER,
                     guards_code=not self._services.get(FlowLimits, FlowLimits()).code_files,

@@ -139,11 +139,11 @@ class NodeContext(CooperationMixin):
             copied.pop(READ_FROM, None)
             shown = copied if value is msg else clone_value(value)
             time_s = self._world.clock.time()
-            reports.tell(DebugMessage(self.id, self.name, copied, shown, property, time_s))
+            reports.publish(DebugMessage(self.id, self.name, copied, shown, property, time_s))
 
     def display(self, bundle: dict[str, Any]) -> None:
         """Show a Jupyter MIME bundle beside the node and in the notebook."""
-        self._world.reports.tell(Displayed(self.id, bundle, self._world.clock.time()))
+        self._world.reports.publish(Displayed(self.id, bundle, self._world.clock.time()))
 
     @property
     def run_id(self) -> str:
@@ -428,23 +428,23 @@ class NodeContext(CooperationMixin):
         offers = self.commons.offers
         return {id: own[name].answer for id, own in offers.items() if name in own}
 
-    def observe_streams(self, msgid: str, witness: StreamObserver) -> Callable[[], None]:
+    def observe_streams(self, msgid: str, observer: StreamObserver) -> Callable[[], None]:
         """Set the stream observer of a message; return a function that removes it."""
-        witnesses = self._world.witnesses
-        witnesses[msgid] = witness
+        stream_observers = self._world.stream_observers
+        stream_observers[msgid] = observer
 
         def forget() -> None:
-            witnesses.pop(msgid, None)
+            stream_observers.pop(msgid, None)
 
         return forget
 
     def pieces(self, msg: Message, *, send: bool = True) -> Pieces:
         """Start streaming a response, and notify the message's observer of its start and end."""
         pieces = super().pieces(msg, send=send)
-        witness = self._world.witnesses.get(str(msg.get("_msgid", "")))
-        if witness is not None:
-            witness.began(self.id, msg)
-            pieces.on_end = partial(witness.ended, self.id)
+        observer = self._world.stream_observers.get(str(msg.get("_msgid", "")))
+        if observer is not None:
+            observer.began(self.id, msg)
+            pieces.on_end = partial(observer.ended, self.id)
         return pieces
 
 

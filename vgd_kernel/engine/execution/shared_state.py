@@ -10,7 +10,7 @@ from dataclasses import fields
 from typing import Any, NamedTuple, cast
 
 from vgd_kernel.engine.reporting.readiness import Readiness
-from vgd_kernel.engine.state.change_tracker import StateKeeper
+from vgd_kernel.engine.state.change_tracker import Persister
 from vgd_kernel.engine.state.snapshot import is_plain
 from vgd_kernel.model.context import Context, Timer
 from vgd_kernel.model.errors import FlowError, Problem
@@ -51,7 +51,7 @@ class SharedRunState:
         left_out: The problems of each node that did not start; maintained by `Starter`.
         readiness: The health of the nodes that did start.
         people: Each node's pending questions to users, by node ID.
-        keeper: Persists the run's state; None if it is not persisted.
+        persister: Persists the run's state; None if it is not persisted.
     """
 
     def __init__(self) -> None:
@@ -60,7 +60,7 @@ class SharedRunState:
         self.left_out: Mapping[str, tuple[Problem, ...]] = {}
         self.readiness = Readiness()
         self.people: dict[str, OpenQuestions] = {}
-        self.keeper: StateKeeper | None = None
+        self.persister: Persister | None = None
         self._followers: dict[str, list[Follower]] = {}
         self._working: dict[str, set[asyncio.Task[Any]]] = {}
         self._canceled: set[asyncio.Task[Any]] = set()
@@ -208,8 +208,8 @@ class CooperationMixin:
 
     async def persist(self, *keys: str) -> None:
         """Save the given keys of the node's state now."""
-        if self.commons.keeper is not None:
-            await self.commons.keeper.flush_state(self._ctx.id, keys)
+        if self.commons.persister is not None:
+            await self.commons.persister.flush_state(self._ctx.id, keys)
 
     def report_starting(self, text: str) -> None:
         """Report that this node is not ready yet."""

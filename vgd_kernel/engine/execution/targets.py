@@ -216,7 +216,7 @@ def pipelined(
     def show(fill: StatusFill, text: str) -> None:
         status = StatusChanged(node.id, fill, "ring", text, world.clock.time(), {})
         reports.statuses[node.id] = status
-        reports.tell(status)
+        reports.publish(status)
 
     pipeline.show = show  # type: ignore[method-assign]  # as its docstring says
     return begin

@@ -58,7 +58,7 @@ class World:
         closers: The close handlers of nodes, in order of registration.
         run_closers: Close handlers that outlast deployments, and run when the run stops.
         custody: Tracks the messages whose sources expect an acknowledgement.
-        witnesses: The stream observer of each message, by message ID.
+        stream_observers: The stream observer of each message, by message ID.
         hooks_read_payloads: Returns whether any hook may read payloads.
     """
 
@@ -88,5 +88,5 @@ class World:
     run_closers: list[tuple[RunningNode, Closer]] = field(default_factory=list)
     custody: Custody = field(init=False)
     commons: SharedRunState = field(default_factory=SharedRunState)
-    witnesses: dict[str, StreamObserver] = field(default_factory=dict)
+    stream_observers: dict[str, StreamObserver] = field(default_factory=dict)
     hooks_read_payloads: Callable[[], bool] = bool

@@ -80,10 +80,10 @@ class Starter:
         hosts: Runs the nodes that belong to another runtime.
     """
 
-    def __init__(self, watch: Watch, most_queued: int) -> None:
+    def __init__(self, watch: Watch, max_queued: int) -> None:
         """Call `attach` before use."""
         self._watch = watch
-        self._max_queued = most_queued
+        self._max_queued = max_queued
         self._owners: dict[int, RunningNode] = {}
         self._former: dict[RunningNode, Target] = {}
         self.left_out: dict[str, tuple[Problem, ...]] = {}

@@ -95,7 +95,7 @@ class Reports:
 
         return forget
 
-    def tell(self, event: Event) -> None:
+    def publish(self, event: Event) -> None:
         """Pass an event to all observers; an exception in one does not affect the others."""
         for observer in self._observers:
             try:
@@ -110,7 +110,7 @@ class Reports:
         id, name = (node.id, node.display_name) if node is not None else ("", "")
         msgid = str(msg.get("_msgid", "")) if msg is not None else ""
         origin = Origin.of(msg or (self.handled() if node is not None else None))
-        self.tell(LogRecord(level, id, text, msgid, self._clock.time(), origin, name))
+        self.publish(LogRecord(level, id, text, msgid, self._clock.time(), origin, name))
         if level == "error" and not self._observers:
             logger.error("%s: %s (msg %s)", node or "run", text, msgid)
 
@@ -120,7 +120,7 @@ class Reports:
             self.on_failure((problem.node,), problem.finding, None)
         name = display_name(problem.node, problem.name, problem.type)
         time_s = self._clock.time()
-        self.tell(LogRecord("error", problem.node, problem.finding, "", time_s, name=name))
+        self.publish(LogRecord("error", problem.node, problem.finding, "", time_s, name=name))
         if not self._observers:
             logger.error("%s", problem)
 
@@ -171,7 +171,7 @@ class Reports:
             changed = replace(changed, origin=Origin.of(self.handled()))
         self.statuses[node.id] = changed
         self.readiness.observe_status(node, fill, shape, text)
-        self.tell(changed)
+        self.publish(changed)
         named = {"fill": fill, "shape": shape, "text": text}
         shown = {**{k: v for k, v in named.items() if v}, **details}
         if self.started:
@@ -192,7 +192,7 @@ class Reports:
         """
         self.statuses.pop(node.id, None)
         if self._observers:
-            self.tell(StatusChanged(node.id, "", "", "", self._clock.time(), {}))
+            self.publish(StatusChanged(node.id, "", "", "", self._clock.time(), {}))
 
 
 def _details(error: str | BaseException) -> dict[str, Any]:

@@ -91,7 +91,7 @@ class Routing:
 
     def complete(self, node: RunningNode, msg: Message) -> None:
         """Notify the complete nodes that a message was handled."""
-        self.receipts.tell(node, msg)
+        self.receipts.send(node, msg)
         for listener in self.completes.get(node.id, ()):
             completion = clone(msg)
             completion["complete"] = {"source": node.source()}
@@ -124,7 +124,7 @@ class Routing:
         ``details`` has ``message``, and optionally ``stack`` or ``code``. No node catches the tenth
         failure of a message (`MAX_CATCHES`).
         """
-        self.receipts.tell(node, msg, str(details.get("message", "")))
+        self.receipts.send(node, msg, str(details.get("message", "")))
         count = self.count_catches(node, msg)
         if count >= MAX_CATCHES:
             return False
@@ -262,7 +262,7 @@ class Receipts:
         wired = (to for port in self._nodes[id].plan.wires for to in port)
         return [(to, self._nodes[to].plan.config) for to in wired]
 
-    def tell(self, node: RunningNode, msg: Message, error: str | None = None) -> None:
+    def send(self, node: RunningNode, msg: Message, error: str | None = None) -> None:
         """Send receipts for a message that a node has completed or failed on."""
         for subscriber, is_end in self._subscribers.get(node.id, ()):
             handler: Any = subscriber.handler

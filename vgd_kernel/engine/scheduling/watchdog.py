@@ -77,12 +77,12 @@ class Watch:
         limit_s: float | None,
         *,
         queue: Sized = (),
-        most_entries: int | None = None,
+        max_entries: int | None = None,
     ) -> None:
-        """Limit each handler to ``limit_s`` and the queue to ``most_entries``; None: no limit."""
+        """Limit each handler to ``limit_s`` and the queue to ``max_entries``; None: no limit."""
         self.limit_s = limit_s
         self.queue = queue
-        self.most_entries = most_entries
+        self.max_entries = max_entries
         self.flooded = False
         self.may_last: Callable[[Any], bool] = lambda target: False
         self.entries: Any = None
@@ -90,7 +90,7 @@ class Watch:
         self._seen: Any = None
         self._since_s = self._again_s = self._looked_s = 0.0
         self._had_grace = False
-        if limit_s is not None or most_entries is not None:
+        if limit_s is not None or max_entries is not None:
             _watchdog.add(self)
 
     def begin(self, entries: Any) -> None:
@@ -136,7 +136,7 @@ class Watch:
         return following < 2 or not self.may_last(queue[following - 2])
 
     def _floods(self, now_s: float) -> bool:
-        is_full = self.most_entries is not None and len(self.queue) > self.most_entries
+        is_full = self.max_entries is not None and len(self.queue) > self.max_entries
         return is_full and now_s >= self._again_s
 
 

@@ -52,7 +52,7 @@ _UNSAVED = -1
 """The digest of an unsaved value; Python's hashes are never -1."""
 
 
-class StateKeeper(Protocol):
+class Persister(Protocol):
     """Persists the node states and memory contexts of one run.
 
     Attributes:
@@ -88,7 +88,7 @@ class ChangeTracker:
         known: Mapping[Key, bytes],
         *,
         volatile: Iterable[str] = (),
-        tell: Callable[[str], object] = _warn,
+        on_warning: Callable[[str], object] = _warn,
         encode_piece: Callable[[Any], bytes] | None = None,
     ) -> None:
         """Track the node states and the stores without a backend.
@@ -98,10 +98,10 @@ class ChangeTracker:
             encode: Serializes a value, or raises ValueError.
             known: The values already saved; those that no longer exist are reported as deleted.
             volatile: The names of stores that are not saved.
-            tell: Logs a warning, once for each value that cannot be saved.
+            on_warning: Logs a warning, once for each value that cannot be saved.
             encode_piece: A fallback for held messages that ``encode`` rejects, such as tables.
         """
-        self._warn = tell
+        self._warn = on_warning
         self._encode_piece = encode_piece
         self._pending: dict[tuple[int, ...], tuple[Any, bytes | str]] = {}  # or the error
         self._contexts = contexts

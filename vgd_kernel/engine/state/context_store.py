@@ -402,7 +402,7 @@ class CommittedStore(NamedStore):
     add latency without limiting throughput.
 
     Attributes:
-        save: Replaced by the run's `StateKeeper`. By default the backend saves, if there is one.
+        save: Replaced by the run's `Persister`. By default the backend saves, if there is one.
     """
 
     __slots__ = ("_has_warned", "_next", "_saving", "_warn", "save")

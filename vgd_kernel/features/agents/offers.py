@@ -18,7 +18,7 @@ from vgd_kernel.model.message import Message
 PROTOCOLS = ("mcp", "a2a", "http")
 
 PROGRESS, LOG, CHANGED = "progress", "log", "changed"
-"""Kinds of pieces that *tell the caller* writes."""
+"""Kinds of chunks that *tell the caller* writes."""
 
 REQUESTS = "requests"
 """Key in the details of a question of *ask the caller*: what is needed, by name."""

@@ -44,12 +44,12 @@ class Archive:
         path: Path,
         file: IO[bytes],
         passphrase: Callable[[], str],
-        tell: OnProgress,
+        on_progress: OnProgress,
         cleanup: contextlib.ExitStack,
     ) -> None:
         """Read the manifest; see `open_archive`."""
         self.path = path
-        self._on_progress = tell
+        self._on_progress = on_progress
         self._files = self._done = 0
         begin = file.read(len(MAGIC))
         file.seek(0)
@@ -178,14 +178,14 @@ class Archive:
 
 @contextlib.contextmanager
 def open_archive(
-    path: Path, passphrase: Callable[[], str], tell: OnProgress = no_progress
+    path: Path, passphrase: Callable[[], str], on_progress: OnProgress = no_progress
 ) -> Iterator[Archive]:
     """Open an archive.
 
     Args:
         path: The file.
         passphrase: Called only if the archive is encrypted.
-        tell: The progress callback; an exception from it cancels the operation.
+        on_progress: The progress callback; an exception from it cancels the operation.
 
     Raises:
         BackupError: The file is missing, invalid or too new, or the passphrase is wrong.
@@ -198,7 +198,7 @@ def open_archive(
             "backup."
         ) from None
     with file, contextlib.ExitStack() as cleanup:
-        yield Archive(path, file, passphrase, tell, cleanup)
+        yield Archive(path, file, passphrase, on_progress, cleanup)
 
 
 def check_archive(archive: Archive) -> Summary:

@@ -50,7 +50,7 @@ def write_backup(
     keep: int | None = None,
     passphrase: str | None = None,
     exclude: Collection[str] = (),
-    tell: OnProgress = no_progress,
+    on_progress: OnProgress = no_progress,
 ) -> Summary:
     """Write an archive that only this user can read.
 
@@ -60,7 +60,7 @@ def write_backup(
         keep: The number of recent archives of these contents to retain; None retains all.
         passphrase: Encrypts the archive.
         exclude: See `FileWalk`.
-        tell: The progress callback; an exception from it cancels the backup.
+        on_progress: The progress callback; an exception from it cancels the backup.
 
     Raises:
         BackupError: The state cannot be read, or the archive cannot be written.
@@ -75,7 +75,7 @@ def write_backup(
                 unfinished.unlink()
             archive = _new_name(to, series, SUFFIX if passphrase is None else SEALED_SUFFIX)
             with _created(archive, passphrase) as tar:
-                packer = _Packer(tar, contents, exclude, tell)
+                packer = _Packer(tar, contents, exclude, on_progress)
                 manifest = packer.pack()
             older = [each for each in _archives(to, series) if each != archive]
             for each in older[: max(0, len(older) + 1 - keep)] if keep else ():
@@ -208,11 +208,20 @@ class _Packer:
     """Puts the contents into a tar file."""
 
     def __init__(
-        self, tar: tarfile.TarFile, contents: Contents, exclude: Collection[str], tell: OnProgress
+        self,
+        tar: tarfile.TarFile,
+        contents: Contents,
+        exclude: Collection[str],
+        on_progress: OnProgress,
     ) -> None:
         self.files = self.done = 0
         self.warnings = list(contents.warnings)
-        self._tar, self._contents, self._exclude, self._on_progress = tar, contents, exclude, tell
+        self._tar, self._contents, self._exclude, self._on_progress = (
+            tar,
+            contents,
+            exclude,
+            on_progress,
+        )
         self._expected = 0
         self._databases: set[str] = set()
         self._data: IO[bytes] = io.BytesIO()

@@ -52,7 +52,7 @@ class ContextBridge:
         self._answered = number
 
     def _remove(self, store: str, scope: str) -> None:
-        self.process.tell("remove", store, scope)
+        self.process.notify("remove", store, scope)
 
     async def _recall_on_loop(self, *place: str) -> None:
         self._recall(*place)
@@ -63,7 +63,7 @@ class ContextBridge:
             asyncio.run_coroutine_threadsafe(self._recall_on_loop(*place), self._loop).result()
             return
         number, until_s = next(self._numbers), time.monotonic() + self.process.silence_s
-        self.process.tell("recall", number, *place)
+        self.process.notify("recall", number, *place)
         while self._overdue <= self._answered < number:
             if not self.process.pump(_POLL_S):
                 self.close()

@@ -41,10 +41,10 @@ class Reports:
         self,
         view: RunView,
         context: Callable[[str], PlatformContext | None],
-        tell: Callable[..., None],
+        notify: Callable[..., None],
     ) -> None:
-        """``context`` looks up a node's context by ID, and ``tell`` calls Node.js."""
-        self._view, self._context, self._tell = view, context, tell
+        """``context`` looks up a node's context by ID, and ``notify`` calls Node.js."""
+        self._view, self._context, self._notify = view, context, notify
 
     def handlers(self) -> Handlers:
         """Return the handlers by the names that the scripts call."""
@@ -125,13 +125,13 @@ class Reports:
         self, response: ObjectValue, status: int, headers: Sequence[tuple[str, str]], body: Body
     ) -> bool:
         if isinstance(body, bytes):
-            self._tell("respond", response, status, list(headers), body, True)
+            self._notify("respond", response, status, list(headers), body, True)
             return True
 
         def write() -> None:
-            self._tell("respond", response, 0, [], body.take(), body.has_ended)
+            self._notify("respond", response, 0, [], body.take(), body.has_ended)
 
-        self._tell("respond", response, status, list(headers), body.take(), body.has_ended)
+        self._notify("respond", response, status, list(headers), body.take(), body.has_ended)
         body.on_change = write
         return True
 

@@ -8,7 +8,7 @@ from pydantic import BaseModel, ConfigDict, field_validator
 
 
 class PaletteSettings(BaseModel):
-    """Which community node packages users can install."""
+    """The community node packages that users can install."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 

@@ -122,7 +122,7 @@ class NodeRedSidecar:
         self._view.spawn(self.wait_started())
 
     def watching_changed(self) -> None:
-        """Tell Node.js what to report, soon and before the next message."""
+        """Send Node.js the events to report, soon and before the next message."""
         if not self._is_watch_due:
             self._is_watch_due = True
             self._loop.call_soon(self._send_watching)
@@ -132,7 +132,7 @@ class NodeRedSidecar:
         if self._process is not None and (now := self._view.watching()) != self._watching:
             self._watching = now
             flags = now.is_stepping, now.is_durable, now.is_status_heard, now.is_shown
-            self._tell("watch", now.ports, now.heard, *flags)
+            self._notify("watch", now.ports, now.heard, *flags)
 
     async def is_idle(self) -> bool:
         """Return whether no node in Node.js is processing a message."""
@@ -140,7 +140,7 @@ class NodeRedSidecar:
             return True
         answer = self._loop.create_future()
         self._idle_answers.append(answer)
-        self._tell("idle")
+        self._notify("idle")
         return bool(await answer)
 
     def _on_idle(self, is_idle: bool) -> None:
@@ -223,7 +223,7 @@ class NodeRedSidecar:
         launch = replace(launch, folder=self._directory(launch.folder))
         self._hosted.notice()
         contexts = ContextBridge(self._view, directory.journal)
-        reports = Reports(self._view, self._context, self._tell)
+        reports = Reports(self._view, self._context, self._notify)
         handlers: Handlers = {
             **contexts.handlers(),
             "idle": self._on_idle,
@@ -240,9 +240,9 @@ class NodeRedSidecar:
         self._loaded, self._is_leaving = {}, False
         contexts.process, self._watching = process, None
         if EndsWhenIdle in self._view.services():
-            process.tell("awaitLateWork")
+            process.notify("awaitLateWork")
         if self._crashes.has_failed:
-            process.tell("markAll")
+            process.notify("markAll")
         try:
             self._deploy(process)
             ending = await asyncio.shield(process.ended)
@@ -287,7 +287,7 @@ class NodeRedSidecar:
     async def _leave(self, process: NodeProcess) -> None:
         self._is_leaving = True
         self._hold_messages()
-        process.tell("stop")
+        process.notify("stop")
         await process.stop(CLOSE_S)
 
     def _deploy(self, process: NodeProcess) -> None:
@@ -312,7 +312,7 @@ class NodeRedSidecar:
         self._send_watching()
         limits = limits_of(self._view.services().__getitem__)
         surroundings = {"document": written, "moduleFolder": limits.module_folder}
-        process.tell("deploy", self._deployment, entries, credentials, sources, surroundings)
+        process.notify("deploy", self._deployment, entries, credentials, sources, surroundings)
         process.read(True)
         if not nodes and not standing:
             self._is_leaving = True
@@ -386,9 +386,9 @@ class NodeRedSidecar:
 
     # messages
 
-    def _tell(self, *call: Any) -> None:
+    def _notify(self, *call: Any) -> None:
         if self._process is not None:
-            self._process.tell(*call)
+            self._process.notify(*call)
 
     def _send(self, number: int, delivery: Delivery) -> None:
         if self._is_watch_due:
@@ -396,7 +396,7 @@ class NodeRedSidecar:
         delivery.is_sent, delivery.parts = True, {}
         self._view.resume_parts(delivery.hosted.ctx.id, delivery.msg, delivery.parts)
         try:
-            self._tell("input", number, delivery.hosted.ctx.id, with_live_parts(delivery.msg))
+            self._notify("input", number, delivery.hosted.ctx.id, with_live_parts(delivery.msg))
         except FlowError as error:
             delivery.acknowledged.set_exception(error)
         if self._full:

@@ -1,4 +1,4 @@
-"""Carries HTTP requests and WebSockets from the flows' port to Express in Node.js.
+"""Proxies HTTP requests and WebSockets from the flows' port to Express in Node.js.
 
 Node.js listens on sockets that only this user can reach (``scripts/relayed.js``). Bodies stream in
 both directions, so long polling and server-sent events work. A request that Express does not answer
@@ -27,16 +27,16 @@ from vgd_kernel.services.network.tunnel import MAX_IDLE, Streams, refuse
 from vgd_kernel.system.sockets import connect_privately
 
 ADMIN_S = 30.0
-"""Longest wait for a route of a form; some scan a network."""
+"""The timeout for a form's admin route; some routes scan a network."""
 
 ADMIN_BYTES = 8 * 2**20
-"""Largest answer of such a route."""
+"""The maximum response size of an admin route."""
 
 REPLAY_BYTES = 64 * 2**20
-"""Most of a body that is remembered in case Express passes the request on."""
+"""The maximum request body that is buffered in case Express passes the request on."""
 
 _CALLER, _PASSED = b"x-vgd-caller", b"x-vgd-passed"
-_OF_ONE_HOP = frozenset(
+_HOP_BY_HOP = frozenset(
     {
         b"connection",
         b"keep-alive",
@@ -54,28 +54,27 @@ Headers = list[tuple[bytes, bytes]]
 
 
 class Relay:
-    """An ASGI application that hands everything to one server of Node.js.
+    """An ASGI application that forwards all requests to one Node.js server.
 
     Attributes:
         applies_guard: Express runs the functions of ``httpNodeAuth`` itself.
-        identify: Tells ``needsPermission`` who sent a request; None without an admin API.
-        handover: Gives the connections of WebSockets to the process.
+        identify: Returns a request's user for ``needsPermission``; None without an admin API.
+        handover: Passes WebSocket connections to the Node.js process.
     """
 
     applies_guard = True
 
     def __init__(self, address: str) -> None:
-        """Take the server's address."""
         self._address = address
         self._idle: list[Streams] = []
-        self._most_idle = MAX_IDLE
+        self._max_idle = MAX_IDLE
         self.identify: Callable[[Any], Awaitable[dict[str, Any]]] | None = None
         self.handover = Handover()
 
     def close(self) -> None:
-        """End the idle connections; the others end with the process."""
+        """Close the idle connections; the others close with the process."""
         self.handover.close()
-        self._most_idle = 0
+        self._max_idle = 0
         while self._idle:
             self._idle.pop()[1].close()
 
@@ -116,7 +115,7 @@ class Relay:
                 await response.copy(reader, send)
         finally:
             uploading.cancel()
-            if response.is_reusable and body.is_sent and len(self._idle) < self._most_idle:
+            if response.is_reusable and body.is_sent and len(self._idle) < self._max_idle:
                 self._idle.append(streams)
             else:
                 writer.transport.abort()
@@ -134,11 +133,11 @@ class Relay:
     async def fetch(
         self, method: str, url: str, body: bytes, type: str, **facts: Any
     ) -> tuple[int, str, bytes]:
-        """Return the status, content type and body of the response to a request of our own.
+        """Return the status, content type and body of the response to an internal request.
 
         Raises:
-            TimeoutError: There is none.
-            ValueError: It is too large or incomplete.
+            TimeoutError: No response arrived in time.
+            ValueError: The response is too large or incomplete.
         """
         path, _, query = quote(url, safe="/?%&=+:@,;$").encode().partition(b"?")
         headers = [(b"host", b"nodejs"), (b"content-length", b"%d" % len(body))]
@@ -166,10 +165,10 @@ class Relay:
         return seen["status"], kind.decode("latin-1"), bytes(data)
 
     async def ask(self, method: str, path: str, body: str = "", type: str = "") -> dict[str, Any]:
-        """Return ``status``, ``type`` and ``body`` (base64) of the answer to a form's request.
+        """Return ``status``, ``type`` and ``body`` (base64) of the response to a form's request.
 
         Raises:
-            FlowError: There is no answer, or it is too large.
+            FlowError: There is no response, or it is too large.
         """
         try:
             status, kind, data = await self.fetch(
@@ -192,7 +191,7 @@ class Relay:
 
 
 class _Body:
-    """The body of a request on its way to Node.js."""
+    """A request body that is streamed to Node.js."""
 
     def __init__(self, scope: Any, receive: Receive, *, remembers: bool) -> None:
         headers = dict(scope["headers"])
@@ -204,7 +203,7 @@ class _Body:
         self.size = 0
 
     async def upload(self, writer: asyncio.StreamWriter) -> None:
-        """Send it; then close the connection when the client leaves."""
+        """Send the body; then close the connection when the client disconnects."""
         with suppress(OSError):  # the reading side notices it, too
             while (event := await self._receive())["type"] != "http.disconnect":
                 data = event.get("body", b"")
@@ -224,12 +223,12 @@ class _Body:
             writer.transport.abort()
 
     async def replay(self) -> dict[str, Any]:
-        """Receive it again from its start."""
+        """Receive the body again from its start."""
         return self._events.popleft() if self._events else await self._receive()
 
 
 class _Response:
-    """A response on its way from Node.js; the ``on_`` methods are callbacks of the parser."""
+    """A response that is streamed from Node.js; the ``on_`` methods are parser callbacks."""
 
     def __init__(self, *, is_head: bool, may_pass: bool) -> None:
         self._is_head, self._may_pass = is_head, may_pass
@@ -249,7 +248,7 @@ class _Response:
         self._has_end = self._has_end or name in _FRAMING
         if name == _PASSED and self._may_pass:
             self.passed = value
-        elif name not in _OF_ONE_HOP:
+        elif name not in _HOP_BY_HOP:
             self.headers.append((name, value))
 
     def on_headers_complete(self) -> None:
@@ -267,7 +266,7 @@ class _Response:
         self._is_complete = bool(self._status)
 
     async def copy(self, reader: asyncio.StreamReader, send: Send) -> None:
-        """Send it to the client as it comes, unless it passes the request on."""
+        """Stream the response to the client, unless Express passes the request on."""
         while not self._is_complete:
             if data := await reader.read(2**18):
                 self._parser.feed_data(data)
@@ -290,11 +289,11 @@ class _Response:
 
 
 def _headers(scope: Any, facts: Mapping[str, Any]) -> Headers:
-    """Return the headers to hand on; a client cannot say who it is."""
+    """Return the headers to forward; a client cannot set its own identity."""
     is_secure = scope.get("scheme") in ("https", "wss")
     caller = json.dumps({**facts, "client": scope.get("client"), "isSecure": is_secure})
     return [
-        *(pair for pair in scope["headers"] if pair[0] not in _OF_ONE_HOP),
+        *(pair for pair in scope["headers"] if pair[0] not in _HOP_BY_HOP),
         (_CALLER, caller.encode()),
     ]
 
@@ -306,7 +305,7 @@ def _head(scope: Any, headers: Headers) -> bytes:
 
 
 def _changed(scope: Any, passed: bytes) -> Any:
-    """Return a request with the URL and the headers that middleware has left it with."""
+    """Return a request with the URL and headers as middleware changed them."""
     url, pairs = json.loads(base64.b64decode(passed))
     path, _, query = url.partition("?")
     headers = [(name.lower().encode(), value.encode("latin-1", "replace")) for name, value in pairs]

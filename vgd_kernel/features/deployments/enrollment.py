@@ -190,7 +190,7 @@ async def join(
             )
         is_same = (folder / JOINED_BY).exists() and (folder / JOINED_BY).read_bytes() == digest
         if own.authority.fingerprint(SHA256()) == fingerprint and (is_same or not own.problem):
-            own.note_doors([address])
+            own.record_endpoints([address])
             return own
     if mesh is not None and uses_mdns:
         address = await _discover_endpoint(fingerprint, host or own_address(mesh))

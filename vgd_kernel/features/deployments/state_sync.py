@@ -26,7 +26,7 @@ from vgd_kernel.engine.state.custody import RECEIPTS
 from vgd_kernel.features.deployments.store.state import StateChanges, StateKey, StateTable
 from vgd_kernel.features.deployments.table_chunks import encode_chunk
 from vgd_kernel.model.runtime.context_stores import REPLICATED
-from vgd_kernel.services.contexts.persistence import StateKeeper
+from vgd_kernel.services.contexts.persistence import StatePersister
 
 logger = logging.getLogger(__name__)
 
@@ -60,16 +60,16 @@ class HostedState:
     """The worker's side, which pushes one run's state changes to the subscribed servers.
 
     Attributes:
-        keeper: Detects the run's changes.
+        persister: Detects the run's changes.
     """
 
     def __init__(
         self,
-        kept: Mapping[StateKey, bytes],
+        saved: Mapping[StateKey, bytes],
         *,
         interval_s: float,
         volatile: Iterable[str] = (),
-        tell: Callable[[str], object],
+        on_warning: Callable[[str], object],
         snapshot: Mapping[str, Any] | None = None,
         first_version: int = 0,
         mirror: Callable[..., Awaitable[None]] | None = None,
@@ -78,17 +78,17 @@ class HostedState:
         """Start from the stored state.
 
         Args:
-            kept: The stored values.
+            saved: The stored values.
             interval_s: The interval between checks for changes.
             volatile: The names of the context stores that are not saved.
-            tell: Gets a warning for each value that cannot be saved.
-            snapshot: See `StateKeeper`.
+            on_warning: Gets a warning for each value that cannot be saved.
+            snapshot: See `StatePersister`.
             first_version: Above 0 if the values are not the server's, which then gets all of them.
             mirror: Gets each batch, ``whole`` and ``is_sent``, before the servers do.
             is_on_disk: Returns whether the worker's disk has everything that ``mirror`` got.
         """
-        self.keeper = StateKeeper(
-            kept,
+        self.persister = StatePersister(
+            saved,
             self._write,
             committed=self._committed,
             stored=self._stored,
@@ -96,7 +96,7 @@ class HostedState:
             can_store=lambda: is_on_disk() or bool(self._followers),
             interval_s=interval_s,
             volatile=volatile,
-            tell=tell,
+            on_warning=on_warning,
             snapshot=snapshot,
         )
         self._mirror, self._is_on_disk = mirror, is_on_disk
@@ -118,7 +118,7 @@ class HostedState:
             return self._is_whole
 
         self._followers[key] = None
-        await self.keeper.begin_anew(needs_full_state)
+        await self.persister.begin_anew(needs_full_state)
 
     def leave(self, key: object) -> None:
         """Forget a follower."""
@@ -155,13 +155,13 @@ class HostedState:
         if self._mirror is not None:
             await self._mirror(batch, whole=self._is_whole, is_sent=bool(self._followers))
         chunks = list(split_state(batch))
-        has_checkpoints = self.keeper.has_checkpoints
+        has_checkpoints = self.persister.has_checkpoints
         if has_checkpoints and batch:
             if len(chunks) > 1:  # a server that gets only the first frames must lose nothing
                 chunks = list(split_state(dict(sorted(batch.items(), key=_is_final))))
             self._checkpoint = self._awaited = self._version + len(chunks)
         may_be_commit = self._is_whole or not batch or any(key[0] == REPLICATED for key in batch)
-        confirm = has_checkpoints or (self.keeper.commits and may_be_commit)
+        confirm = has_checkpoints or (self.persister.commits and may_be_commit)
         for part in chunks:
             self._version += 1
             self._requested = self._version if confirm else self._requested

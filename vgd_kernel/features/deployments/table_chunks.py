@@ -9,7 +9,7 @@ from vgd_kernel.engine.state.change_tracker import MAX_BYTES, Key
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.runtime.buffering import placeholder
 from vgd_kernel.services.contexts.encoding import encode
-from vgd_kernel.services.contexts.persistence import read_kept
+from vgd_kernel.services.contexts.persistence import read_saved
 from vgd_kernel.services.parcels import Packer, Unpacker, join
 
 _MARK = ":parcel"
@@ -29,8 +29,8 @@ def encode_chunk(chunk: Any) -> bytes:
 
 
 def read_state(values: Mapping[Key, bytes]) -> Mapping[str, Any] | None:
-    """Return stored values as a snapshot, like `read_kept`. Blocks."""
-    snapshot = read_kept(values)
+    """Return stored values as a snapshot, like `read_saved`. Blocks."""
+    snapshot = read_saved(values)
     for chunks in (snapshot or {}).get("logs", {}).values():
         chunks[:] = map(_unpacked, tuple(chunks))
     return snapshot

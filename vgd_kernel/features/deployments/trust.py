@@ -38,9 +38,9 @@ class Trust:
         identity: The server's identity.
         authority: Issues certificates; None if it is on another machine. Certificates are then
             renewed by hand, and revocation lists are read from the identity folder.
-        door: This server's enrollment endpoint. The authority knows only the one that opened last,
+        endpoint: This server's enrollment endpoint. The authority knows only the one that opened last,
             which may belong to another folder's server.
-        doors: Returns the enrollment endpoints of all servers, for workers to remember.
+        endpoints: Returns the enrollment endpoints of all servers, for workers to remember.
     """
 
     def __init__(
@@ -52,9 +52,9 @@ class Trust:
     ) -> None:
         self.identity = identity
         self.authority = authority
-        self.door = ""
-        self.doors: Callable[[], list[str]] = lambda: [self.door] if self.door else []
-        self._doors: list[str] = []
+        self.endpoint = ""
+        self.endpoints: Callable[[], list[str]] = lambda: [self.endpoint] if self.endpoint else []
+        self._endpoints: list[str] = []
         self._clock = clock
         self._spread = b""
         self._sent: WeakKeyDictionary[Link, bytes] = WeakKeyDictionary()
@@ -117,8 +117,8 @@ class Trust:
             revoked = to_pem(self.identity.revoked)
         else:
             revoked = await asyncio.to_thread(lambda authority: authority.revoked, self.authority)
-        if (doors := await asyncio.to_thread(self.doors)) != self._doors:
-            self._doors = doors
+        if (endpoints := await asyncio.to_thread(self.endpoints)) != self._endpoints:
+            self._endpoints = endpoints
             self._sent.clear()
         secure = [link for link in links if link.peer is not None]
         outdated = [link for link in secure if self._sent.get(link) != revoked]
@@ -145,7 +145,7 @@ class Trust:
         try:
             async with asyncio.timeout(SEND_LIMIT_S):
                 await link.request(
-                    "trust", revoked=revoked.decode(), barred=barred, doors=self._doors
+                    "trust", revoked=revoked.decode(), barred=barred, doors=self._endpoints
                 )
         except (VgdError, TimeoutError) as error:
             logger.info("%s did not accept the revocation list: %s", link.card.name, error)

@@ -330,7 +330,7 @@ class Devices:
         return [str(line) for line in await link.request(WORKER_LOG, lines=lines)]
 
     async def restart(self, name: str) -> Json:
-        """Tell a device's worker to drain and restart; return when it acknowledges."""
+        """Ask a device's worker to drain and restart; return when it acknowledges."""
         described = self.describe(name)
         await self._able_link(name, RESTART, "be restarted from the server").request(RESTART)
         return described

@@ -118,7 +118,7 @@ class Embedder(Protocol):
 
     @property
     def model(self) -> str:
-        """Its name. Where ``@`` and a fingerprint follow, these alone tell models apart."""
+        """Its name. If ``@`` and a fingerprint follow, they alone identify the model."""
 
     def passages(self, texts: Sequence[str]) -> list[Any]:
         """Return a float32 array for each text."""

@@ -51,8 +51,8 @@ class Holding:
 
 async def take_inventory(run: Run) -> dict[str, Any]:
     """Return the `Holding` of everything that has data, as JSON by id; ``""`` is the run itself."""
-    keeper = run.options.keeper
-    unsaved = await keeper.unsaved() if keeper is not None else []
+    persister = run.options.persister
+    unsaved = await persister.unsaved() if persister is not None else []
     contexts, rows = run.contexts, run.meter.read(())["nodes"]
     states, busy = contexts.all_states(), run.repairs.in_progress()
     keys: defaultdict[str, list[str]] = defaultdict(list)

@@ -65,12 +65,12 @@ class Monitor:
     """Reads the deployments of a server."""
 
     def __init__(
-        self, deployments: Deployments, *, most_workers: int, clock: Callable[[], float] = time.time
+        self, deployments: Deployments, *, max_workers: int, clock: Callable[[], float] = time.time
     ) -> None:
-        """Set up monitoring; the built-in cluster may grow to ``most_workers``."""
+        """Set up monitoring; the built-in cluster may grow to ``max_workers``."""
         self._clock = clock
         self._deployments = deployments
-        self._most_workers = most_workers
+        self._max_workers = max_workers
         self._errors_before: dict[str, tuple[str, Json]] = {}
         self._grown: dict[tuple[str, str, str], float] = {}
 
@@ -109,7 +109,7 @@ class Monitor:
             if card.address not in machine.draining
         }
         own = sum(worker.is_own for worker in workers.values())
-        return Observation(flows, workers, may_grow=0 < own < self._most_workers)
+        return Observation(flows, workers, may_grow=0 < own < self._max_workers)
 
     def _is_metered(self, copy: Copy) -> bool:
         """Return whether a replica's metrics arrive too rarely to judge its nodes."""

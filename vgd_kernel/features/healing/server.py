@@ -23,7 +23,7 @@ def setup(platform: Platform) -> Hooks:
         collector=platform[Collector],
         series=platform[SeriesStore],
         alerts=platform[Alerts],
-        most_workers=platform.settings.cluster.most_workers,
+        max_workers=platform.settings.cluster.most_workers,
     )
     platform.provide(healing=healing)
     return Hooks(start=healing.start, stop=healing.close)

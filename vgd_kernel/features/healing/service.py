@@ -66,10 +66,10 @@ class Healing:
         collector: Collector,
         series: SeriesStore,
         alerts: Alerts,
-        most_workers: int = 0,
+        max_workers: int = 0,
         clock: Callable[[], float] = time.time,
     ) -> None:
-        """Set up the loop; the built-in cluster may grow to ``most_workers``."""
+        """Set up the loop; the built-in cluster may grow to ``max_workers``."""
         self._deployments = deployments
         self._tables = tables
         self._settings = settings
@@ -77,7 +77,7 @@ class Healing:
         self._collector = collector
         self._series = series
         self._clock = clock
-        self._monitor = Monitor(deployments, most_workers=most_workers, clock=clock)
+        self._monitor = Monitor(deployments, max_workers=max_workers, clock=clock)
         self._analysis = Analysis()
         self._healer = machine.Healer(settings)
         self.quarantine = DeadLetterQueues(deployments, tables, states)
@@ -238,7 +238,7 @@ class Healing:
         return await self._await(machine.Request(Subject(flow), step, by, self._clock()))
 
     async def _observe(self, flow: str) -> Observation:
-        monitor = Monitor(self._deployments, most_workers=0)  # the loop's counts are left alone
+        monitor = Monitor(self._deployments, max_workers=0)  # the loop's counts are left alone
         return await monitor.observe(
             Snapshot(self._clock(), await self._collector.samples()), {flow}
         )

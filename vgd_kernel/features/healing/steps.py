@@ -28,7 +28,7 @@ PAUSE_S = 120
 """Sources resume automatically after this time, so a stopped server leaves none paused."""
 
 MAX_QUEUED = 1_000_000
-"""The hard limit of a run (`RunOptions.most_queued`); a higher one is never reached."""
+"""The hard limit of a run (`RunOptions.max_queued`); a higher one is never reached."""
 
 
 def restart_node(copy: ReplicaReading, node: str, *, is_safe: bool = False) -> Step | None:

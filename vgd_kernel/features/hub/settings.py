@@ -35,7 +35,7 @@ class HubSettings(BaseModel):
     """How often the service polls the hub for removed users and roles, and how long it caches token
     lookups."""
     when_role_is_lost: Literal["keep", "stop"] = "keep"
-    """What happens to the deployments of a user who is no longer allowed to run them. Their jobs
+    """The policy for deployments of a user who is no longer allowed to run them. Their jobs
     always fail from then on."""
     hub_roles: dict[str, tuple[str, ...]] = Field(default_factory=dict)
     """VisualGridDev roles and permissions by the name of the hub role that grants them; JSON in a

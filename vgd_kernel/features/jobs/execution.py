@@ -134,8 +134,8 @@ class Execution:
     def limit(self, at_once: int | None, of_jobs: Mapping[str, int]) -> None:
         """Lower the concurrency limits: overall, and for jobs by id."""
         bounds = min(self._at_once, at_once or self._at_once), of_jobs
-        if bounds != (self.line.at_once, self.line.most_of):
-            self.line.at_once, self.line.most_of = bounds
+        if bounds != (self.line.at_once, self.line.job_limits):
+            self.line.at_once, self.line.job_limits = bounds
             self.start_ready()
 
     def explain_waits(self, reason: Callable[[str], str]) -> None:

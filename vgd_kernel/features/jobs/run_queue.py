@@ -41,12 +41,12 @@ class RunQueue:
 
     Attributes:
         at_once: The overall concurrency limit.
-        most_of: Reduced limits for some jobs, by id.
+        job_limits: Reduced limits for some jobs, by id.
     """
 
     def __init__(self, at_once: int) -> None:
         self.at_once = at_once
-        self.most_of: Mapping[str, int] = {}
+        self.job_limits: Mapping[str, int] = {}
         self._waiting: dict[str, QueuedRun] = {}
         self._later: list[tuple[float, int, QueuedRun]] = []
         self._sequence = 0
@@ -88,7 +88,7 @@ class RunQueue:
         for waiting in self._waiting.values():
             if full and not waiting.awaited:
                 continue
-            most = min(waiting.at_once, self.most_of.get(waiting.job, waiting.at_once))
+            most = min(waiting.at_once, self.job_limits.get(waiting.job, waiting.at_once))
             if self._running[waiting.job] < most:
                 del self._waiting[waiting.run]
                 self._running[waiting.job] += 1

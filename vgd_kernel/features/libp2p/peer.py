@@ -44,11 +44,11 @@ class _Route:
     refuse: Callable[[str], None]
 
     def hold(self, is_held: bool) -> None:
-        self.peer.tell("hold", self.number, is_held)
+        self.peer.notify("hold", self.number, is_held)
 
     def close(self) -> None:
         self.peer.routes.pop(self.number, None)
-        self.peer.tell("unroute", self.number)
+        self.peer.notify("unroute", self.number)
 
 
 class RunningPeer:
@@ -76,13 +76,13 @@ class RunningPeer:
     ) -> _Route:
         route = _Route(self, self._pending.next_number(), what, take, refuse)
         self.routes[route.number] = route
-        self.tell("route", route.number, what)
+        self.notify("route", route.number, what)
         return route
 
-    def tell(self, *call: Any) -> None:
+    def notify(self, *call: Any) -> None:
         """Send a call to the process, if it is running."""
         if self._process is not None:
-            self._process.tell(*call)
+            self._process.notify(*call)
 
     async def ask(self, verb: str, *, timeout_s: float, **arguments: Any) -> Any:
         """Wait for the peer to start, and run a command; raise `PeerError` on failure."""
@@ -91,14 +91,14 @@ class RunningPeer:
             raise PeerError(f"The peer is not running: {self.problem or 'it was stopped.'}")
         number = self._pending.next_number()
         with self._pending.expect(number) as answer:
-            self.tell("ask", number, verb, arguments, timeout_s)
+            self.notify("ask", number, verb, arguments, timeout_s)
             return await answer
 
     async def close(self) -> None:
         """Leave the network, and stop the process."""
         self._leaving.set()
         if (process := self._process) is not None:
-            process.tell("stop")
+            process.notify("stop")
             await process.stop(LEAVE_S if self.facts else 0.0)
         await self._supervisor
         self._settled.set()
@@ -133,9 +133,9 @@ class RunningPeer:
         }
         process = self._process = NodeProcess(launch, handlers, _log_output)
         secrets = {**identity.secrets, "key": self._options.key or identity.secrets["key"]}
-        process.tell("start", {**asdict(self._options), **secrets, "mostBytes": MAX_BYTES})
+        process.notify("start", {**asdict(self._options), **secrets, "mostBytes": MAX_BYTES})
         for route in self.routes.values():
-            process.tell("route", route.number, route.what)
+            process.notify("route", route.number, route.what)
         try:
             ending = await asyncio.shield(process.ended)
         finally:

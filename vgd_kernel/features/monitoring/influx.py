@@ -144,7 +144,7 @@ class Influx:
             headers["Authorization"] = f"Basic {base64.b64encode(login.encode()).decode()}"
         pairs = urlencode({name: value for name, value in query.items() if value})
         url = f"{self.url.rstrip('/')}/{path}{'?' if pairs else ''}{pairs}"
-        limits: dict[str, Any] = {"timeout_s": self.timeout_s, "most_bytes": MAX_RESPONSE_BYTES}
+        limits: dict[str, Any] = {"timeout_s": self.timeout_s, "max_bytes": MAX_RESPONSE_BYTES}
         return HttpCall("POST", url, headers, body, follow=False, **limits)
 
     def rows(self, answer: HttpAnswer) -> list[Any]:

@@ -23,7 +23,7 @@ from vgd_kernel.model.security.module_rules import ModuleRules
 from vgd_kernel.model.services import (
     FlowLimits,
 )
-from vgd_kernel.services.contexts import ContextStores, FileKeeper
+from vgd_kernel.services.contexts import ContextStores, FilePersister
 from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.settings import (
@@ -110,7 +110,7 @@ async def open_runtime(
         state = settings[ServeSettings].state
         if state is not None and js.get("contextStorage"):
             await adopt_state(files.folder / state, stores, files)
-        keep = None if state is None else partial(FileKeeper, files.folder / state)
+        keep = None if state is None else partial(FilePersister, files.folder / state)
         pool = _process_pool(settings, files, stores, js)
         options = stores.options(options)
         runtime = Runtime(files, vault, registry, options, keep=keep, pool=pool)

@@ -49,7 +49,7 @@ class AdminToken(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     token: SecretStr
-    """What a client sends as ``Authorization: Bearer TOKEN``."""
+    """The token that a client sends as ``Authorization: Bearer TOKEN``."""
     user: str = "admin"
     """The username that the token represents."""
     permissions: Permissions = ("*",)

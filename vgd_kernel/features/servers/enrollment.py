@@ -37,7 +37,7 @@ from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.security.identity import AUTHORITY
 from vgd_kernel.services.security.names import check_name
 from vgd_kernel.services.store import StoreSettings
-from vgd_kernel.services.store.store import SEAT, is_replica
+from vgd_kernel.services.store.store import MEMBERSHIP_FILE, is_replica
 from vgd_kernel.system.files import sync_folder
 from vgd_kernel.system.sqlite import lock, opened
 
@@ -305,7 +305,7 @@ def delete_membership(state: Path) -> None:
     """Delete a state folder's group files, leaving its SQLite file unchanged."""
     folder = own_folder(state)
     if folder.exists():
-        (state / SEAT).unlink(missing_ok=True)
+        (state / MEMBERSHIP_FILE).unlink(missing_ok=True)
         sync_folder(folder)
         shutil.rmtree(folder)
 

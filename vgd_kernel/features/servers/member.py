@@ -310,10 +310,10 @@ class Member:
         if self.term is not None and self._is_due("trim", TRIM_S):
             self._attempt("trim the log", lambda: log.trim_log(self.etcd, self._positions()))
 
-    def _is_due(self, chore: str, every_s: float) -> bool:
-        if boot_clock() < self._due_s[chore]:
+    def _is_due(self, task: str, every_s: float) -> bool:
+        if boot_clock() < self._due_s[task]:
             return False
-        self._due_s[chore] = boot_clock() + every_s
+        self._due_s[task] = boot_clock() + every_s
         return True
 
     def _share_all(self) -> None:

@@ -16,7 +16,7 @@ from vgd_kernel.features.servers.errors import GroupError
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.security.names import check_name
 from vgd_kernel.services.store import StoreSettings
-from vgd_kernel.services.store.store import SEAT
+from vgd_kernel.services.store.store import MEMBERSHIP_FILE
 from vgd_kernel.system.files import write_private
 
 GATE, CLIENTS, MEMBERS, SCHEDULER = range(4)
@@ -69,22 +69,22 @@ class Membership:
     def read(cls, state: Path) -> Self:
         """Read a state folder's membership; raise `PlatformError` if the file is corrupt."""
         try:
-            data = json.loads((state / SEAT).read_bytes())
+            data = json.loads((state / MEMBERSHIP_FILE).read_bytes())
             return cls(**{**data, "others": tuple(data["others"])})
         except (OSError, ValueError, TypeError, KeyError) as error:
             raise PlatformError(
-                f"Cannot read {state / SEAT}: {error}. Remove this server from the group on "
+                f"Cannot read {state / MEMBERSHIP_FILE}: {error}. Remove this server from the group on "
                 "another server, move the state folder away, and join again."
             ) from None
 
     def write(self, state: Path) -> None:
         """Save the membership, which makes the state folder part of a group."""
-        write_private(state / SEAT, json.dumps(asdict(self), indent=1).encode())
+        write_private(state / MEMBERSHIP_FILE, json.dumps(asdict(self), indent=1).encode())
 
 
 def own_folder(state: Path) -> Path:
     """Return the folder with the keys, etcd's data and the membership file."""
-    return state / SEAT.parent
+    return state / MEMBERSHIP_FILE.parent
 
 
 def require_extra() -> None:

@@ -11,7 +11,7 @@ from decimal import Decimal
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.sql.incoming import Bound, Incoming, bind, keeping_types
+from vgd_kernel.features.sql.incoming import Bound, Incoming, bind, with_stable_types
 from vgd_kernel.features.sql.model import AskModel, Database, Result, SqlError
 from vgd_kernel.features.sql.results import Fetched, from_stream, to_stream
 from vgd_kernel.features.sql.statements import parse_script
@@ -65,7 +65,7 @@ class ConfinedConnection:
         def prepare() -> tuple[list[Any], Database]:
             script = parse_script(sql, self._database.engine)
             messages = [bind(script, each, self._database) for each in values]
-            return list(map(_packed, messages)), keeping_types(self._database, messages)
+            return list(map(_packed, messages)), with_stable_types(self._database, messages)
 
         async with self._lock:
             messages, database = await asyncio.to_thread(prepare)

@@ -128,7 +128,7 @@ def bind(script: Script, arguments: Any, database: Database) -> Bound:
     return Bound(script.rows_of(arguments.values), tables)
 
 
-def keeping_types(database: Database, messages: list[Bound]) -> Database:
+def with_stable_types(database: Database, messages: list[Bound]) -> Database:
     """Return settings under which results keep the input's decimals and time zone."""
     zones = {zone for each in messages for table in each.tables for zone in table.zones}
     if len(zones) == 1:

@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from vgd_kernel.features.sql.incoming import bind, keeping_types
+from vgd_kernel.features.sql.incoming import bind, with_stable_types
 from vgd_kernel.features.sql.model import AskModel, Database, Purpose, Result, SqlError
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ class ThreadedConnection:
 
         def work(session: Session) -> list[Result]:
             messages = [bind(session.script(sql), each, self._database) for each in values]
-            database = keeping_types(self._database, messages)
+            database = with_stable_types(self._database, messages)
             return session.run(sql, messages, lambda fetched: fetched.result(database), ids=ids)
 
         return await self._call(work)

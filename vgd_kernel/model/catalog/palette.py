@@ -25,7 +25,7 @@ def describe(cls: type[Node], name: str = "") -> dict[str, Any]:
     Keys: ``type``, ``category``, ``label``, ``labels`` and ``marks`` (see `model.catalog.labels`),
     ``color``, ``icon``, ``inputs``, ``outputs`` (a number or ``{"field", "by"}``),
     ``outputLabels``, ``button``, ``alignRight``, ``displays``, ``config``, ``hears``, ``tags``,
-    ``bestFor``, ``previews`` (see `table_preview`),
+    ``bestFor``, ``previews`` (for table steps),
     ``ports`` (types of what goes in and out, see `port_types`), ``help`` (Markdown), ``defaults``
     (entry keys of a new node), ``schema`` (JSON Schema of the config; hints for the form under
     ``x-vgd``, or there as ``broken`` why the class has no schema), ``credentials`` (names, each

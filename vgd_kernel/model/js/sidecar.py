@@ -75,7 +75,7 @@ class Sidecars(Protocol):
             PlatformError: It is missing. The message says how to install it.
         """
 
-    def companion(
+    def create(
         self, limits: FlowLimits, environment: Mapping[str, str], listener: SidecarListener
     ) -> Sidecar:
         """Return a new sidecar with these environment variables."""

@@ -52,7 +52,7 @@ class Tool:
 
     Attributes:
         name: See `tool_name`.
-        description: Tells a model what it does and when to call it.
+        description: Explains to a model what it does and when to call it.
         schema: JSON Schema of its arguments, an object.
         run: Takes valid arguments, and properties for the message that the call becomes.
         effect: Decides when a call needs a person's approval.

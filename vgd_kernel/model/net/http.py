@@ -283,7 +283,7 @@ class HttpCall:
         proxy: The URL of a proxy, including user and password, if any.
         tls: The TLS context, or None for the default verification.
         server_name: The name expected in the certificate. Defaults to the URL's host.
-        most_bytes: A longer response body fails with ``ETOOLARGE``. 0 means no limit.
+        max_bytes: A longer response body fails with ``ETOOLARGE``. 0 means no limit.
     """
 
     method: str
@@ -296,7 +296,7 @@ class HttpCall:
     proxy: str = field(default="", repr=False)
     tls: ssl.SSLContext | None = None
     server_name: str = ""
-    most_bytes: int = 0
+    max_bytes: int = 0
 
 
 @dataclass(frozen=True, slots=True)

@@ -44,7 +44,7 @@ class BreakerPolicy:
         repeats_all: Retry even a call that may already have taken effect.
         trips_after: The number of consecutive failures that open the circuit, or 0 for never.
         open_s: How long the circuit stays open.
-        most_bytes: The maximum response size.
+        max_bytes: The maximum response size.
     """
 
     timeout_s: float = 60.0
@@ -53,7 +53,7 @@ class BreakerPolicy:
     repeats_all: bool = False
     trips_after: int = 5
     open_s: float = 30.0
-    most_bytes: int = 16 * 2**20
+    max_bytes: int = 16 * 2**20
 
 
 @dataclass(slots=True)

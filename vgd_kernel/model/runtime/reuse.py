@@ -43,7 +43,7 @@ class Reuse(Protocol):
             inputs: The values that it depends on; they are compared by content.
             reads: Returns the local files that it reads. If that raises, the work is done.
             writes: The file that it writes. The work is done unless that is as it was left.
-            is_pure: Tells from a result whether the same inputs would give it again.
+            is_pure: Decides from a result whether the same inputs would give it again.
         """
 
 

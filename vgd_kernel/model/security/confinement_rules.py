@@ -107,7 +107,7 @@ def allowed_as(cls: type[Node]) -> str:
     """Return the name by which a policy allows a type.
 
     Allowing a built-in type does not allow a package's type of the same name, unless the built-in
-    one is made to stand in for it.
+    one is made to replace it.
     """
     builtin = None if builtin_type(cls) else installed().get(BUILTIN_PREFIX + cls.spec.type)
     return cls.spec.type if builtin is None or builtin.spec.gives_way else qualified_name(cls)

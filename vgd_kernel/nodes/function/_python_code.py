@@ -400,7 +400,7 @@ _REFLECTING = frozenset({"eval", "exec", "globals", "locals", "vars"})
 
 
 class Entries:
-    """Stands in for a dictionary or list in code that `mark_lookups` has checked."""
+    """A proxy for a dictionary or list in code that `mark_lookups` has checked."""
 
     def __init__(self, get: Callable[[str], Any], path: str) -> None:
         self._get, self._path = get, path
@@ -426,7 +426,7 @@ class Entries:
 
 
 def mark_lookups(module: ast.Module) -> None:
-    """Turn ``flow.get("key")`` into ``flow.entries("key")`` where no code can tell them apart."""
+    """Turn ``flow.get("key")`` into ``flow.entries("key")`` where the two are equivalent."""
     functions = [node for node in ast.walk(module) if isinstance(node, ast.FunctionDef)]
     if len(functions) != 1:
         return

@@ -42,7 +42,7 @@ from vgd_kernel.model.values.typed_inputs import Evaluate, compile_input, parse_
 _COUNTS = ["flow", "global", "num", "jsonata", "env"]
 
 Test = Callable[[Any, Message], bool]
-"""``(property, msg)`` tells whether a rule matches; may raise ExpressionError."""
+"""``(property, msg)`` returns whether a rule matches; may raise ExpressionError."""
 
 Operator = Literal[
     "eq", "neq", "lt", "lte", "gt", "gte", "hask", "btwn", "cont", "regex", "true", "false", "null",

@@ -2,7 +2,7 @@
 
 from vgd_kernel.services.contexts.config import ContextSettings, ContextStoreSettings
 from vgd_kernel.services.contexts.local_files import LocalFiles
-from vgd_kernel.services.contexts.persistence import FileKeeper, StateKeeper
+from vgd_kernel.services.contexts.persistence import FilePersister, StatePersister
 from vgd_kernel.services.contexts.sqlite_store import SqliteStore
 from vgd_kernel.services.contexts.stores import ContextStores
 
@@ -10,8 +10,8 @@ __all__ = (
     "ContextSettings",
     "ContextStoreSettings",
     "ContextStores",
-    "FileKeeper",
+    "FilePersister",
     "LocalFiles",
     "SqliteStore",
-    "StateKeeper",
+    "StatePersister",
 )

@@ -83,7 +83,7 @@ def _warn(text: str) -> None:
     logger.warning("%s", text)
 
 
-class StateKeeper:
+class StatePersister:
     """Passes a run's state changes to a writer. Call it only on the run's event loop.
 
     Attributes:
@@ -92,12 +92,12 @@ class StateKeeper:
 
     def __init__(
         self,
-        kept: Mapping[Key, bytes],
+        saved: Mapping[Key, bytes],
         write: Write,
         *,
         interval_s: float,
         volatile: Iterable[str] = (),
-        tell: Callable[[str], object] = _warn,
+        on_warning: Callable[[str], object] = _warn,
         snapshot: Mapping[str, Any] | None = None,
         committed: Callable[[], Awaitable[None]] | None = None,
         stored: Callable[[], Awaitable[bool]] | None = None,
@@ -107,20 +107,20 @@ class StateKeeper:
         """Start from the saved state.
 
         Args:
-            kept: The values that are already saved.
+            saved: The values that are already saved.
             write: Saves a batch, in which None deletes a value. If it raises OSError or
                 sqlite3.Error, the values are retried.
             interval_s: Time between writes.
             volatile: Names of context stores that are not saved.
-            tell: Receives a warning for each value that cannot be saved.
-            snapshot: The result of `read_kept`, if already computed.
+            on_warning: Receives a warning for each value that cannot be saved.
+            snapshot: The result of `read_saved`, if already computed.
             committed: Waits until all writes are durable, if ``write`` does not.
             stored: Returns, after at most a short wait, whether all writes are durable; needed if
                 ``write`` does not ensure that.
             can_store: Returns whether a write could be made durable now.
             encode_piece: See `ChangeTracker`.
         """
-        self._kept = kept
+        self._initial = saved
         self._write = write
         self._committed = committed
         self._stored, self._can_store = stored, can_store
@@ -134,14 +134,14 @@ class StateKeeper:
         self._store: CommittedStore | None = None
         self._interval_s = interval_s
         self._volatile = tuple(volatile)
-        self._tell = tell
+        self._on_warning = on_warning
         self._ledger: ChangeTracker | None = None
         self._contexts: Contexts | None = None
         self._timer: asyncio.TimerHandle | None = None
         self._writing: asyncio.Future[None] | None = None
         self._lock = asyncio.Lock()
         self._failing = False
-        self.snapshot: Mapping[str, Any] | None = snapshot or read_kept(kept)
+        self.snapshot: Mapping[str, Any] | None = snapshot or read_saved(saved)
 
     @property
     def commits(self) -> bool:
@@ -156,8 +156,8 @@ class StateKeeper:
     def begin(self, contexts: Contexts) -> None:
         """Start tracking changes in these contexts."""
         self._contexts = contexts
-        self._ledger = self._open(contexts, self._kept)
-        self._kept = {}
+        self._ledger = self._open(contexts, self._initial)
+        self._initial = {}
         if (custody := contexts.custody) is not None:
             self._custody, custody.checkpoint = custody, self._checkpoint_soon
             contexts.on_holder = partial(self._watch_held, contexts, custody)
@@ -166,13 +166,13 @@ class StateKeeper:
             store.save, self._store = self._commit, store
         self._later(self._interval_s)
 
-    def _open(self, contexts: Contexts, kept: Mapping[Key, bytes]) -> ChangeTracker:
+    def _open(self, contexts: Contexts, saved: Mapping[Key, bytes]) -> ChangeTracker:
         return ChangeTracker(
             contexts,
             _encode,
-            kept,
+            saved,
             volatile=self._volatile,
-            tell=self._tell,
+            on_warning=self._on_warning,
             encode_piece=self._encode_piece,
         )
 
@@ -386,7 +386,7 @@ def _encode(value: Any) -> bytes:
     return encode(value)
 
 
-class FileKeeper(StateKeeper):
+class FilePersister(StatePersister):
     """Saves the state in a dedicated SQLite file."""
 
     def __init__(self, path: Path, *, interval_s: float = 1.0) -> None:
@@ -419,18 +419,18 @@ class FileKeeper(StateKeeper):
 
 
 def state_file(path: Path) -> Path:
-    """Return the file of a `FileKeeper`, given that file or its folder."""
+    """Return the file of a `FilePersister`, given that file or its folder."""
     return path / "state.sqlite" if path.is_dir() else path
 
 
-def read_kept(kept: Mapping[Key, bytes]) -> Mapping[str, Any] | None:
+def read_saved(saved: Mapping[Key, bytes]) -> Mapping[str, Any] | None:
     """Decode saved values into the form of `Run.snapshot`; None if there are none.
 
     Large states are read in a thread so that other flows keep running. The hashes that the change
     tracker needs are also computed here, since bytes objects cache them.
     """
     values = {}
-    for key, data in kept.items():
+    for key, data in saved.items():
         hash(data)
         for value in _decoded(key, data):
             values[key] = value

@@ -122,7 +122,7 @@ class ClusterTasks:
         work: bytes,
         resources: Mapping[str, float],
         name: str,
-        tell: Callable[[str], None],
+        on_warning: Callable[[str], None],
         value: Any,
         *,
         labels: Mapping[str, str] | None = None,
@@ -135,7 +135,7 @@ class ClusterTasks:
             work: The pickled function.
             resources: The worker resources that the task needs.
             name: The prefix of the task's key, shown in Dask's dashboard.
-            tell: Called on this loop with a warning if no worker has the resources.
+            on_warning: Called on this loop with a warning if no worker has the resources.
             value: The function's argument.
             labels: Labels that the worker must have.
             workers: Names of the allowed workers, instead of ``labels``.
@@ -149,16 +149,16 @@ class ClusterTasks:
         loop = asyncio.get_running_loop()
 
         def here(call: Callable[[Any], None]) -> Callable[[Any], None]:
-            def tell_here(event: Any) -> None:
+            def call_on_loop(event: Any) -> None:
                 loop.call_soon_threadsafe(call, event)
 
-            return tell_here
+            return call_on_loop
 
         key = f"{name}-{uuid.uuid4().hex}"
         where: dict[str, Any] = {"key": key, "resources": dict(resources)}
         if workers:
             where["workers"], labels = list(workers), None
-        task = _task(client, work, value, where, here(tell), dict(labels or {}))
+        task = _task(client, work, value, where, here(on_warning), dict(labels or {}))
         if hear is not None:
             task = _with_events(client, key, here(hear), task)
         return await asyncio.wrap_future(
@@ -241,7 +241,7 @@ async def _task(
     work: bytes,
     value: Any,
     where: dict[str, Any],
-    tell: Callable[[str], None],
+    on_warning: Callable[[str], None],
     labels: Mapping[str, str],
 ) -> Any:
     """Run a task from the loop of its client."""
@@ -253,12 +253,12 @@ async def _task(
         where["workers"] = workers
     if client not in _WITHOUT_ARROW:
         try:
-            return await _submitted(client, work, Packed(*pack_message(value)), where, tell)
+            return await _submitted(client, work, Packed(*pack_message(value)), where, on_warning)
         except NoArrowError:
             _WITHOUT_ARROW.add(client)
             where["key"] += "-again"
     packed = Packed(*pack_message(value, arrow=False))
-    return await _submitted(client, work, packed, where, tell)
+    return await _submitted(client, work, packed, where, on_warning)
 
 
 async def _submitted(
@@ -266,7 +266,7 @@ async def _submitted(
     work: bytes,
     value: Packed,
     where: Mapping[str, Any],
-    tell: Callable[[str], None],
+    on_warning: Callable[[str], None],
 ) -> Any:
     """Submit a task and return its unpacked result."""
     from distributed.sizeof import sizeof
@@ -279,7 +279,7 @@ async def _submitted(
     if sizeof(value) > SCATTER_BYTES:
         (sent,) = await client.scatter([value], hash=False, direct=direct)
     future = client.submit(perform_task, work, sent, arrow=knows_arrow(), pure=False, **where)
-    looking = asyncio.ensure_future(_look_for_worker(client, where["resources"], tell))
+    looking = asyncio.ensure_future(_look_for_worker(client, where["resources"], on_warning))
     try:
         result: Packed = await client.gather(future, direct=direct)
         return result.open()
@@ -375,7 +375,7 @@ async def _labelled(client: Any, labels: Mapping[str, str]) -> list[str]:
 
 
 async def _look_for_worker(
-    client: Any, resources: Mapping[str, float], tell: Callable[[str], None]
+    client: Any, resources: Mapping[str, float], on_warning: Callable[[str], None]
 ) -> None:
     """Warn after a delay if no worker has a task's resources; Dask would wait silently."""
     await asyncio.sleep(WORKER_WAIT_S)
@@ -384,7 +384,7 @@ async def _look_for_worker(
     if any(all(offer.get(k, 0) >= v for k, v in resources.items()) for offer in offers):
         return
     required = " ".join(f"{key}={amount:g}" for key, amount in resources.items())
-    tell(
+    on_warning(
         f"its task is waiting: none of the {len(offers)} workers in the Dask cluster has "
         f"{required or 'a thread for it'}. It continues when one joins: vgd worker"
         + "".join(f" --resources {part}" for part in required.split())

@@ -245,7 +245,7 @@ class DirectV8:
         """If the limit was reached, collect garbage and return the bytes still held; else 0.
 
         V8 notices the limit only at a collection, so that can be several times the limit. The next
-        call, in which scripts let go of it, is therefore charged only for what it adds.
+        call, in which scripts release it, is therefore charged only for what it adds.
         """
         watch = self._watch
         if not watch.hard_reached:

@@ -173,7 +173,7 @@ class Native:
         self.after_gc = ctypes.cast(short[_AFTER_GC], ctypes.c_void_p).value
 
     def __getattr__(self, name: str) -> Any:
-        """Tell the type checker that there are functions."""
+        """Narrow the type: the functions exist."""
         raise AttributeError(name)
 
 

@@ -269,7 +269,7 @@ class PostedV8:
     def recover_memory(self) -> int:
         """If the limit was reached, collect garbage and return the bytes still held; else 0.
 
-        The next call, in which scripts let go of them, is charged only for what it adds.
+        The next call, in which scripts release them, is charged only for what it adds.
         """
         with self._busy:
             if self._is_closing or not self._exceeds_memory():

@@ -44,7 +44,7 @@ class StaticFolder(BaseModel):
     max_age_s: Seconds = Field(default=0.0, ge=0)
     """How long browsers may cache a file."""
     dotfiles: Literal["ignore", "folders", "allow"] = "ignore"
-    """Which names that start with a dot are served: none, only those of folders, or all."""
+    """The dot names that are served: none, only those of folders, or all."""
 
 
 class NetworkSettings(BaseModel):

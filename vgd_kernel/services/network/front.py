@@ -122,7 +122,7 @@ class FrontLink:
         self._write: Callable[[Sequence[Claim]], None] = lambda claims: None
 
     def report(self, claims: Sequence[Claim]) -> None:
-        """Tell the front which requests to forward."""
+        """Send the front the rules for forwarding requests."""
         self._write(claims)
 
     async def run(self, app: AsgiApp, on_change: Callable[[], None]) -> None:

@@ -169,7 +169,7 @@ class AiohttpSession:
                     server_hostname=call.server_name or None,
                 ) as response,
             ):
-                body = await _read(response, call.most_bytes)
+                body = await _read(response, call.max_bytes)
                 return HttpAnswer(
                     response.status,
                     read_headers(response.raw_headers),

@@ -108,7 +108,7 @@ class NodeProcess:
 
         Args:
             launch: What to start.
-            handlers: What the script may ``tell`` and ``ask``, by name.
+            handlers: Functions for the script's ``tell`` and ``ask`` calls, by name.
             on_output: Gets each line of its standard output and standard error.
         """
         self._loop = asyncio.get_running_loop()
@@ -141,7 +141,7 @@ class NodeProcess:
         """
         return self._codec.pack(call)
 
-    def tell(self, *call: Any) -> None:
+    def notify(self, *call: Any) -> None:
         """Call a script handler by name. The call is encoded now and sent soon.
 
         Raises:
@@ -259,7 +259,7 @@ class NodeProcess:
         else:
             self._silent_s += interval_s * self._is_reading
             let_go = self._codec.let_go
-            self.tell("heartbeat", [let_go.popleft() for _ in range(len(let_go))])
+            self.notify("heartbeat", [let_go.popleft() for _ in range(len(let_go))])
         self._heartbeat = self._loop.call_later(interval_s, self._beat)
 
     def _run(self, launch: Launch) -> None:

@@ -193,7 +193,7 @@ class Authority:
                 f"Cannot write to {folder}: {error.strerror}. Check its permissions and free space."
             ) from None
         identity = Identity(folder, clock=self._clock)
-        identity.note_doors([self.address])
+        identity.record_endpoints([self.address])
         return identity
 
     def sign(

@@ -113,10 +113,10 @@ class Identity:
             return f"the certificate of the {self.peer} was revoked. {advice}"
         if self.certificate.not_valid_after_utc <= at(self._clock()):
             when = f"{self.certificate.not_valid_after_utc:%Y-%m-%d %H:%M} UTC"
-            if self.role == "worker" and self.doors:
+            if self.role == "worker" and self.endpoints:
                 advice = (
                     "It will be renewed as soon as a server is reachable at "
-                    f"{' or '.join(self.doors)}."
+                    f"{' or '.join(self.endpoints)}."
                 )
             return (
                 f"the certificate of the {self.peer} expired at {when}, or this machine's clock "
@@ -143,20 +143,20 @@ class Identity:
         return half_life_s(self.certificate)
 
     @property
-    def doors(self) -> list[str]:
+    def endpoints(self) -> list[str]:
         """The enrollment endpoints as ``host:port``, most recently recorded first."""
         try:
             return (self.folder / ENDPOINTS_FILE).read_text("utf-8", "replace").split()
         except OSError:
             return []
 
-    def note_doors(self, addresses: Iterable[str]) -> None:
+    def record_endpoints(self, addresses: Iterable[str]) -> None:
         """Record enrollment endpoints; if the write fails, the old list stays."""
-        before = self.doors
-        doors = list(dict.fromkeys([*filter(None, addresses), *before]))[:MAX_ENDPOINTS]
-        if doors != before:
+        before = self.endpoints
+        endpoints = list(dict.fromkeys([*filter(None, addresses), *before]))[:MAX_ENDPOINTS]
+        if endpoints != before:
             with contextlib.suppress(OSError):
-                write_private(self.folder / ENDPOINTS_FILE, "\n".join(doors).encode())
+                write_private(self.folder / ENDPOINTS_FILE, "\n".join(endpoints).encode())
 
     def require(self, role: Role, *, may_be_expired: bool = False) -> None:
         """Check that the identity has a role and a valid certificate.

@@ -14,7 +14,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.system.sqlite import Database, Sequencer, lock
 
-SEAT = Path("servers", "seat.json")
+MEMBERSHIP_FILE = Path("servers", "seat.json")
 """A file that exists in the state folder of a replicated server."""
 
 TableT = TypeVar("TableT")
@@ -110,4 +110,4 @@ def _hold(folder: Path) -> sqlite3.Connection:
 
 def is_replica(folder: Path) -> bool:
     """Return whether a state folder belongs to one of several servers."""
-    return (folder / SEAT).exists()
+    return (folder / MEMBERSHIP_FILE).exists()

@@ -1,4 +1,4 @@
-"""What cases need around the engine: free ports, a broker, a certificate, a proxy that counts."""
+"""Fixtures for conformance cases: free ports, an MQTT broker, a certificate and an HTTP proxy."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ from vgd_kernel.testing.nodered.actions import end_connections
 from vgd_kernel.testing.nodered.ports import closed_port, free_port
 
 FIXTURES = frozenset({"mqtt", "cert", "proxy"})
-"""Names that a case may ask for."""
+"""The fixtures that a case can request."""
 
 _PORT = re.compile(r"@(HTTP|PORT_[A-Z]|MQTT_PORT|PROXY_PORT)@")
-_LARGEST = 65536
+_READ_BYTES = 65536
 
 
 def free_ports(text: str) -> dict[str, str]:
     """Return a free port for each placeholder of a case, and for the HTTP server.
 
-    ``@CLOSED_PORT@`` stands for one that refuses connections.
+    ``@CLOSED_PORT@`` is a port that refuses connections.
     """
     ports = {name: str(free_port()) for name in {"HTTP", *_PORT.findall(text)}}
     return ports | ({"CLOSED_PORT": str(closed_port())} if "@CLOSED_PORT@" in text else {})
@@ -36,7 +36,6 @@ class Fixtures:
     """The fixtures of one case; use as ``async with``."""
 
     def __init__(self, names: Iterable[str], ports: dict[str, str], folder: Path) -> None:
-        """Take what a case asks for."""
         self._names = tuple(names)
         self._ports = ports
         self._folder = folder
@@ -45,7 +44,7 @@ class Fixtures:
         self.proxied: bool | None = False if "proxy" in self._names else None
 
     async def __aenter__(self) -> Fixtures:
-        """Start them; those that were started end when one cannot."""
+        """Start the fixtures; if one fails, stop those that already started."""
         async with contextlib.AsyncExitStack() as stack:
             for name in self._names:
                 if name == "mqtt":
@@ -63,7 +62,6 @@ class Fixtures:
         return self
 
     async def __aexit__(self, *error: object) -> None:
-        """End them."""
         await self._stack.aclose()
 
     async def _serve_proxy(
@@ -93,17 +91,17 @@ class Fixtures:
 
 
 async def _pipe(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    while data := await reader.read(_LARGEST):
+    while data := await reader.read(_READ_BYTES):
         writer.write(data)
         await writer.drain()
     writer.close()
 
 
 class Broker:
-    """A mosquitto of one's own; use as ``async with``."""
+    """A private Mosquitto broker; use as ``async with``."""
 
     def __init__(self, port: int, folder: Path, *, extra: str = "") -> None:
-        """Take port, folder of its config, and further lines of that."""
+        """``folder`` holds the configuration file, and ``extra`` adds lines to it."""
         self._port = port
         self._config = folder / "mosquitto.conf"
         self._text = (
@@ -113,7 +111,7 @@ class Broker:
         self._process: Process | None = None
 
     async def __aenter__(self) -> Broker:
-        """Start it; it accepts connections.
+        """Start the broker and wait until it accepts connections.
 
         Raises:
             FileNotFoundError: mosquitto is not installed.
@@ -137,7 +135,6 @@ class Broker:
         return self
 
     async def __aexit__(self, *error: object) -> None:
-        """End it at once."""
         if self._process is not None:
             await self._process.stop()
 
@@ -152,7 +149,7 @@ async def _accepts(port: int) -> bool:
 
 
 async def make_certificate(folder: Path) -> None:
-    """Write ``cert.pem`` and ``key.pem`` for localhost, signed by themselves."""
+    """Write a self-signed ``cert.pem`` and its ``key.pem`` for localhost."""
     from cryptography import x509
     from cryptography.hazmat.primitives import hashes, serialization
 

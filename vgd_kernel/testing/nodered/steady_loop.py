@@ -52,9 +52,9 @@ class _Waits(selectors.DefaultSelector):
             ready = super().select(PAUSE_S)
             self._stood_s += min(monotonic() - began_s, PAUSE_S)
             return ready
-        most_s, began_s = min(timeout or CHECK_S, CHECK_S), monotonic()
-        ready = super().select(most_s)
-        self.passed_s += min(monotonic() - began_s, most_s)
+        max_s, began_s = min(timeout or CHECK_S, CHECK_S), monotonic()
+        ready = super().select(max_s)
+        self.passed_s += min(monotonic() - began_s, max_s)
         return ready
 
     def _stands_still(self) -> bool:

@@ -222,7 +222,7 @@ class _TaskFollower:
 
     def _stream(self, text: str) -> None:
         view, on_piece = self._view, self._call.on_piece
-        if view.size_bytes > self._target.policy.most_bytes:
+        if view.size_bytes > self._target.policy.max_bytes:
             raise too_large(self._target)
         if on_piece is None:
             return

@@ -49,7 +49,7 @@ class HttpConnection:
             timeout_s=target.policy.timeout_s + 1,  # the router's timeout fires first
             follow=target.login.kind != "key",  # a key would go along to any other host
             tls=target.tls() if target.tls else None,
-            most_bytes=target.policy.most_bytes,
+            max_bytes=target.policy.max_bytes,
         )
         try:
             answer = await self._session.request(request)

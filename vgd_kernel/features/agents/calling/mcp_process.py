@@ -109,7 +109,7 @@ class ServerProcess:
         stderr_reader: asyncio.Future[None],
     ) -> None:
         assert process.stdout is not None
-        most_bytes, line, is_cut = self._target.policy.most_bytes, bytearray(), False
+        max_bytes, line, is_cut = self._target.policy.max_bytes, bytearray(), False
         with arriving:
             while chunk := await process.stdout.read(_CHUNK_BYTES):
                 for number, part in enumerate(chunk.split(b"\n")):
@@ -121,7 +121,7 @@ class ServerProcess:
                             return
                         line, is_cut = bytearray(), False
                     line += part
-                    if is_cut or len(line) > most_bytes:
+                    if is_cut or len(line) > max_bytes:
                         del line[_EDGE_BYTES:-_EDGE_BYTES]
                         is_cut = True
             with contextlib.suppress(TimeoutError):

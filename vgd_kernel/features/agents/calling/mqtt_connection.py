@@ -159,7 +159,7 @@ class MqttConnection:
         reply = await _result(ended)
         if reply is None:
             return Reply(call.payload)
-        if len(reply.payload) > self._target.policy.most_bytes:
+        if len(reply.payload) > self._target.policy.max_bytes:
             raise too_large(self._target)
         return Reply(decode(reply.payload, str(reply.properties.get("contentType", ""))))
 

@@ -75,7 +75,7 @@ class _LimitedStream(httpx2.AsyncByteStream):
         size, before = 0, b""
         async for chunk in self._stream:
             size += len(chunk)
-            if size > self._target.policy.most_bytes:
+            if size > self._target.policy.max_bytes:
                 raise _abort(too_large(self._target))
             if self._has_events and _EVENT_END.search(before + chunk):
                 size = 0
@@ -119,7 +119,7 @@ async def open_client(
         headers, status = response.headers, response.status_code
         _note(status_failure(status, headers) if status >= 300 else None)
         length = headers.get("content-length", "")
-        if length.isdecimal() and int(length) > target.policy.most_bytes:
+        if length.isdecimal() and int(length) > target.policy.max_bytes:
             raise _abort(too_large(target))
         if headers.get("content-encoding", "identity") != "identity":  # its size is unknown
             text = "The response is compressed, although Accept-Encoding requested no compression."

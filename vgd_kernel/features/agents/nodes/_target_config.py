@@ -105,7 +105,7 @@ class TargetConfig(NodeWithCredentials):
             repeats_all=self.repeat,
             trips_after=self.trips_after,
             open_s=self.open_for,
-            most_bytes=int(self.largest * MEGABYTE),
+            max_bytes=int(self.largest * MEGABYTE),
         )
         tls = ctx.config_node(self.tls) if ctx is not None and self.tls else None
         return Target(address, login, policy, tls and tls.client_context, options)

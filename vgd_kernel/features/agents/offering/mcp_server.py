@@ -55,7 +55,7 @@ class _Client:
 
 class _Server(Server[Any]):
     def create_initialization_options(self, *_: Any, **__: Any) -> InitializationOptions:
-        """Tell clients with sessions that all lists may change."""
+        """Notify clients with sessions that all lists may change."""
         return super().create_initialization_options(NotificationOptions(True, True, True))
 
 
@@ -111,7 +111,7 @@ class Handlers:
         )
 
     async def watch(self) -> None:
-        """Tell clients when an edit of the flow, or another server, has changed a list."""
+        """Notify clients when an edit of the flow, or another server, has changed a list."""
         while True:
             await self._listed.wait()  # do not poll other servers before a client has listed
             entries = await self._catalogue.entries()

@@ -102,7 +102,7 @@ class Credentials:
             urlencode(form).encode(),
             follow=False,
             tls=target.tls() if target.tls else None,
-            most_bytes=MEGABYTE,
+            max_bytes=MEGABYTE,
         )
         try:
             answer: HttpAnswer = await session.request(call)

@@ -32,7 +32,7 @@ def serve_questions(
         ctx: The node's context.
         url: The path; nothing is served when it is empty.
         token: What requests must have as ``Authorization: Bearer``; empty: anybody may ask.
-        is_served: Tells which questions are meant.
+        is_served: Selects the questions to serve.
     """
     if not url.strip():
         return

@@ -131,10 +131,10 @@ def _back_up_now(contents: Contents, arguments: argparse.Namespace) -> int:
             raise PlatformError("The passphrases do not match. Try again.")
     # not in the space's folder, which belongs to its owner
     to = Path(arguments.to or (arguments.folder or Path()) / "backups").expanduser().resolve()
-    with archives.show_progress("backup", arguments) as tell:
+    with archives.show_progress("backup", arguments) as on_progress:
         summary = write_backup(
             contents, to, keep=arguments.keep or None, passphrase=passphrase,
-            exclude=arguments.exclude, tell=tell,
+            exclude=arguments.exclude, on_progress=on_progress,
         )  # fmt: skip
     code = 1 if summary.warnings else 0
     if not any(part.role == "state" for part in summary.manifest.parts):

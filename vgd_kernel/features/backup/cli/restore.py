@@ -100,8 +100,8 @@ def run(arguments: argparse.Namespace) -> int:
         return read_passphrase(file) if file else archives.typed_passphrase()
 
     with (
-        archives.show_progress("check" if arguments.check else "restore", arguments) as tell,
-        open_archive(arguments.archive, passphrase, tell) as archive,
+        archives.show_progress("check" if arguments.check else "restore", arguments) as on_progress,
+        open_archive(arguments.archive, passphrase, on_progress) as archive,
     ):
         summary = check_archive(archive) if arguments.check else _restore(archive, arguments)
     manifest = summary.manifest

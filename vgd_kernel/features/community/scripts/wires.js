@@ -154,8 +154,8 @@ class WiredNode extends HopTracker {
 
   watch() {
     const { id } = this.node;
-    const [given = 0, ...levels] = watching.ports[id] ?? [];
-    this.given.level = given;
+    const [portLevel = 0, ...levels] = watching.ports[id] ?? [];
+    this.given.level = portLevel;
     this.ports = levels.map((level, at) =>
       Object.assign(this.ports[at] ?? new Port(id, at), { level })
     );
@@ -194,9 +194,9 @@ function run(hop) {
 function deliver(number, node, msg) {
   Object.assign(msg, requests.get(msg.res));
   if (node.type === 'inject' && msg[GIVEN_KEY]) {
-    const given = msg[GIVEN_KEY];
-    const own = node.props.filter(({ p }) => !Object.hasOwn(given, p));
-    msg = { _msgid: msg._msgid, ...given, __user_inject_props__: own };
+    const overrides = msg[GIVEN_KEY];
+    const own = node.props.filter(({ p }) => !Object.hasOwn(overrides, p));
+    msg = { _msgid: msg._msgid, ...overrides, __user_inject_props__: own };
   }
   const hop = new Hop(node[WIRED], msg, { number, open: 0, acknowledge });
   blame.as(hop, `input ${number} ${node.id}`, run);

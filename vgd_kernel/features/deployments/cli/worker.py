@@ -362,7 +362,7 @@ def with_network(
 
     cluster, mesh = settings.cluster, settings.mesh
     identity = used_identity(options.scheduler, options.identity)
-    join_addresses = identity.doors if identity else []
+    join_addresses = identity.endpoints if identity else []
     dial_out = "on" if arguments.dial_out else cluster.dial_out
     metered = arguments.metered or cluster.metered
     if metered or (proxy and not proxy.is_fallback) or any(map(is_url, join_addresses)):

@@ -133,8 +133,8 @@ class DaskCluster:
             )
             sightings = CardMerger(on_cards)
             async with (
-                self._enrollment() as door_port,
-                self._mesh_member(identity, door_port, sightings),
+                self._enrollment() as join_port,
+                self._mesh_member(identity, join_port, sightings),
             ):
                 await self._directory.run(sightings.source())
         except Exception as error:  # boundary: the reason is shown with the workers
@@ -143,7 +143,7 @@ class DaskCluster:
 
     @asynccontextmanager
     async def _mesh_member(
-        self, identity: Identity | None, door_port: int, sightings: CardMerger
+        self, identity: Identity | None, join_port: int, sightings: CardMerger
     ) -> AsyncIterator[None]:
         host, on_cards = self._settings.listen, sightings.source()
         try:
@@ -151,7 +151,7 @@ class DaskCluster:
                 self._mesh_settings,
                 identity,
                 host,
-                door_port,
+                join_port,
                 self.scheduler,
                 on_cards,
                 self._cluster_id,
@@ -186,8 +186,8 @@ class DaskCluster:
                 )
                 everywhere = host in ("0.0.0.0", "::")  # noqa: S104 - nothing is bound here
                 address = local_address(self.scheduler) if everywhere else host
-                trust.door = f"{address}:{port}"
-                trust.authority.note_address(self._settings.join_address or trust.door)
+                trust.endpoint = f"{address}:{port}"
+                trust.authority.note_address(self._settings.join_address or trust.endpoint)
             except OSError as error:
                 raise PlatformError(
                     f"Cannot accept new machines on port {port} of {host}: {error.strerror}. Set "
@@ -281,7 +281,7 @@ async def lead_mesh(
     settings: MeshSettings | None,
     identity: Identity | None,
     host: str,
-    door_port: int,
+    join_port: int,
     scheduler: str,
     on_cards: OnCards,
     cluster: str = "",
@@ -292,7 +292,7 @@ async def lead_mesh(
         settings: The mesh settings.
         identity: The server's identity.
         host: The listen address.
-        door_port: The port of the enrollment endpoint; 0 without one.
+        join_port: The port of the enrollment endpoint; 0 without one.
         scheduler: The address of the server's Dask scheduler.
         on_cards: Called repeatedly with the cards of the workers in the mesh.
         cluster: The cluster's ID; members of other clusters are ignored.
@@ -304,7 +304,7 @@ async def lead_mesh(
     if host in ("0.0.0.0", "::"):  # noqa: S104 - nothing is bound here
         reached_at = await asyncio.to_thread(local_address, scheduler)
     mesh = await open_mesh(
-        settings, identity, host, door_port=door_port, reached_at=reached_at, cluster=cluster
+        settings, identity, host, join_port=join_port, reached_at=reached_at, cluster=cluster
     )
     if mesh is None:
         yield None

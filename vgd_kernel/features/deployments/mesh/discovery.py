@@ -93,7 +93,7 @@ class Discovery:
             if m.probes
         ]
 
-    async def run(self, host: str, door_port: int) -> None:
+    async def run(self, host: str, join_port: int) -> None:
         """Run until canceled; mDNS uses the interface of ``host``."""
         with contextlib.suppress(OSError, ValueError):
             text = await asyncio.to_thread(
@@ -101,7 +101,7 @@ class Discovery:
             )
             self._saved = text.split()[:MAX_SAVED]
         if self._settings.mdns:
-            self._tasks.spawn(self._announce(host, door_port))
+            self._tasks.spawn(self._announce(host, join_port))
         try:
             while True:
                 self._hurried.clear()
@@ -113,7 +113,7 @@ class Discovery:
         finally:
             await self._tasks.close()
 
-    async def _announce(self, host: str, door_port: int) -> None:
+    async def _announce(self, host: str, join_port: int) -> None:
         from vgd_kernel.features.deployments.mesh.mdns import announced
 
         mesh = self._mesh
@@ -123,7 +123,7 @@ class Discovery:
                 host,
                 int(mesh.greeting.address.rpartition(":")[2]),
                 fingerprint=mesh.identity.authority.fingerprint(SHA256()),
-                door_port=door_port,
+                join_port=join_port,
                 on_address=self._on_announced,
             ):
                 await asyncio.Event().wait()

@@ -28,7 +28,7 @@ async def announced(
     port: int,
     *,
     fingerprint: bytes,
-    door_port: int,
+    join_port: int,
     on_address: Callable[[str], None],
 ) -> AsyncIterator[None]:
     """Announce a member, and discover the others of its cluster, while the block runs.
@@ -38,7 +38,7 @@ async def announced(
         host: The member's address; mDNS uses only its interface.
         port: The member's port.
         fingerprint: The certificate authority's fingerprint; other clusters are ignored.
-        door_port: The port on which new machines join with a token; 0 if there is none.
+        join_port: The port on which new machines join with a token; 0 if there is none.
         on_address: Called with the ``host:port`` of each other member.
 
     Raises:
@@ -51,7 +51,7 @@ async def announced(
         port=port,
         parsed_addresses=[host],
         server=f"{instance}.local.",
-        properties={"cluster": _label(fingerprint), "door": str(door_port)},
+        properties={"cluster": _label(fingerprint), "door": str(join_port)},
     )
 
     def hear(service: AsyncServiceInfo) -> None:

@@ -91,12 +91,12 @@ class Mesh:
         self.handle("reach", self._reach)
         self.handle("members", self._list_members)
 
-    async def start(self, host: str, *, door_port: int = 0, reached_at: str = "") -> None:
+    async def start(self, host: str, *, join_port: int = 0, reached_at: str = "") -> None:
         """Listen on an address and start discovering other members.
 
         Args:
             host: The address of an interface, or ``0.0.0.0`` for all.
-            door_port: The port on which new machines join with a token, if any.
+            join_port: The port on which new machines join with a token, if any.
             reached_at: The address to advertise when listening on all interfaces.
 
         Raises:
@@ -112,7 +112,7 @@ class Mesh:
         context = self.identity.mesh_context(server=True)
         self._tasks.spawn(self._listener.run(self._serve, context))
         self._tasks.spawn(self._gossip.run(self._hear))
-        self._tasks.spawn(self.scout.run(host, door_port))
+        self._tasks.spawn(self.scout.run(host, join_port))
 
     async def _listen(self, host: str, port: int, reached_at: str) -> str:
         """Open the request and gossip ports; return the address to advertise."""

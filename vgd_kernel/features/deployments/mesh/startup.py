@@ -32,7 +32,7 @@ async def open_mesh(
     identity: Identity | None,
     host: str,
     *,
-    door_port: int = 0,
+    join_port: int = 0,
     reached_at: str = "",
     cluster: str = "",
 ) -> Mesh | None:
@@ -57,7 +57,7 @@ async def open_mesh(
 
         mesh = Mesh(settings, identity, await _gossip(settings))
         mesh.belong(cluster)
-        await mesh.start(host, door_port=door_port, reached_at=reached_at)
+        await mesh.start(host, join_port=join_port, reached_at=reached_at)
     except ModuleNotFoundError as error:
         problem = (
             f'the mesh requires the module {error.name}. Run `pip install "visualgriddev[mesh]"`, '

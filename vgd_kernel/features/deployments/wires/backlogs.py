@@ -81,7 +81,7 @@ class Backlog:
         self.losses.append(lost)
 
     def refused(self, reason: str) -> None:
-        """Do nothing: the server tells the receiver that this worker may send."""
+        """Do nothing: the server notifies the receiver that this worker may send."""
 
     def greeted(self) -> None:
         """Do nothing: its messages are packed already."""

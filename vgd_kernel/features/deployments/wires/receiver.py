@@ -35,12 +35,12 @@ class Delivery:
     """Acknowledges a batch when it is called; ``take`` has the batch's position in its lane."""
 
     take: Take
-    tell: Callable[[Event], None]
+    dispatch: Callable[[Event], None]
     has_incomplete: bool = False
 
     def __call__(self) -> None:
         """Report that the batch is handled or stored."""
-        self.tell(Handled(self.take))
+        self.dispatch(Handled(self.take))
 
 
 class Receiver:

@@ -375,7 +375,7 @@ class Endpoint:
             certificate=request.get("certificate", "").encode(),
             revoked=request.get("revoked", "").encode(),
         )
-        identity.note_doors(request.get("doors", ()))
+        identity.record_endpoints(request.get("doors", ()))
         if identity.is_revoked:
             self._on_shutdown()
 

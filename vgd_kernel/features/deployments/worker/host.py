@@ -230,7 +230,7 @@ class FlowHost:
                 return running
             await self._stop(order.name)
             if running is not None:  # its state is newer than what the server has
-                order = replace(order, state=await running.state.keeper.everything())
+                order = replace(order, state=await running.state.persister.everything())
             if prepared and prepared.bundle.has_data and not order.is_local:
                 await asyncio.to_thread(prepared.place, folder.path)
             policy, site = self._sandbox_of(order)
@@ -302,7 +302,7 @@ class FlowHost:
             return
         if not saved.is_saving:
             await saved.begin({})
-            await saved.write(await flow.state.keeper.everything(), whole=True)
+            await saved.write(await flow.state.persister.everything(), whole=True)
         await saved.save(flow.order)
 
     async def _import_types(self, flow: Iterable[Entry]) -> None:

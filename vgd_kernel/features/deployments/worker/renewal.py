@@ -35,7 +35,7 @@ class Renewal:
 
 async def request_renewal(identity: Identity, proxy: Proxy | None = None) -> Renewal:
     """Contact all known endpoints concurrently, and apply the first useful response."""
-    addresses = preferred(identity.doors)
+    addresses = preferred(identity.endpoints)
     requests = [asyncio.ensure_future(_ask(identity, address, proxy)) for address in addresses]
     problem = ""
     try:

@@ -84,8 +84,8 @@ class Uplink:
 
     def learn_addresses(self, addresses: Iterable[str]) -> None:
         """Remember the public addresses of all servers. A URL would displace all other kinds."""
-        has_url = any(map(is_url, self._identity.doors))
-        self._identity.note_doors(each for each in addresses if has_url or not is_url(each))
+        has_url = any(map(is_url, self._identity.endpoints))
+        self._identity.record_endpoints(each for each in addresses if has_url or not is_url(each))
 
     def _submit(self, work: Coroutine[Any, Any, Any]) -> concurrent.futures.Future[Any]:
         if self._loop is None:
@@ -151,7 +151,7 @@ class Uplink:
                 await asyncio.sleep(left_s)
 
     def _report(self, reason: str) -> None:
-        addresses = " or ".join(preferred(self._identity.doors))
+        addresses = " or ".join(preferred(self._identity.endpoints))
         problem = f"cannot connect to the server at {addresses}: {reason}"
         is_unreached = (
             self._endpoint.last_contact is None and time.monotonic() - self._began_s > SETTLED_S
@@ -169,7 +169,7 @@ class Uplink:
 
     async def _greet(self, hello: dict[str, Any]) -> tuple[Channel, dict[str, Any]]:
         addresses = sorted(
-            preferred(self._identity.doors), key=lambda address: address != self._address
+            preferred(self._identity.endpoints), key=lambda address: address != self._address
         )
         if self._was_sent_away:  # it would be the first to answer again
             addresses, self._was_sent_away = addresses[1:] or addresses, False

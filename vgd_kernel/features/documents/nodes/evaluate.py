@@ -212,7 +212,7 @@ def alternatives(value: Any) -> list[str]:
 
 
 def contains(text: str, part: str) -> bool:
-    r"""Tell whether a text has a part as whole words, in any case and spacing.
+    r"""Return whether a text contains a part as whole words, in any case and spacing.
 
     >>> contains("pump.pdf, page 12", "pump.pdf, page 1"), contains("In 20\nDays.", "20 days")
     (False, True)

@@ -31,7 +31,7 @@ _NUMERALS = {
 
 
 def read_office(data: bytes, reading: ReadContext) -> list[Document]:
-    """Return the sections, slides or rows of a file, whose content tells its format.
+    """Return the sections, slides or rows of a file; the format is detected from the content.
 
     Raises:
         ValueError: It is damaged, protected, or exceeds a limit.

@@ -178,7 +178,7 @@ def typed_column(name: str, cells: Mapping[int, str]) -> dict[int, str | int | f
     {2: 1234, 3: 9.5, 4: 'n/a'}
 
     Raises:
-        ValueError: Nothing in the column tells what a number means.
+        ValueError: The column's number format is ambiguous.
     """
     readings = [{row: _read(text, style) for row, text in cells.items()} for style in _STYLES]
     failures = [sum(isinstance(value, str) for value in each.values()) for each in readings]

@@ -1,4 +1,4 @@
-"""``vgd-hub.json``, which tells commands in a hub's folder where the spaces are.
+"""``vgd-hub.json``, which records the spaces' location for commands in a hub's folder.
 
 The service writes it, because its settings may come from a configuration that only JupyterHub can
 read. Paths inside the folder are stored as relative paths, so the hub can be moved.

@@ -14,7 +14,7 @@ def relays_vault(variables: Mapping[str, str], root: Path | None) -> bool:
     """Return whether the service reads Vault for a space, given the space's folder if it has one.
 
     A token file in that folder is its owner's. The service does not open it: it may run as root,
-    and the owner could replace the file with a link to somebody else's token.
+    and the owner could replace the file with a link to another user's token.
     """
     return bool(variables.get(f"{VAULT}ADDRESS")) and not any(
         root is not None and (root / file).is_relative_to(root) for file in vault_files(variables)

@@ -56,8 +56,12 @@ async def serve() -> None:
     folder = spaces_folder(settings)
     folder.mkdir(parents=True, exist_ok=True, mode=0o711)  # spaces in it belong to others
     owners = Owners(hub, by_gateway=settings.cluster.tasks.startswith(GATEWAY))
-    chores = PeriodicTasks(folder, settings[SpaceSettings])
-    variables = {**process_environment(), **settings.sandbox.for_spaces(), **chores.variables()}
+    periodic_tasks = PeriodicTasks(folder, settings[SpaceSettings])
+    variables = {
+        **process_environment(),
+        **settings.sandbox.for_spaces(),
+        **periodic_tasks.variables(),
+    }
     variables |= {name: hub[name] for name in ("VGD_ALERT_TO",) if name in hub}  # spaces alert
     address, key = origin_of(url.hostname, url.port), hub["JUPYTERHUB_API_TOKEN"]
     relay = Relay(folder, settings, variables, owners, url=address, key=key)
@@ -78,7 +82,7 @@ async def serve() -> None:
         vgd_rights=settings.rights,
         vgd_spaces=spaces,
         vgd_relay=relay,
-        vgd_chores=chores,
+        vgd_periodic_tasks=periodic_tasks,
         vgd_sharing=sharing,
         vgd_prefix=prefix,
         vgd_forwarder=forwarder,
@@ -87,14 +91,14 @@ async def serve() -> None:
     server.listen(url.port, url.hostname)
     ended = asyncio.Event()
     on_stop_request(ended.set)
-    chores.begin(spaces, forwarder)
+    periodic_tasks.begin(spaces, forwarder)
     spaces.begin()
     sharing.begin()
     try:
         await ended.wait()
     finally:
         server.stop()
-        await chores.close()
+        await periodic_tasks.close()
         await sharing.close()
         await forwarder.close()
         await spaces.close()

@@ -35,9 +35,9 @@ class _AdminHandler(HubHandler):
         return log
 
     @property
-    def chores(self) -> PeriodicTasks:
-        chores: PeriodicTasks = self.settings["vgd_chores"]
-        return chores
+    def periodic_tasks(self) -> PeriodicTasks:
+        periodic_tasks: PeriodicTasks = self.settings["vgd_periodic_tasks"]
+        return periodic_tasks
 
     async def admit(self, permission: str) -> None:
         """Reject a user who lacks ``permission`` or ``spaces:change``."""
@@ -68,14 +68,14 @@ class _Usage(_AdminHandler):
     async def get(self) -> None:
         await self.admit("workers:read")
         span = span_of(self)
-        await self.chores.collect(fresh=True)
-        self.finish(await asyncio.to_thread(self.chores.usage.report, *span))
+        await self.periodic_tasks.collect(fresh=True)
+        self.finish(await asyncio.to_thread(self.periodic_tasks.usage.report, *span))
 
 
 class _Limits(_AdminHandler):
     async def get(self) -> None:
         await self.admit("workers:read")
-        table = await asyncio.to_thread(self.chores.usage.limits.read)
+        table = await asyncio.to_thread(self.periodic_tasks.usage.limits.read)
         self.finish({"limits": table_json(table), "of_hub": {}})
 
 
@@ -88,20 +88,20 @@ class _Limit(_AdminHandler):
             fields = dict(json.loads(self.request.body).items())
         except (ValueError, AttributeError, RecursionError):
             raise LimitError('Send a JSON object such as {"memory": "2GB"}.') from None
-        before, after = await asyncio.to_thread(self.chores.usage.limits.set, name, fields)
+        before, after = await asyncio.to_thread(self.periodic_tasks.usage.limits.set, name, fields)
         await self._apply(name, before, after)
         self.finish(after.to_json())
 
     async def delete(self, name: str) -> None:
         await self.admit("workers:change")
         await self._apply(
-            name, await asyncio.to_thread(self.chores.usage.limits.remove, name), Limits()
+            name, await asyncio.to_thread(self.periodic_tasks.usage.limits.remove, name), Limits()
         )
         self.set_status(204)
 
     async def _apply(self, name: str, before: Limits, after: Limits) -> None:
         self._change = limit_change(name, before, after)
-        await self.chores.apply_limits()
+        await self.periodic_tasks.apply_limits()
 
     def on_finish(self) -> None:
         self.audit.note(

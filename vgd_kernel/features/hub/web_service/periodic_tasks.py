@@ -29,7 +29,7 @@ from vgd_kernel.system.sqlite import lock
 from vgd_kernel.system.tasks import TaskSet
 
 FILES_S = 2.0
-"""How often the limits are read and chores run: commands in the hub's folder change both."""
+"""How often the limits are read and periodic tasks run: commands in the hub's folder change both."""
 
 ANSWER_S = 15.0
 """The request timeout, so that a slow space does not delay the metrics of the others."""
@@ -69,8 +69,8 @@ class PeriodicTasks:
             except (OSError, VgdError) as error:
                 logger.warning("%s", error)
         self._tasks.spawn(_every(FILES_S, lambda: asyncio.to_thread(self._publish)))
-        for chore in parts("hub_chore"):
-            self._tasks.spawn(_every(FILES_S, partial(chore.run, self._note, spaces.audit)))
+        for task in parts("hub_chore"):
+            self._tasks.spawn(_every(FILES_S, partial(task.run, self._note, spaces.audit)))
         self._tasks.spawn(_every(COLLECT_EVERY_S, self.collect))
 
     async def close(self) -> None:

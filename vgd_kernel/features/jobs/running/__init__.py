@@ -71,7 +71,7 @@ class JobRunner(Protocol):
             kernel: Name of the kernel that runs a notebook; empty for the notebook's own.
             traceparent: The trace that the run belongs to; it gets it as ``TRACEPARENT``.
             sandbox: The `kernel_launcher.Rules` for the kernel of a notebook that runs here.
-            variables: Extra environment variables of the run; see `model.run_variables`.
+            variables: Extra environment variables of the run; see `model.services`.
             source: A file of the same name that is run in place of the target, in its folder.
 
         Raises:

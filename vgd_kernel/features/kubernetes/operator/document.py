@@ -1,7 +1,7 @@
 """Converts a resource into its deployment request, and derives its pods' needs. No I/O.
 
 The flow gets a comment that names the resource and holds a digest of the request's other fields.
-So the flow of a revision alone tells whether the server has what the resource asks for. The server
+So the flow of a revision alone shows whether the server has what the resource asks for. The server
 moves literal secrets out of the flow, so the digest covers those, too.
 
 Secrets reach the pods as variables, straight from their Secrets; the flow only names the variables.

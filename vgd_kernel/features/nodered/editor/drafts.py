@@ -27,7 +27,7 @@ class DraftSecrets(BaseModel):
     origin: str = ""
     """The id of the deployed entry that it is a copy of."""
     values: dict[str, str] = {}
-    """What was typed, by name; an empty text removes a credential."""
+    """The entered values, by name; an empty string removes a credential."""
 
 
 def for_canvas(runtime: Runtime) -> list[Entry]:

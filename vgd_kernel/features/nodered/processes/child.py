@@ -174,7 +174,7 @@ class Child:
             return False
         self.link, self.pid = link, pid
         self.routes.attach(link)
-        link.tell("debug", self._parent.hears_debug)
+        link.notify("debug", self._parent.hears_debug)
         self._take_problems(await self._send_command("start", *self._parent.opening(self.number)))
         if not link.closed.done():
             self.routes.settle(is_final=False)

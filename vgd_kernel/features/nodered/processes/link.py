@@ -30,7 +30,7 @@ class Link(asyncio.Protocol):
     """One end of the connection.
 
     Attributes:
-        handlers: Functions that the other side may `tell`, and coroutines that it may `ask`.
+        handlers: Functions that the other side may `notify`, and coroutines that it may `ask`.
         closed: Done when the connection is lost.
     """
 
@@ -52,7 +52,7 @@ class Link(asyncio.Protocol):
         transport = self._transport
         return transport is not None and transport.get_write_buffer_size() < MAX_UNSENT_BYTES
 
-    def tell(self, *call: Any) -> None:
+    def notify(self, *call: Any) -> None:
         """Call a remote handler without waiting; do nothing if the link is closed.
 
         Raises:
@@ -64,7 +64,7 @@ class Link(asyncio.Protocol):
     def ask(self, *call: Any) -> asyncio.Future[Any]:
         """Call a remote handler; the future has its result or a `LinkError`."""
         number = self._pending.next_number()
-        self.tell("?", number, *call)
+        self.notify("?", number, *call)
         answer = self._pending.add(number)
         if self._transport is None:
             self._pending.fail_all(_ended)
@@ -96,9 +96,9 @@ class Link(asyncio.Protocol):
     def _on_request(self, number: int, name: str, *arguments: Any) -> None:
         async def answer() -> None:
             try:
-                self.tell("!", number, "", await self.handlers[name](*arguments))
+                self.notify("!", number, "", await self.handlers[name](*arguments))
             except Exception as error:  # noqa: BLE001 - reraised in the caller
-                self.tell("!", number, f"{type(error).__name__}: {error}", None)
+                self.notify("!", number, f"{type(error).__name__}: {error}", None)
 
         self._answering.spawn(answer())
 

@@ -149,7 +149,7 @@ class Share:
             return
         began_s = time.perf_counter()
         if values := self._changes.look(whole=whole, leaving=leaving):
-            self._link.tell("values", values)
+            self._link.notify("values", values)
         pause_s = max(VALUES_S, IDLE_SHARE * (time.perf_counter() - began_s))
         self._timer = asyncio.get_running_loop().call_later(pause_s, self._send_values)
 
@@ -189,7 +189,7 @@ class _Events:
         statuses, logs, debug = self._statuses, self._logs, list(self._debug)
         self._timer, self._statuses, self._logs = None, {}, []
         self._debug.clear()
-        self._link.tell(
+        self._link.notify(
             "events",
             list(statuses.values()),
             [[each.level, each.node, each.text, each.msgid, each.time_s] for each in logs],
@@ -214,4 +214,4 @@ class LinkLog(logging.Handler):
     def emit(self, record: logging.LogRecord) -> None:
         if not self._loop.is_closed():
             text = self.format(record)
-            self._loop.call_soon_threadsafe(self._link.tell, "log", record.levelno, text)
+            self._loop.call_soon_threadsafe(self._link.notify, "log", record.levelno, text)

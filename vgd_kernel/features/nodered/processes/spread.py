@@ -90,7 +90,7 @@ class Processes:
 
     def hear_debug(self, is_wanted: bool) -> None:
         for child in self._run.children.values() if self._run else ():
-            child.link.tell("debug", is_wanted)
+            child.link.notify("debug", is_wanted)
 
     def describe(self) -> dict[str, Any]:
         """Return the child processes with their tabs, and why tabs stay together."""
@@ -195,7 +195,7 @@ class SpreadRun:
     def send(self, node_id: str, msg: Message) -> None:
         """Send a message of plain data to a node."""
         if (child := self.child_of(node_id)) is not None:
-            child.link.tell("inject", node_id, msg)
+            child.link.notify("inject", node_id, msg)
         elif self._main.plan_of(node_id) is not None:  # else it is on its way here
             self._main.send(node_id, msg)
 

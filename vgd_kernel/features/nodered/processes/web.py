@@ -164,7 +164,7 @@ class ChildServer:
         """Accept the main process's tunnel on a loopback port while the block runs."""
         token = secrets.token_urlsafe(24)
         async with listen(token, partial(serve_tunnel, find=self._apps.get)) as port:
-            self._link.tell("tunnel", port, token)
+            self._link.notify("tunnel", port, token)
             yield
 
     def add_route(self, route: HttpRoute) -> Remove:
@@ -183,11 +183,11 @@ class ChildServer:
     def _register(self, remove_local: Remove, call: str, *arguments: str) -> Remove:
         route = str(next(self._numbers))
         self._apps[route] = self._routes.app
-        self._link.tell(call, route, *arguments)
+        self._link.notify(call, route, *arguments)
 
         def remove() -> None:
             if self._apps.pop(route, None):  # requests that are in transit get a 503
                 remove_local()
-                self._link.tell("release", route)
+                self._link.notify("release", route)
 
         return remove

@@ -16,7 +16,7 @@ from typing import Any, Literal, Protocol
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.lifecycle.gc_control import collector
-from vgd_kernel.engine.state.change_tracker import StateKeeper
+from vgd_kernel.engine.state.change_tracker import Persister
 from vgd_kernel.features.community.renewals import CredentialsFile
 from vgd_kernel.features.nodered.runtime.entries import accepted, read_entries
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
@@ -88,7 +88,7 @@ class Runtime:
         registry: Registry,
         options: RunOptions,
         *,
-        keep: Callable[[], StateKeeper] | None = None,
+        keep: Callable[[], Persister] | None = None,
         pool: ProcessPool | None = None,
     ) -> None:
         """Configure the runtime, replacing the observer in ``options``; `open` starts it.
@@ -413,14 +413,14 @@ class Runtime:
         if not muted:
             logger.info("Starting %s", what)
         self.last_run = None  # its memory is needed
-        keeper = None if self._keep is None else await asyncio.to_thread(self._keep)
-        options = replace(self._options, snapshot=self._snapshot, keeper=keeper)
+        persister = None if self._keep is None else await asyncio.to_thread(self._keep)
+        options = replace(self._options, snapshot=self._snapshot, persister=persister)
         begin = start if self.pool is None else self.pool.start
         try:
             self.run = await begin(self._flows.document(self.credentials), self.registry, options)
         except FlowInvalidError as error:
-            if keeper is not None:
-                await keeper.end()
+            if persister is not None:
+                await persister.end()
             self.events.refused(error.problems)
             logger.error("The flows were not started because strict mode is on:\n%s", error)
             return

@@ -11,7 +11,7 @@ from vgd_kernel.engine.state.contexts import MEMORY
 from vgd_kernel.features.nodered.runtime import RuntimeFiles
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.contexts import ContextStores
-from vgd_kernel.services.contexts.persistence import read_kept, state_file
+from vgd_kernel.services.contexts.persistence import read_saved, state_file
 from vgd_kernel.services.contexts.sqlite_store import Key, ValueFile
 
 logger = logging.getLogger(__name__)
@@ -34,7 +34,7 @@ async def adopt_state(state: Path, stores: ContextStores, files: RuntimeFiles) -
         batch: dict[Key, bytes | None] = dict.fromkeys(rows)
         if (backend := stores.backends[default]) is None:
             batch |= {(default, scope, key): data for (_, scope, key), data in rows.items()}
-        elif snapshot := read_kept(rows):
+        elif snapshot := read_saved(rows):
             scopes = snapshot["contexts"][MEMORY]
             _back_up(backend.values, scopes, files)
             for scope, values in scopes.items():

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from vgd_kernel.features.servers.member import Member
 
 
-class GroupPlatformKeeper(PlatformManager):
+class GroupPlatformManager(PlatformManager):
     """Delegates the platform to a `GroupRunner` while the state folder belongs to a group."""
 
     def __init__(self, *arguments: Any) -> None:

@@ -147,7 +147,7 @@ class GroupRunner:
         controller.leading.follow(term, lambda: self._of_all("scheduler"))
         controller.leading.join_addresses = lambda: self._of_all("join_address")
         if controller.trust is not None:
-            controller.trust.doors = lambda: self._of_all("door")
+            controller.trust.endpoints = lambda: self._of_all("door")
         self.platform, self._term = platform, term
 
     async def release(self) -> Platform | None:
@@ -236,8 +236,8 @@ class GroupRunner:
             port = json.loads((self._state / "scheduler.json").read_bytes())["port"]
             scheduler = f"{host}:{port}"
         scheme = "tls" if (identity_folder(self._settings) / KEY).exists() else "tcp"
-        door = f"{host}:{cluster.join_port}" if cluster.join_port else ""
-        return cluster.scheduler or f"{scheme}://{scheduler}", door
+        endpoint = f"{host}:{cluster.join_port}" if cluster.join_port else ""
+        return cluster.scheduler or f"{scheme}://{scheduler}", endpoint
 
     def _of_all(self, field: str) -> list[Any]:
         """Return a status field of every server, starting with this one."""

@@ -125,7 +125,7 @@ class SidecarFunction(JavaScriptFunction):
             sidecars: Sidecars = engine_for(ctx.service, Sidecars)
             shared = SharedSidecar(bridge_of(ctx))
             limits = code_limits(ctx, self._config.func + self._config.initialize)
-            shared.engine = sidecars.companion(limits, ctx.process_environment, shared)
+            shared.engine = sidecars.create(limits, ctx.process_environment, shared)
             _SHARED[ctx.run_id] = shared
         self._shared = _SHARED[ctx.run_id]
         self._shared.functions.append(self)

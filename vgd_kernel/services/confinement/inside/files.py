@@ -95,7 +95,7 @@ class Files:
                     text = (
                         f"{name} is written to the scratch folder and will be discarded. {refusal}"
                     )
-                    self._link.tell("log", text=text, level="warn")
+                    self._link.notify("log", text=text, level="warn")
                 return result
         try:
             return own()

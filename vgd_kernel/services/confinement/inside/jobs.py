@@ -117,7 +117,7 @@ class Jobs:
             if self._node is not None:
                 self._node.settle()
         except MessageError as also:
-            self._link.tell("log", text=str(also), level="warn")
+            self._link.notify("log", text=str(also), level="warn")
         self._link.write(self._link.codec.write(DONE, job, self._describe(error)))
 
     def _describe(self, error: BaseException) -> dict[str, Any]:

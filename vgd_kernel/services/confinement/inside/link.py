@@ -82,7 +82,7 @@ class Link:
         with self._writing:
             self.write(self.codec.write(kind, current_job.get(), value))
 
-    def tell(self, call: str, /, **arguments: Any) -> None:
+    def notify(self, call: str, /, **arguments: Any) -> None:
         """Send a one-way call to the platform."""
         self.send(EFFECT, {"call": call, **arguments})
 

@@ -81,7 +81,7 @@ class Stores:
         finally:
             if self._has_turn:
                 self._has_turn = False
-                self._link.tell("end_turn")
+                self._link.notify("end_turn")
 
     def _lend(self, place: _Place, value: Any) -> Any:
         if type(value) not in IMMUTABLE:
@@ -174,7 +174,7 @@ class InnerNode:
         self._timers: dict[int, tuple[Callable[[], Any], bool]] = {}
         self._tasks: set[asyncio.Task[None]] = set()
         self._closers: list[Callable[[], Any]] = []
-        self._stdout = _Printed(lambda text: link.tell("print", text=text))
+        self._stdout = _Printed(lambda text: link.notify("print", text=text))
         self._stderr = _Printed(partial(self.log, level="warn"))
 
     def load(self) -> None:
@@ -201,7 +201,7 @@ class InnerNode:
             packed = self._link.codec.write(0, 0, {"state": self.state}, prefix="")
             if packed != self._state_sent:
                 self._state_sent = packed
-                self._link.tell("state", state=self.state)
+                self._link.notify("state", state=self.state)
 
     def fire(self, number: int) -> Any:
         """Run a timer's callback, unless the timer was canceled."""
@@ -225,29 +225,29 @@ class InnerNode:
 
     def emit(self, result: Any, *, clone_first: bool = False) -> None:
         """Send in Node-RED's return shape; what crosses is a copy anyway."""
-        self._link.tell("emit", msg=_as_lists(result))
+        self._link.notify("emit", msg=_as_lists(result))
 
     def error(self, error: str | BaseException, msg: Message | None = None) -> None:
         failure = (
             self._describe(error) if isinstance(error, BaseException) else {"error": str(error)}
         )
-        self._link.tell("error", failure=failure, msg=msg)
+        self._link.notify("error", failure=failure, msg=msg)
 
     def log(self, text: str, *, level: str = "info", msg: Message | None = None) -> None:
-        self._link.tell("log", text=str(text), level=level)
+        self._link.notify("log", text=str(text), level=level)
 
     def status(self, fill: str = "", shape: str = "", text: str = "") -> None:
-        self._link.tell("status", fill=fill, shape=shape, text=text)
+        self._link.notify("status", fill=fill, shape=shape, text=text)
 
     def done(self, msg: Message) -> None:
-        self._link.tell("done", msg=msg)
+        self._link.notify("done", msg=msg)
 
     def display(self, bundle: Mapping[str, Any]) -> None:
         """Show a MIME bundle."""
-        self._link.tell("display", bundle=bundle)
+        self._link.notify("display", bundle=bundle)
 
     def service(self, protocol: type) -> Self:
-        """Stand in for the `FlowFolder`, of which ``node.folder`` needs only `path`."""
+        """Substitute for the `FlowFolder`, of which ``node.folder`` needs only `path`."""
         if protocol is not FlowFolder:
             raise KeyError(protocol)
         return self
@@ -272,12 +272,12 @@ class InnerNode:
     def _timer(self, delay_s: float, call: Callable[[], Any], *, repeats: bool) -> _Timer:
         """Schedule a timer in the platform, so that each call is a job with limits."""
         number = next(self._numbers)
-        self._link.tell("timer", number=number, delay_s=float(delay_s), repeats=repeats)
+        self._link.notify("timer", number=number, delay_s=float(delay_s), repeats=repeats)
         self._timers[number] = call, repeats
 
         def cancel() -> None:
             if self._timers.pop(number, None):
-                self._link.tell("cancel", number=number)
+                self._link.notify("cancel", number=number)
 
         return _Timer(cancel)
 
@@ -292,11 +292,11 @@ class InnerNode:
                 self.error(error)
             finally:
                 if not source:
-                    self._link.tell("tasks", change=-1)
+                    self._link.notify("tasks", change=-1)
 
         task = asyncio.get_running_loop().create_task(guarded())
         if not source:
-            self._link.tell("tasks", change=1)
+            self._link.notify("tasks", change=1)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 

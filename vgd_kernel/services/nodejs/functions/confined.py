@@ -187,7 +187,7 @@ class ConfinedProcess(FunctionSidecar):
                     addresses = [str(place[4][0]) for place in places]
                 known.update(addresses)
             if process is not None:
-                process.tell("resolved", number, addresses)
+                process.notify("resolved", number, addresses)
 
         self._lookups.spawn(resolve())
 

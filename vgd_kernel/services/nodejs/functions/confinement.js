@@ -12,10 +12,10 @@ function denied(what, setting) {
 function guard(object, names, check) {
   for (const name of names) {
     const original = object[name];
-    object[name] = function (...given) {
-      const error = check(given.flat());
+    object[name] = function (...args) {
+      const error = check(args.flat());
       if (error) throw error;
-      return original.apply(this, given);
+      return original.apply(this, args);
     };
   }
 }

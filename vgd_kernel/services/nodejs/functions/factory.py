@@ -54,7 +54,7 @@ class FunctionSidecarFactory:
         is_free = self.may_use_network and not restricted
         return find_nodejs(self.node, OLDEST_UNRESTRICTED if is_free else OLDEST)
 
-    def companion(
+    def create(
         self, limits: FlowLimits, environment: Mapping[str, str], listener: SidecarListener
     ) -> Sidecar:
         """Return a new sidecar."""

@@ -55,7 +55,7 @@ const host = {
   },
   clock: () => performance.now(),
   realm: () => vm.runInContext('eval', vm.createContext(vm.constants?.DONT_CONTEXTIFY)),
-  companion: {
+  sidecar: {
     stir,
     tell: text => (isInCall ? border.tellWithNext : border.tell)('question', text, !isInCall),
     explain: policy?.explain,

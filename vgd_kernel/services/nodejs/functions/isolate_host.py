@@ -31,13 +31,13 @@ class IsolateHost:
         while True:
             match _read(self._calls):
                 case ["heartbeat", _]:
-                    self._tell("heartbeat", [])
+                    self._notify("heartbeat", [])
                 case ["rest"]:
-                    self._tell("rested", self._entered)
+                    self._notify("rested", self._entered)
                 case ["stop"]:
                     os._exit(0)
                 case call:
-                    self._tell("reply", *self._outcome(call))
+                    self._notify("reply", *self._outcome(call))
 
     def _outcome(self, call: list[Any]) -> tuple[str, str]:
         try:
@@ -64,11 +64,11 @@ class IsolateHost:
         return ""  # the modules that it can be asked to load are part of the prelude
 
     def _ask(self, question: bytes) -> bytes:
-        self._tell("?", "question", question.decode(), False)
+        self._notify("?", "question", question.decode(), False)
         error, answer = _read(self._answers)
         return answer if error is None else json.dumps({"error": error}).encode()
 
-    def _tell(self, *call: Any) -> None:
+    def _notify(self, *call: Any) -> None:
         data = msgpack.packb(call)
         self._answers.write(len(data).to_bytes(4, "little") + data)
         self._answers.flush()

@@ -128,7 +128,7 @@ class FunctionSidecar:
     async def _ask_for_rest(self) -> None:
         if self._process is not None:
             self._rested.clear()
-            self._process.tell("rest")
+            self._process.notify("rest")
             await self._rested.wait()
 
     def close(self) -> None:
@@ -139,7 +139,7 @@ class FunctionSidecar:
     async def stop(self) -> None:
         """Let the process finish what it writes, then end it."""
         if process := self._forget():
-            process.tell("stop")
+            process.notify("stop")
             await process.stop(GRACE_S)
 
     def _call(self, timeout_s: float, *call: Any) -> str:
@@ -148,7 +148,7 @@ class FunctionSidecar:
         if call[0] == "enter" and len(call[1]) < SMALL_BYTES:
             self._wait(process, timeout_s, self._has_reply, call)
         else:
-            process.tell(*call)
+            process.notify(*call)
             self._wait(process, timeout_s, self._has_reply)
         assert self._reply is not None, "the wait has ended"
         outcome, text = self._reply

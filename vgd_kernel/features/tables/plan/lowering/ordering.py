@@ -95,7 +95,7 @@ def sort_distinct(table: pl.LazyFrame, keys: Sequence[pl.Expr]) -> pl.LazyFrame:
     """Sort rows whose keys all differ, with empty cells last.
 
     Several integers are packed into one if their ranges allow, which sorts three times as fast.
-    Only the data can tell that, so the query has both ways, and one of them gets no rows.
+    That depends on the data, so the query has both branches, and one of them gets no rows.
     """
     keys = [key.to_physical().alias(str(at)) for at, key in enumerate(keys)]
     kinds = table.select(keys).collect_schema().dtypes()

@@ -24,7 +24,7 @@ Retype = Callable[[Any], Any]
 
 
 class NotLowered(Exception):  # noqa: N818 - it is no failure
-    """A step needs the table in memory; the message tells the user why.
+    """A step needs the table in memory; the message explains why.
 
     Attributes:
         step: The step, once it is known.

@@ -8,14 +8,14 @@ const header = function (name) {
 };
 const is = function (...kinds) {
   const kind = (header.call(this, 'content-type') ?? '').split(';')[0].trim();
-  for (const wanted of kinds.flat())
-    if (wanted === kind || kind.endsWith('/' + wanted)) return wanted;
-    else if (wanted.endsWith('/*') && kind.startsWith(wanted.slice(0, -1))) return kind;
+  for (const candidate of kinds.flat())
+    if (candidate === kind || kind.endsWith('/' + candidate)) return candidate;
+    else if (candidate.endsWith('/*') && kind.startsWith(candidate.slice(0, -1))) return kind;
   return false;
 };
 // Returns a method that picks the preferred value of a header such as Accept-Language.
-const wanted = name =>
-  function (...given) {
+const negotiator = name =>
+  function (...offers) {
     const listed = String(
       header.call(this, name) ?? (name === 'accept-encoding' ? 'identity' : '*')
     )
@@ -26,9 +26,9 @@ const wanted = name =>
       })
       .filter(item => item.q > 0)
       .sort((a, b) => b.q - a.q || a.i - b.i);
-    if (!given.length) return listed.map(item => item.word);
+    if (!offers.length) return listed.map(item => item.word);
     for (const { word } of listed)
-      for (const name of given.flat())
+      for (const name of offers.flat())
         if (word === '*' || (name + '-').toLowerCase().startsWith(word.toLowerCase() + '-'))
           return name;
     return false;
@@ -69,17 +69,17 @@ const RAW = [
 
 // Returns a factory that creates msg.res from the host's handle, and the methods of msg.req.
 parts.http = (HostObject, ask) => {
-  function call(response, isWrapped, name, given) {
+  function call(response, isWrapped, name, args) {
     const { value, error } = ask(
       'response',
       response,
       name,
-      name === 'format' ? [Object.keys(given[0]).filter(key => key !== 'default')] : given,
+      name === 'format' ? [Object.keys(args[0]).filter(key => key !== 'default')] : args,
       isWrapped
     );
     if (error)
       throw error.code ? parts.fault(Error, error.code, error.message) : new Error(error.message);
-    if (name === 'format') (given[0][value] ?? given[0].default)?.();
+    if (name === 'format') (args[0][value] ?? args[0].default)?.();
     return name === 'get' || name === 'getHeader' || name === 'hasHeader'
       ? (value ?? undefined)
       : response;
@@ -108,12 +108,12 @@ parts.http = (HostObject, ask) => {
     }
   }
   for (const name of WRAPPED)
-    Response.prototype[name] = function (...given) {
-      return call(this, true, name, given);
+    Response.prototype[name] = function (...args) {
+      return call(this, true, name, args);
     };
   for (const name of RAW)
-    RawResponse.prototype[name] = function (...given) {
-      return call(this, false, name, given);
+    RawResponse.prototype[name] = function (...args) {
+      return call(this, false, name, args);
     };
   const accepts = function (...kinds) {
     return ask('accepts', header.call(this, 'accept') ?? null, kinds.flat()) ?? false;
@@ -128,9 +128,9 @@ parts.http = (HostObject, ask) => {
     header,
     is,
     accepts,
-    acceptsLanguages: wanted('accept-language'),
-    acceptsCharsets: wanted('accept-charset'),
-    acceptsEncodings: wanted('accept-encoding')
+    acceptsLanguages: negotiator('accept-language'),
+    acceptsCharsets: negotiator('accept-charset'),
+    acceptsEncodings: negotiator('accept-encoding')
   };
   const properties = {
     connection() {

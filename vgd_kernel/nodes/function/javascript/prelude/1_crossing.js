@@ -5,7 +5,7 @@ const parts = globalThis.__parts;
 const { Buffer, isArrayBuffer, isBytes, isDate, isError, isOpaque } = parts;
 const { isPromise, isRegExp, isSet, modules: MODULES, tagOf, util } = parts;
 // Set only in Node.js, where code also runs between calls and requests its context values.
-const { companion } = __host;
+const { sidecar } = __host;
 // Only where realms are emulated (services/javascript/realms.js).
 const { realms } = __host;
 const { Error, TypeError } = realms?.classes ?? globalThis;
@@ -179,10 +179,10 @@ function special(value, kind, seen, ids) {
   }
   return out;
 }
-function specialBack(given, known) {
-  const { k: kind, h: held } = given,
+function specialBack(encoded, known) {
+  const { k: kind, h: held } = encoded,
     inner = item => revive(item, known);
-  if (given.w) return lent.get(given.i);
+  if (encoded.w) return lent.get(encoded.i);
   const made =
     kind === 'map'
       ? new Map()
@@ -191,12 +191,12 @@ function specialBack(given, known) {
         : kind === 'regexp'
           ? new RegExp(...held)
           : kind === 'instance'
-            ? Object.create(lent.get(given.i) ?? Object.prototype)
+            ? Object.create(lent.get(encoded.i) ?? Object.prototype)
             : new TYPED[kind](held.map(inner));
-  if (given.n !== undefined) known.set(given.n, made);
+  if (encoded.n !== undefined) known.set(encoded.n, made);
   if (kind === 'map') for (const pair of held) made.set(...pair.map(inner));
   else if (kind === 'set') for (const item of held) made.add(inner(item));
-  return Object.assign(made, inner(given.v ?? {}));
+  return Object.assign(made, inner(encoded.v ?? {}));
 }
 // Returns the plain data in an error's properties, omitting objects such as sockets.
 function dataOf(value, levels = 5) {

@@ -294,7 +294,7 @@ const redUtil = {
     v instanceof Buffer ? v : Buffer.from(typeof v === 'object' ? JSON.stringify(v) : String(v)),
   parseContextStore
 };
-if (!companion) MODULES.perf_hooks = { performance: { timeOrigin: Date.now(), now: __host.clock } };
+if (!sidecar) MODULES.perf_hooks = { performance: { timeOrigin: Date.now(), now: __host.clock } };
 // Makes a synchronous call to the host.
 function askHost(kind, ...args) {
   const { value, error } = receive(__host.ask(JSON.stringify([kind, plainly(args)])));

@@ -126,7 +126,7 @@ function failure(error, msg) {
     isError(error) ||
     (error !== null && typeof error === 'object' && Object.hasOwn(error, 'stack'))
   ) {
-    companion?.explain?.(error);
+    sidecar?.explain?.(error);
     const line = lineOf(error);
     // Add the position if the body itself threw it, before the first await.
     const calls =
@@ -149,9 +149,9 @@ function failure(error, msg) {
   return { message: typeof error === 'string' ? error : String(JSON.stringify(error)) };
 }
 function reported(error, heard) {
-  const told = typeof error === 'boolean' ? error : error || '';
-  if (told === null || typeof told !== 'object') return { message: String(told) };
-  return { message: heard || isError(told) ? String(told) : textOf(told), ...extras(told) };
+  const reason = typeof error === 'boolean' ? error : error || '';
+  if (reason === null || typeof reason !== 'object') return { message: String(reason) };
+  return { message: heard || isError(reason) ? String(reason) : textOf(reason), ...extras(reason) };
 }
 
 function results(self, token, msgid, msgs, copy, live = false) {
@@ -199,7 +199,7 @@ function results(self, token, msgid, msgs, copy, live = false) {
     count === 1 &&
     list.length === 1 &&
     !alone &&
-    (!companion || isStepping) &&
+    (!sidecar || isStepping) &&
     first[0]._linkSource === undefined
   ) {
     self.passed++;
@@ -208,7 +208,7 @@ function results(self, token, msgid, msgs, copy, live = false) {
     return;
   }
   alone = true; // later messages must not overtake it
-  companion?.stir();
+  sidecar?.stir();
   if (count === 1 && list.length === 1 && !(live && self.spec.several)) {
     // The usual case: messages for output 0 only, serialized after their handler returns.
     const last = ops.at(-1),

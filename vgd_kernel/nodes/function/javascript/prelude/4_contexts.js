@@ -25,9 +25,9 @@ function store(self, scope) {
       throw new Error('Invalid context key');
   };
   // Returns null where there is no flow above.
-  const locate = (parents, wanted) => {
+  const locate = (parents, storeName) => {
     refresh(self);
-    const index = Math.max(0, stores.indexOf(wanted)),
+    const index = Math.max(0, stores.indexOf(storeName)),
       place = levels[parents]?.[index],
       isGlobal = scope === 'global' || (parents > 0 && !self.spec.inSubflow);
     return place
@@ -35,12 +35,12 @@ function store(self, scope) {
       : null;
   };
   // Returns the location and the path there.
-  const find = (key, wanted) => {
-    const given = parseContextStore(key);
-    let path = given.key,
+  const find = (key, storeName) => {
+    const parsed = parseContextStore(key);
+    let path = parsed.key,
       parents = 0;
     for (; path.startsWith('$parent.'); parents++) path = path.slice(8);
-    return path === '$parent' ? null : [locate(parents, wanted || given.store), path];
+    return path === '$parent' ? null : [locate(parents, storeName || parsed.store), path];
   };
   const reach = (values, keys) => {
     for (const key of keys) {
@@ -71,7 +71,7 @@ function store(self, scope) {
     if (isObject(value) && !usedSeeds.has(value)) {
       const save = () => reach(place.values, keys) === undefined && write(location, path, value);
       usedSeeds.set(value, { text: crossing(value), save });
-      companion?.stir();
+      sidecar?.stir();
     }
     return value;
   };
@@ -84,10 +84,10 @@ function store(self, scope) {
     if (setAt(holder, [key, ...keys.slice(1)], value)) assign(self, place, key, holder[key]);
   };
   // The place of a plain key in a store that does not commit.
-  const quickPlace = (key, wanted) => {
-    if (!isPlainKey(key) || (wanted ?? stores[0]) === 'replicated') return undefined;
+  const quickPlace = (key, storeName) => {
+    if (!isPlainKey(key) || (storeName ?? stores[0]) === 'replicated') return undefined;
     refresh(self);
-    return wanted === undefined ? usual : levels[0][stores.indexOf(wanted)];
+    return storeName === undefined ? usual : levels[0][stores.indexOf(storeName)];
   };
   return {
     get(...args) {
@@ -95,16 +95,16 @@ function store(self, scope) {
         value = quick ? top(quick, args[0]) : undefined;
       if (value !== undefined) return value;
       const done = callback(args);
-      const [key, wanted] = args;
+      const [key, storeName] = args;
       const several = Array.isArray(key);
       let result;
       try {
         check(key);
         if (several) {
-          const place = locate(0, wanted);
+          const place = locate(0, storeName);
           result = key.map(path => read(place, path));
         } else {
-          const [place, path] = find(key, wanted) ?? [];
+          const [place, path] = find(key, storeName) ?? [];
           if (!place) return done?.(undefined);
           result = read(place, path);
         }
@@ -120,7 +120,7 @@ function store(self, scope) {
       const quick = args.length <= 3 && quickPlace(args[0], args[2]);
       if (quick) return assign(self, quick, args[0], args[1]);
       const done = typeof args.at(-1) === 'function' && args.length > 2 ? args.pop() : args[3];
-      const [key, given, wanted] = args,
+      const [key, input, storeName] = args,
         commits = [];
       const change = (place, path, value) => {
         write(place, path, value);
@@ -131,12 +131,12 @@ function store(self, scope) {
       try {
         check(key);
         if (Array.isArray(key)) {
-          const place = locate(0, wanted);
-          const values = Array.isArray(given) ? given : [given];
+          const place = locate(0, storeName);
+          const values = Array.isArray(input) ? input : [input];
           key.forEach((path, i) => change(place, path, i < values.length ? values[i] : null));
         } else {
-          const [place, path] = find(key, wanted) ?? [];
-          if (place) change(place, path, given);
+          const [place, path] = find(key, storeName) ?? [];
+          if (place) change(place, path, input);
         }
       } catch (error) {
         if (!done) throw error;
@@ -173,9 +173,9 @@ function store(self, scope) {
 // nodes.
 const properties = new Map();
 function withProperties(scope, methods, seed) {
-  const given = properties.get(scope) ?? {};
-  properties.set(scope, given);
-  return new Proxy(given, {
-    get: (_, name) => (Object.hasOwn(given, name) ? given[name] : (methods[name] ?? seed?.[name]))
+  const scoped = properties.get(scope) ?? {};
+  properties.set(scope, scoped);
+  return new Proxy(scoped, {
+    get: (_, name) => (Object.hasOwn(scoped, name) ? scoped[name] : (methods[name] ?? seed?.[name]))
   });
 }

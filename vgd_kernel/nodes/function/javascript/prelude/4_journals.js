@@ -169,9 +169,9 @@ class Part {
     if (part && !(part.parent === this && `${part.key}` === `${key}`) && part.path()) return true;
     return Object.values(container(value)).some(item => this.isElsewhere(item, key, depth - 1));
   }
-  put(key, given, write) {
+  put(key, input, write) {
     const { raw, visit } = this,
-      value = rawOf(given);
+      value = rawOf(input);
     visit.resume();
     if (isObject(value) && childOf(raw, key) === value && visit.parts.has(value)) return true;
     if (!isKey(key) || key === '__proto__' || key === '$vgd' || typeof value === 'function')
@@ -181,9 +181,9 @@ class Part {
     if (isDone) visit.journal.record('set', this.path(key), text, value);
     return isDone;
   }
-  splice(start, count, given) {
+  splice(start, count, inputs) {
     const { raw, visit } = this,
-      items = given.map(rawOf);
+      items = inputs.map(rawOf);
     const removed =
       start === 0 && count === 1 && raw.length && !items.length
         ? [raw.shift()]

@@ -80,7 +80,7 @@ function use(slot, how) {
   if (how > slot.use) slot.use = how;
   if (slot.leads && slot.use <= slot.announced) return;
   usedSlots.add(slot);
-  companion?.stir();
+  sidecar?.stir();
 }
 
 // Code may keep an object and change it in a later turn, so the latest ones are checked again.
@@ -112,10 +112,10 @@ function checkOut(self, place, key) {
   remember(self, slot, visit);
   return visit ? visit.root : place.values[key];
 }
-function assign(self, place, key, given) {
+function assign(self, place, key, input) {
   const slot = slotOf(place, key),
-    view = isObject(given) ? views.get(given) : undefined,
-    value = view ? view.raw : given;
+    view = isObject(input) ? views.get(input) : undefined,
+    value = view ? view.raw : input;
   if (view && view.visit.journal === slot.journal && value === valueIn(slot)) {
     view.visit.resume();
     return;
@@ -173,7 +173,7 @@ function takeChanges() {
   const replaced = [];
   for (const slot of usedSlots) {
     if (slot.place.slots.get(slot.key) !== slot) continue;
-    if (!companion) reportedSlots.push(slot);
+    if (!sidecar) reportedSlots.push(slot);
     if (slot.use === REPLACED && !plain(valueIn(slot))) replaced.push(slot);
     try {
       reportSlot(slot, changes);
@@ -193,12 +193,12 @@ function storeChanges() {
   const changes = usedSlots.size || usedSeeds.size || watched.size ? takeChanges() : [];
   turnStart = lastSlotCount;
   if (!changes.length) return;
-  if (companion) companion.tell(JSON.stringify(['changes', [changes]]));
+  if (sidecar) sidecar.tell(JSON.stringify(['changes', [changes]]));
   else written.unshift(JSON.stringify(['', 'c', changes]));
 }
 // In the sidecar, each node requests updates once per call or callback.
 function refresh(self) {
-  if (!companion?.lacksContexts(self)) return;
+  if (!sidecar?.lacksContexts(self)) return;
   const open = [...usedSlots].map(slot => [slot, slot.journal && [...slot.journal.visits]]);
   storeChanges();
   for (const [slot, visits] of open) {

@@ -8,7 +8,7 @@ function timer(self, call, delay, args, repeat) {
       repeat,
       run: () => {
         try {
-          companion?.runAs(self.key);
+          sidecar?.runAs(self.key);
           func.apply(self.node, args);
         } catch (error) {
           report(self, 'e', null, failure(error), {});

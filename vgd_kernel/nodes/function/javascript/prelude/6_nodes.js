@@ -40,7 +40,7 @@ const vgd = (globalThis.__vgd = {
       closers: [],
       op(...op) {
         ops.push([key, ...op]);
-        companion?.stir();
+        sidecar?.stir();
       }
     };
     const log = level => said => {
@@ -162,78 +162,78 @@ const vgd = (globalThis.__vgd = {
     nodes.set(key, self);
     return true;
   },
-  enter(given) {
-    const key = given.key;
-    if (given.contexts) applyUpdates(JSON.parse(given.contexts));
-    if (given.rest) {
+  enter(request) {
+    const key = request.key;
+    if (request.contexts) applyUpdates(JSON.parse(request.contexts));
+    if (request.rest) {
       const culprit = running?.self ?? nodes.get(key);
       // The host terminated the script: the current message fails, and the others continue.
       if (running) {
-        if (given.heavy) {
+        if (request.heavy) {
           ops = [];
           written = [];
         }
-        running.self.op('f', running.token, given.rest, given.heavy ? null : pack(running.msg));
+        running.self.op('f', running.token, request.rest, request.heavy ? null : pack(running.msg));
         forget();
-      } else nodes.get(key)?.op('e', null, given.rest, {});
-      recoverContexts(culprit, given.retained);
+      } else nodes.get(key)?.op('e', null, request.rest, {});
+      recoverContexts(culprit, request.retained);
       return this.drain();
     }
     if (reportedSlots.length) reportedSlots = [];
-    if (given.forget) {
+    if (request.forget) {
       ops = [];
       written = [];
       waiting = [];
       forget();
       return '[]';
     }
-    if (given.call) return outcomeOf(() => given.call(...given.args));
-    if (given.close) return this.close(key);
+    if (request.call) return outcomeOf(() => request.call(...request.args));
+    if (request.close) return this.close(key);
     const self = nodes.get(key);
     if (!self) return '[]';
-    alone = given.alone === true;
-    if (given.free) for (const number of given.free) lent.delete(number);
-    if (given.current)
-      for (const other of given.current.split(' ')) companion.lacksContexts(nodes.get(other));
-    if (given.fire !== undefined || given.answer) useRecent(self);
-    if (given.next)
-      for (const from of Object.keys(given.next))
-        nodes.get(from).next = nodes.get(given.next[from]) ?? null;
-    if (given.around)
-      for (const other of Object.keys(given.around))
-        Object.assign(nodes.get(other).spec, given.around[other]);
-    if (given.more) promised = false;
-    if (given.use)
+    alone = request.alone === true;
+    if (request.free) for (const number of request.free) lent.delete(number);
+    if (request.current)
+      for (const other of request.current.split(' ')) sidecar.lacksContexts(nodes.get(other));
+    if (request.fire !== undefined || request.answer) useRecent(self);
+    if (request.next)
+      for (const from of Object.keys(request.next))
+        nodes.get(from).next = nodes.get(request.next[from]) ?? null;
+    if (request.around)
+      for (const other of Object.keys(request.around))
+        Object.assign(nodes.get(other).spec, request.around[other]);
+    if (request.more) promised = false;
+    if (request.use)
       self.part = {
-        names: new Set(given.use.names),
-        written: new Set(given.use.written),
-        deletes: given.use.deletes
+        names: new Set(request.use.names),
+        written: new Set(request.use.written),
+        deletes: request.use.deletes
       };
-    if (given.ahead) return this.ahead(self, given);
-    const { msgs, narrow } = given,
-      parts = given.parts ?? narrow;
+    if (request.ahead) return this.ahead(self, request);
+    const { msgs, narrow } = request,
+      parts = request.parts ?? narrow;
     if (msgs)
       for (let i = 0; i < msgs.length; i++)
-        waiting.push({ self, msg: msgs[i], token: given.first + i });
+        waiting.push({ self, msg: msgs[i], token: request.first + i });
     if (parts)
       for (let i = 0; i < parts.length; i++) {
         const msg = parts[i],
-          token = given.first + i;
+          token = request.first + i;
         msg[PART] = self.part;
         msg[TOKEN] = token;
         if (narrow) narrowed.set(msg.req, JSON.stringify(msg.req));
         waiting.push({ self, msg, token });
       }
-    if (given.fire !== undefined) {
-      const call = calls.get(given.fire);
+    if (request.fire !== undefined) {
+      const call = calls.get(request.fire);
       if (call) {
-        if (!call.repeat) calls.delete(given.fire);
+        if (!call.repeat) calls.delete(request.fire);
         realms?.enter(call.self.realm);
         call.run();
       }
     }
-    if (given.answer) {
-      const [id, good, value] = given.answer;
+    if (request.answer) {
+      const [id, good, value] = request.answer;
       const link = links.get(id);
       links.delete(id);
       if (good) link?.resolve(value);
@@ -242,10 +242,10 @@ const vgd = (globalThis.__vgd = {
           Object.assign(new Error(value.message ?? value), value.code ? { code: value.code } : {})
         );
     }
-    if (given.init) this.init(self);
-    if (companion) return this.beginSteps(given.first !== undefined);
+    if (request.init) this.init(self);
+    if (sidecar) return this.beginSteps(request.first !== undefined);
     if (waiting.length) work();
-    if (given.waits) realms?.enter(self.realm); // for its promises
-    return given.waits ? '' : this.drain();
+    if (request.waits) realms?.enter(self.realm); // for its promises
+    return request.waits ? '' : this.drain();
   }
 });

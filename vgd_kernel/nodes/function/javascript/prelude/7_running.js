@@ -57,8 +57,8 @@ Object.assign(vgd, {
     const fail = error => {
       if (error === undefined || error === '') self.op('d', token, null);
       else {
-        const told = failure(error, msg);
-        report(self, 'f', token, told, pack(msg));
+        const details = failure(error, msg);
+        report(self, 'f', token, details, pack(msg));
       }
     };
     try {
@@ -91,7 +91,7 @@ Object.assign(vgd, {
     return '[' + result.join(',') + ']';
   },
   init(self) {
-    companion?.runAs(self.key);
+    sidecar?.runAs(self.key);
     const node = Object.assign(outside(self.node), {
       send: msgs => {
         const id = generateId();
@@ -127,7 +127,7 @@ Object.assign(vgd, {
         self.op('e', null, { message: textOf(error) + lineOf(error) }, null);
       }
     for (const [id, call] of calls) if (call.self === self) calls.delete(id);
-    companion?.closeAllOf(key);
+    sidecar?.closeAllOf(key);
     const text = this.drain();
     nodes.delete(key);
     return text;
@@ -164,9 +164,9 @@ Object.assign(vgd, {
     }
   }
 });
-__host.enter = given => {
+__host.enter = request => {
   realms?.enter(null); // code that was stopped has not left its realm
-  const text = String(given);
+  const text = String(request);
   return text[0] === '{' ? vgd.enter(receive(text)) : answerRequest(text);
 };
 // In the sidecar, `key` is the node whose callback has run.

@@ -2,7 +2,7 @@
 // between, as Node-RED does.
 
 let stepsEnd = 0;
-if (companion) {
+if (sidecar) {
   vgd.beginSteps = isSettled => {
     isStepping = true;
     stepsEnd = Date.now() + SLICE_MS;
@@ -17,8 +17,8 @@ if (companion) {
       return vgd.drain();
     }
     const { self, token, msg } = (running = waiting[head++]);
-    companion.runAs(self.key);
-    if (self.spec.limitMs) companion.within(self.spec.limitMs, () => vgd.run(self, token, msg));
+    sidecar.runAs(self.key);
+    if (self.spec.limitMs) sidecar.within(self.spec.limitMs, () => vgd.run(self, token, msg));
     else vgd.run(self, token, msg);
     return '';
   };

@@ -231,14 +231,14 @@ const SPELLINGS = {
 };
 const encodingOf = name => {
   const small = String(name).toLowerCase();
-  const found = SPELLINGS[small] ?? small;
-  return Object.hasOwn(CODECS, found) ? found : undefined;
+  const canonical = SPELLINGS[small] ?? small;
+  return Object.hasOwn(CODECS, canonical) ? canonical : undefined;
 };
 function codec(name) {
-  const found = name === undefined || name === null || name === '' ? 'utf8' : encodingOf(name);
-  if (found === undefined)
+  const encoding = name === undefined || name === null || name === '' ? 'utf8' : encodingOf(name);
+  if (encoding === undefined)
     throw fault(TypeError, 'ERR_UNKNOWN_ENCODING', 'Unknown encoding: ' + name);
-  return CODECS[found];
+  return CODECS[encoding];
 }
 const encode = (text, encoding) => codec(encoding)[0](text);
 // The number of bytes that form complete characters; the rest start an incomplete one.

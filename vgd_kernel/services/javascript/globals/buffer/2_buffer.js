@@ -113,9 +113,9 @@ class FastBuffer extends Uint8Array {
   copy(target, targetStart, sourceStart, sourceEnd = this.length) {
     if (!isBytes(target)) throw mustBe('target', BYTES, target);
     const whole = (name, value, most = Infinity) => {
-      const found = Math.trunc(value) || 0;
-      if (found >= 0 && found <= most) return found;
-      throw outOfRange(name, '>= 0' + (most < Infinity ? ' && <= ' + most : ''), found);
+      const integer = Math.trunc(value) || 0;
+      if (integer >= 0 && integer <= most) return integer;
+      throw outOfRange(name, '>= 0' + (most < Infinity ? ' && <= ' + most : ''), integer);
     };
     const at = whole('targetStart', targetStart),
       start = whole('sourceStart', sourceStart, this.length),
@@ -137,13 +137,13 @@ function search(buffer, value, from, encoding, step) {
     encoding = from;
     from = undefined;
   }
-  const wanted =
+  const needle =
     typeof value === 'number'
       ? [value & 255]
       : typeof value === 'string'
         ? encode(value, encoding)
         : value;
-  if (typeof wanted !== 'object' || wanted === null || !(isBytes(wanted) || Array.isArray(wanted)))
+  if (typeof needle !== 'object' || needle === null || !(isBytes(needle) || Array.isArray(needle)))
     throw mustBe(
       'value',
       'one of type number or string or an instance of Buffer or Uint8Array',
@@ -156,16 +156,16 @@ function search(buffer, value, from, encoding, step) {
     if (step < 0) return -1;
     at = 0;
   }
-  if (!wanted.length) return Math.min(at, buffer.length);
-  const last = buffer.length - wanted.length;
+  if (!needle.length) return Math.min(at, buffer.length);
+  const last = buffer.length - needle.length;
   for (let i = step > 0 ? at : Math.min(at, last); i >= 0 && i <= last; i += step) {
     let n = 0;
-    if (step > 0 && buffer[i] !== wanted[0]) {
-      i = Uint8Array.prototype.indexOf.call(buffer, wanted[0], i + 1);
+    if (step > 0 && buffer[i] !== needle[0]) {
+      i = Uint8Array.prototype.indexOf.call(buffer, needle[0], i + 1);
       if (i < 0 || i > last) return -1;
     }
-    while (n < wanted.length && buffer[i + n] === wanted[n]) n++;
-    if (n === wanted.length) return i;
+    while (n < needle.length && buffer[i + n] === needle[n]) n++;
+    if (n === needle.length) return i;
   }
   return -1;
 }
@@ -251,8 +251,8 @@ for (const end of ['LE', 'BE'])
       if (offset === undefined) throw mustBe('offset', 'of type number', offset);
       counted(count);
       bounded(this, offset, count);
-      const found = order(offset, count).reduce((sum, i) => sum * 256 + this[i], 0);
-      return signed && found >= 2 ** (count * 8 - 1) ? found - 2 ** (count * 8) : found;
+      const unsigned = order(offset, count).reduce((sum, i) => sum * 256 + this[i], 0);
+      return signed && unsigned >= 2 ** (count * 8 - 1) ? unsigned - 2 ** (count * 8) : unsigned;
     };
     const write = function (value, offset, count) {
       value = +value;

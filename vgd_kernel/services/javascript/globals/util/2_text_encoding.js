@@ -47,10 +47,10 @@ class TextDecoder {
     });
   }
   decode(data = new Uint8Array(), { stream = false } = {}) {
-    const given = isArrayBuffer(data)
+    const chunk = isArrayBuffer(data)
       ? Buffer.from(data)
       : Buffer.from(data.buffer, data.byteOffset, data.byteLength);
-    const bytes = this.#rest.length ? Buffer.concat([this.#rest, given]) : given;
+    const bytes = this.#rest.length ? Buffer.concat([this.#rest, chunk]) : chunk;
     const [text, rest] = this.#read(bytes, stream);
     this.#rest = rest;
     const marked = !this.#begun && !this.ignoreBOM && text[0] === '\ufeff';

@@ -31,10 +31,10 @@ function bytes(name, value, encoding, what = DATA) {
     return Buffer.from(value.buffer.slice(value.byteOffset, value.byteOffset + value.byteLength));
   throw mustBe(name, what, value);
 }
-const encoded = (found, encoding) =>
+const encoded = (result, encoding) =>
   encoding === undefined || encoding === null || encoding === 'buffer'
-    ? found
-    : found.toString(encoding);
+    ? result
+    : result.toString(encoding);
 // The subset of these objects' Node.js stream interface that needs no events.
 class Streamlike {
   #encoding;
@@ -91,21 +91,21 @@ class Hash extends Streamlike {
 const known = name => ask('digest', name, null, Buffer.alloc(0)) !== null;
 
 // Ciphers: Python reprocesses all input so far, and only the new output is returned.
-const told = (found, Kinds = {}) => {
-  if (found.code === undefined) return found;
-  if (found.code === 'unsupported') throw unsupported(found.message);
+const throwIfFailed = (result, Kinds = {}) => {
+  if (result.code === undefined) return result;
+  if (result.code === 'unsupported') throw unsupported(result.message);
   throw Object.assign(
-    found.code
-      ? thrown(Kinds[found.code] ?? Error, found.code, found.message)
-      : new Error(found.message),
-    found.code.startsWith('ERR_OSSL')
-      ? { library: 'Provider routines', reason: found.message.split('::')[1] }
+    result.code
+      ? thrown(Kinds[result.code] ?? Error, result.code, result.message)
+      : new Error(result.message),
+    result.code.startsWith('ERR_OSSL')
+      ? { library: 'Provider routines', reason: result.message.split('::')[1] }
       : {}
   );
 };
 const WRONG = { ERR_CRYPTO_INVALID_KEYLEN: RangeError, ERR_CRYPTO_INVALID_IV: TypeError };
 class Cipher {
-  #given;
+  #cipherArgs;
   #parts = [];
   #out = 0;
   #state = 'open';
@@ -117,37 +117,37 @@ class Cipher {
   constructor(encrypts, name, key, iv, options) {
     if (typeof name !== 'string') throw mustBe('cipher', 'of type string', name);
     this.#tagLength = options?.authTagLength;
-    this.#given = [
+    this.#cipherArgs = [
       encrypts,
       name.toLowerCase(),
       bytes('key', key, undefined, KEY),
       iv === null ? null : bytes('iv', iv)
     ];
-    told(ask('cipher', ...this.#given, Buffer.alloc(0), { checks: true }), WRONG);
+    throwIfFailed(ask('cipher', ...this.#cipherArgs, Buffer.alloc(0), { checks: true }), WRONG);
   }
   #work(last) {
-    const found = told(
-      ask('cipher', ...this.#given, Buffer.concat(this.#parts), {
+    const result = throwIfFailed(
+      ask('cipher', ...this.#cipherArgs, Buffer.concat(this.#parts), {
         last,
         padded: this.#padded,
         extra: this.#extra,
         tag: this.#tag
       })
     );
-    const fresh = found.data.subarray(this.#out);
-    this.#out = found.data.length;
-    if (last && found.tag) this.#tag = found.tag;
+    const fresh = result.data.subarray(this.#out);
+    this.#out = result.data.length;
+    if (last && result.tag) this.#tag = result.tag;
     return fresh;
   }
   // An incomplete character is held back until more data arrives.
-  #shown(found, encoding, last) {
-    if (!encoding || encoding === 'buffer') return found;
+  #shown(output, encoding, last) {
+    if (!encoding || encoding === 'buffer') return output;
     this.#decoder ??= new modules.string_decoder.StringDecoder(encoding);
-    return last ? this.#decoder.end(found) : this.#decoder.write(found);
+    return last ? this.#decoder.end(output) : this.#decoder.write(output);
   }
-  update(data, given, encoding) {
+  update(data, inputEncoding, encoding) {
     if (this.#state !== 'open') throw fault(Error, 'ERR_CRYPTO_INVALID_STATE', 'Invalid state');
-    this.#parts.push(Buffer.from(bytes('data', data, given ?? undefined)));
+    this.#parts.push(Buffer.from(bytes('data', data, inputEncoding ?? undefined)));
     return this.#shown(this.#work(false), encoding, false);
   }
   final(encoding) {
@@ -193,8 +193,8 @@ class KeyObject {
       return options.format === 'jwk'
         ? { kty: 'oct', k: this.#held.toString('base64url') }
         : Buffer.from(this.#held);
-    if (options.format === 'jwk') return told(ask('jwk', this.#held)).key;
-    return told(
+    if (options.format === 'jwk') return throwIfFailed(ask('jwk', this.#held)).key;
+    return throwIfFailed(
       ask(
         'key',
         this.#held,
@@ -214,39 +214,41 @@ function pem({ key, type }) {
   const name = { spki: 'PUBLIC KEY', pkcs8: 'PRIVATE KEY', sec1: 'EC PRIVATE KEY', pkcs1 }[type];
   return `-----BEGIN ${name}-----\n${key.toString('base64')}\n-----END ${name}-----\n`;
 }
-const keyText = given => {
-  if (given instanceof KeyObject) return given.export();
-  if (typeof given === 'string' || isBytes(given)) return String(given);
-  if (given.key instanceof KeyObject) return given.key.export();
-  if (given.format === 'jwk') return told(ask('key of jwk', given.key)).key;
-  return given.format === 'der' ? pem(given) : String(given.key);
+const keyText = key => {
+  if (key instanceof KeyObject) return key.export();
+  if (typeof key === 'string' || isBytes(key)) return String(key);
+  if (key.key instanceof KeyObject) return key.key.export();
+  if (key.format === 'jwk') return throwIfFailed(ask('key of jwk', key.key)).key;
+  return key.format === 'der' ? pem(key) : String(key.key);
 };
-const keyOf = (type, given) => {
-  const found = told(
+const keyOf = (type, keyInput) => {
+  const result = throwIfFailed(
     ask(
       'key',
-      keyText(given),
+      keyText(keyInput),
       type === 'public' ? 'public' : 'pkcs8',
       'pem',
-      given.passphrase === undefined ? null : String(given.passphrase)
+      keyInput.passphrase === undefined ? null : String(keyInput.passphrase)
     )
   );
-  return new KeyObject(type, found.key, found);
+  return new KeyObject(type, result.key, result);
 };
-const hashed = (name, given) => [
+const hashed = (name, keyInput) => [
   name,
-  keyText(given),
+  keyText(keyInput),
   {
-    padding: given.padding ?? null,
-    salt: given.saltLength ?? null,
-    passphrase: given.passphrase ?? null,
-    raw: given.dsaEncoding === 'ieee-p1363'
+    padding: keyInput.padding ?? null,
+    salt: keyInput.saltLength ?? null,
+    passphrase: keyInput.passphrase ?? null,
+    raw: keyInput.dsaEncoding === 'ieee-p1363'
   }
 ];
-const sign = (name, data, key) => told(ask('sign', bytes('data', data), ...hashed(name, key))).data,
+const sign = (name, data, key) =>
+    throwIfFailed(ask('sign', bytes('data', data), ...hashed(name, key))).data,
   verify = (name, data, key, signature) =>
-    told(ask('verify', bytes('data', data), bytes('signature', signature), ...hashed(name, key)))
-      .good;
+    throwIfFailed(
+      ask('verify', bytes('data', data), bytes('signature', signature), ...hashed(name, key))
+    ).good;
 class Signing extends Streamlike {
   constructor(name) {
     super();
@@ -274,18 +276,18 @@ function generateKeyPairSync(type, options = {}) {
     namedCurve: curve = '',
     publicExponent: exponent = 65537
   } = options;
-  const found = told(ask('keys', type, { bits, curve, exponent })),
-    shown = (kind, key, wanted) => {
-      const made = new KeyObject(kind, key, found);
-      return wanted?.format ? made.export(wanted) : made;
+  const result = throwIfFailed(ask('keys', type, { bits, curve, exponent })),
+    shown = (kind, key, encoding) => {
+      const made = new KeyObject(kind, key, result);
+      return encoding?.format ? made.export(encoding) : made;
     };
   return {
-    publicKey: shown('public', found.public, options.publicKeyEncoding),
-    privateKey: shown('private', found.private, options.privateKeyEncoding)
+    publicKey: shown('public', result.public, options.publicKeyEncoding),
+    privateKey: shown('private', result.private, options.privateKeyEncoding)
   };
 }
 const crypted = (kind, usual) => (key, data) =>
-  told(
+  throwIfFailed(
     ask(
       'rsa',
       kind,

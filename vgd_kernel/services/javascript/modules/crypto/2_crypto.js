@@ -36,7 +36,7 @@ function fill(target, at = 0, count = undefined) {
   return target;
 }
 function pbkdf2Sync(password, salt, rounds, length, name) {
-  const found = ask(
+  const derived = ask(
     'pbkdf2',
     name,
     bytes('password', password),
@@ -44,22 +44,22 @@ function pbkdf2Sync(password, salt, rounds, length, name) {
     rounds,
     length
   );
-  if (found === null)
+  if (derived === null)
     throw thrown(TypeError, 'ERR_CRYPTO_INVALID_DIGEST', 'Invalid digest: ' + name);
-  return found;
+  return derived;
 }
-function scryptSync(password, salt, length, given = {}) {
+function scryptSync(password, salt, length, options = {}) {
   const {
-    N = given.cost ?? 16384,
-    r = given.blockSize ?? 8,
-    p = given.parallelization ?? 1
-  } = given;
+    N = options.cost ?? 16384,
+    r = options.blockSize ?? 8,
+    p = options.parallelization ?? 1
+  } = options;
   if (N < 2 || (N & (N - 1)) !== 0)
     throw thrown(RangeError, 'ERR_CRYPTO_INVALID_SCRYPT_PARAMS', 'Invalid scrypt params');
   return ask('scrypt', bytes('password', password), bytes('salt', salt), length, N, r, p);
 }
 const hkdfSync = (name, key, salt, info, length) => {
-  const found = ask(
+  const derived = ask(
     'hkdf',
     name,
     bytes('ikm', key),
@@ -67,7 +67,7 @@ const hkdfSync = (name, key, salt, info, length) => {
     bytes('info', info),
     length
   );
-  return found.buffer.slice(found.byteOffset, found.byteOffset + found.length);
+  return derived.buffer.slice(derived.byteOffset, derived.byteOffset + derived.length);
 };
 
 const crypto = {
@@ -85,9 +85,9 @@ const crypto = {
   },
   hash(name, data, encoding = 'hex') {
     if (typeof name !== 'string') throw mustBe('algorithm', 'of type string', name);
-    const found = ask('digest', name, null, bytes('input', data));
-    if (found === null) throw new Error('Digest method ' + name + ' is not supported');
-    return encoded(found, encoding);
+    const digest = ask('digest', name, null, bytes('input', data));
+    if (digest === null) throw new Error('Digest method ' + name + ' is not supported');
+    return encoded(digest, encoding);
   },
   createCipheriv: (name, key, iv, options) => new Cipher(true, name, key, iv, options),
   createDecipheriv: (name, key, iv, options) => new Cipher(false, name, key, iv, options),
@@ -132,10 +132,10 @@ const crypto = {
     later(call, () => pbkdf2Sync(password, salt, rounds, length, name)),
   hkdf: (name, key, salt, info, length, call) =>
     later(call, () => hkdfSync(name, key, salt, info, length)),
-  scrypt: (password, salt, length, given, call) =>
-    typeof given === 'function'
-      ? later(given, () => scryptSync(password, salt, length))
-      : later(call, () => scryptSync(password, salt, length, given)),
+  scrypt: (password, salt, length, options, call) =>
+    typeof options === 'function'
+      ? later(options, () => scryptSync(password, salt, length))
+      : later(call, () => scryptSync(password, salt, length, options)),
   timingSafeEqual(a, b) {
     const [one, two] = [bytes('buf1', a), bytes('buf2', b)];
     if (one.length !== two.length)

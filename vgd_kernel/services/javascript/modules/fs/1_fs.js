@@ -46,7 +46,7 @@ function bytesOf(
   if (isArrayBuffer(value) && name === 'buffer') return Buffer.from(value);
   throw mustBe(name, what, value);
 }
-const options = given => (typeof given === 'string' ? { encoding: given } : (given ?? {}));
+const options = opts => (typeof opts === 'string' ? { encoding: opts } : (opts ?? {}));
 function shown(bytes, encoding) {
   if (!encoding || encoding === 'buffer') return bytes;
   if (encodingOf(encoding) === undefined)
@@ -67,8 +67,8 @@ const TYPES = {
   isBlockDevice: 0o060000
 };
 class Stats {
-  constructor(found) {
-    Object.assign(this, found);
+  constructor(fields) {
+    Object.assign(this, fields);
     for (const name of ['atime', 'mtime', 'ctime', 'birthtime'])
       this[name] = new Date(this[name + 'Ms']);
   }
@@ -86,17 +86,17 @@ for (const [name, bits] of Object.entries(TYPES))
 const time = value => (typeof value === 'object' ? value.getTime() / 1000 : Number(value));
 const stat =
   follows =>
-  (path, given = {}) => {
+  (path, opts = {}) => {
     try {
       return new Stats(work('fs', follows ? 'stat' : 'lstat', pathOf(path)));
     } catch (error) {
-      if (given.throwIfNoEntry === false && error.code === 'ENOENT') return undefined;
+      if (opts.throwIfNoEntry === false && error.code === 'ENOENT') return undefined;
       throw error;
     }
   };
-const put = flag => (file, data, given) => {
-  const { encoding, flag: wanted = flag, mode = 0o666 } = options(given);
-  work('fs', 'write', fileOf(file), bytesOf(data, encoding), wanted, mode);
+const put = flag => (file, data, opts) => {
+  const { encoding, flag: openFlag = flag, mode = 0o666 } = options(opts);
+  work('fs', 'write', fileOf(file), bytesOf(data, encoding), openFlag, mode);
 };
 
 const sync = {
@@ -108,44 +108,44 @@ const sync = {
   close: file => work('fs', 'close', file),
   copyFile: (from, to, mode = 0) =>
     work('fs', 'copy', pathOf(from, 'src'), pathOf(to, 'dest'), mode),
-  cp: (from, to, given = {}) =>
-    work('fs', 'cp', pathOf(from, 'src'), pathOf(to, 'dest'), Boolean(given.recursive)),
+  cp: (from, to, opts = {}) =>
+    work('fs', 'cp', pathOf(from, 'src'), pathOf(to, 'dest'), Boolean(opts.recursive)),
   fstat: file => new Stats(work('fs', 'fstat', file)),
   link: (from, to) => work('fs', 'link', pathOf(from, 'existingPath'), pathOf(to, 'newPath')),
   lstat: stat(false),
   stat: stat(true),
-  mkdir: (path, given) => work('fs', 'mkdir', pathOf(path), Boolean(given?.recursive)) ?? undefined,
+  mkdir: (path, opts) => work('fs', 'mkdir', pathOf(path), Boolean(opts?.recursive)) ?? undefined,
   mkdtemp: prefix => work('fs', 'mkdtemp', pathOf(prefix, 'prefix')),
   open: (path, flags = 'r', mode = 0o666) => work('fs', 'open', pathOf(path), flags, mode),
   read(file, target, offset = 0, length = undefined, position = null) {
     if (offset !== null && typeof offset === 'object')
       ({ offset = 0, length, position = null } = offset);
-    const found = work(
+    const chunk = work(
       'fs',
       'read_at',
       file,
       length ?? target.byteLength - offset,
       position === null ? null : Number(position)
     );
-    new Uint8Array(target.buffer, target.byteOffset, target.byteLength).set(found, offset);
-    return found.length;
+    new Uint8Array(target.buffer, target.byteOffset, target.byteLength).set(chunk, offset);
+    return chunk.length;
   },
-  readFile: (file, given) => {
-    const { encoding, flag = 'r' } = options(given);
+  readFile: (file, opts) => {
+    const { encoding, flag = 'r' } = options(opts);
     return shown(work('fs', 'read', fileOf(file), flag), encoding);
   },
-  readdir(path, given) {
-    const { withFileTypes, recursive } = options(given),
-      found = work('fs', 'readdir', pathOf(path), Boolean(recursive));
-    return found.map(([name, parent, mode]) =>
+  readdir(path, opts) {
+    const { withFileTypes, recursive } = options(opts),
+      entries = work('fs', 'readdir', pathOf(path), Boolean(recursive));
+    return entries.map(([name, parent, mode]) =>
       withFileTypes ? new Dirent(name.split('/').at(-1), parent, mode) : name
     );
   },
   readlink: path => work('fs', 'readlink', pathOf(path)),
   realpath: path => work('fs', 'realpath', pathOf(path)),
   rename: (from, to) => work('fs', 'rename', pathOf(from, 'oldPath'), pathOf(to, 'newPath')),
-  rm: (path, given = {}) =>
-    work('fs', 'rm', pathOf(path), Boolean(given.recursive), Boolean(given.force)),
+  rm: (path, opts = {}) =>
+    work('fs', 'rm', pathOf(path), Boolean(opts.recursive), Boolean(opts.force)),
   rmdir: path => work('fs', 'rmdir', pathOf(path)),
   symlink: (target, path) => work('fs', 'symlink', pathOf(target, 'target'), pathOf(path)),
   truncate: (path, length = 0) => work('fs', 'truncate', fileOf(path), length),
@@ -172,15 +172,15 @@ const sync = {
   readv(file, parts, position = null) {
     let count = 0;
     for (const part of parts) {
-      const found = sync.read(
+      const bytesRead = sync.read(
         file,
         part,
         0,
         part.length,
         position === null ? null : position + count
       );
-      count += found;
-      if (found < part.length) break;
+      count += bytesRead;
+      if (bytesRead < part.length) break;
     }
     return count;
   }
@@ -235,7 +235,7 @@ fs.existsSync = path => {
 };
 fs.exists = (path, back) => {
   later(
-    (_, found) => back(found),
+    (_, result) => back(result),
     () => fs.existsSync(path)
   );
 };

@@ -6,9 +6,9 @@ class FileHandle {
   }
   async read(target, ...rest) {
     const plain = !ArrayBuffer.isView(target),
-      given = plain ? (target ?? {}) : {},
-      buffer = plain ? (given.buffer ?? Buffer.alloc(given.length ?? 16384)) : target;
-    return { bytesRead: sync.read(this.fd, buffer, ...(plain ? [given] : rest)), buffer };
+      opts = plain ? (target ?? {}) : {},
+      buffer = plain ? (opts.buffer ?? Buffer.alloc(opts.length ?? 16384)) : target;
+    return { bytesRead: sync.read(this.fd, buffer, ...(plain ? [opts] : rest)), buffer };
   }
   async write(buffer, ...rest) {
     return { bytesWritten: sync.write(this.fd, buffer, ...rest), buffer };
@@ -23,11 +23,11 @@ class FileHandle {
     if (this.fd >= 0) sync.close(this.fd);
     this.fd = -1;
   }
-  createReadStream(given) {
-    return fs.createReadStream('', { ...given, fd: this.fd });
+  createReadStream(opts) {
+    return fs.createReadStream('', { ...opts, fd: this.fd });
   }
-  createWriteStream(given) {
-    return fs.createWriteStream('', { ...given, fd: this.fd });
+  createWriteStream(opts) {
+    return fs.createWriteStream('', { ...opts, fd: this.fd });
   }
   async [Symbol.asyncDispose]() {
     await this.close();
@@ -44,10 +44,10 @@ for (const [name, call] of Object.entries({
   writeFile: 'writeFile',
   appendFile: 'appendFile'
 }))
-  FileHandle.prototype[name] = async function (...given) {
-    return sync[call](this.fd, ...given);
+  FileHandle.prototype[name] = async function (...args) {
+    return sync[call](this.fd, ...args);
   };
-fs.promises.open = async (...given) => new FileHandle(sync.open(...given));
+fs.promises.open = async (...args) => new FileHandle(sync.open(...args));
 
 class Dir {
   #left;

@@ -6,8 +6,8 @@ const streams = new WeakMap(); // file streams, to their class names
 for (const name of ['ReadStream', 'WriteStream'])
   fs[name] = {
     [name]: class {
-      constructor(...given) {
-        return fs['create' + name](...given);
+      constructor(...args) {
+        return fs['create' + name](...args);
       }
       static [Symbol.hasInstance](made) {
         return streams.get(made) === name;
@@ -40,24 +40,24 @@ const withFile = (made, more) =>
   Object.defineProperty(Object.assign(made, { fd: null, ...more }), 'pending', {
     get: () => made.fd === null
   });
-fs.createReadStream = (path, given) => {
-  const { start = 0, end = Infinity, flags = 'r', ...rest } = options(given);
+fs.createReadStream = (path, opts) => {
+  const { start = 0, end = Infinity, flags = 'r', ...rest } = options(opts);
   let at = start;
   const made = new modules.stream.Readable({
     ...rest,
     ...opening(pathOf(path), { ...rest, flags }),
     read(size) {
-      const found = work('fs', 'read_at', this.fd, Math.min(size, end - at + 1), at);
-      at += found.length;
-      this.bytesRead += found.length;
-      this.push(found.length ? found : null);
+      const chunk = work('fs', 'read_at', this.fd, Math.min(size, end - at + 1), at);
+      at += chunk.length;
+      this.bytesRead += chunk.length;
+      this.push(chunk.length ? chunk : null);
     }
   });
   streams.set(made, 'ReadStream');
   return withFile(made, { path, bytesRead: 0, close: back => made.destroy(null, back) });
 };
-fs.createWriteStream = (path, given) => {
-  const { flags = 'w', encoding, start, ...rest } = options(given);
+fs.createWriteStream = (path, opts) => {
+  const { flags = 'w', encoding, start, ...rest } = options(opts);
   let at = start;
   const made = new modules.stream.Writable({
     ...rest,

@@ -49,66 +49,68 @@ function paths(sep, delimiter) {
   const path = {
     sep,
     delimiter,
-    normalize(given) {
-      const root = rootOf(text('path', given)),
+    normalize(input) {
+      const root = rootOf(text('path', input)),
         out = [];
-      for (const part of given.slice(root.length).split(cut)) {
+      for (const part of input.slice(root.length).split(cut)) {
         if (part === '..' && out.length && out.at(-1) !== '..') out.pop();
         else if (part === '..' ? !isCut(root.at(-1) ?? '') : part && part !== '.') out.push(part);
       }
       const inner = out.join(sep) || (isCut(root.at(-1) ?? '') ? '' : '.');
-      return root.replaceAll('/', sep) + inner + (inner && isCut(given.at(-1) ?? '') ? sep : '');
+      return root.replaceAll('/', sep) + inner + (inner && isCut(input.at(-1) ?? '') ? sep : '');
     },
-    join: (...given) =>
+    join: (...paths) =>
       path.normalize(
-        given
+        paths
           .map(part => text('path', part))
           .filter(Boolean)
           .join(sep) || '.'
       ),
-    isAbsolute: given => isCut(rootOf(text('path', given)).at(-1) ?? ''),
-    resolve(...given) {
-      let found = '';
-      for (const part of given.map((value, i) => text('paths[' + i + ']', value)).reverse()) {
-        if (part && !path.isAbsolute(found)) found = found ? part + sep + found : part;
+    isAbsolute: input => isCut(rootOf(text('path', input)).at(-1) ?? ''),
+    resolve(...paths) {
+      let resolved = '';
+      for (const part of paths.map((value, i) => text('paths[' + i + ']', value)).reverse()) {
+        if (part && !path.isAbsolute(resolved)) resolved = resolved ? part + sep + resolved : part;
       }
-      if (!path.isAbsolute(found)) found = parts.ask('cwd') + (found ? sep + found : '');
-      const whole = path.normalize(found);
+      if (!path.isAbsolute(resolved))
+        resolved = parts.ask('cwd') + (resolved ? sep + resolved : '');
+      const whole = path.normalize(resolved);
       return whole.length > rootOf(whole).length ? bare(whole) : whole;
     },
-    basename(given, end) {
-      const name = text('path', given).slice(...lastSegment(given));
+    basename(input, end) {
+      const name = text('path', input).slice(...lastSegment(input));
       if (end === undefined) return name;
-      if (text('suffix', end) === given) return '';
+      if (text('suffix', end) === input) return '';
       return name.endsWith(end) && name !== end ? name.slice(0, name.length - end.length) : name;
     },
-    dirname(given) {
-      const root = rootOf(text('path', given)),
-        [start, end] = lastSegment(given);
+    dirname(input) {
+      const root = rootOf(text('path', input)),
+        [start, end] = lastSegment(input);
       if (start === end || start === root.length) return root || '.';
-      return start === 2 && root === '/' ? '//' : given.slice(0, start - 1);
+      return start === 2 && root === '/' ? '//' : input.slice(0, start - 1);
     },
-    extname(given) {
-      const name = path.basename(given),
+    extname(input) {
+      const name = path.basename(input),
         dot = name.lastIndexOf('.');
       return dot < 1 || name === '..' ? '' : name.slice(dot);
     },
-    parse(given) {
-      const root = rootOf(text('path', given)),
-        [start, end] = lastSegment(given),
-        base = given.slice(start, end),
-        ext = path.extname(given),
-        dir = base && start > root.length ? given.slice(0, start - 1) : root;
+    parse(input) {
+      const root = rootOf(text('path', input)),
+        [start, end] = lastSegment(input),
+        base = input.slice(start, end),
+        ext = path.extname(input),
+        dir = base && start > root.length ? input.slice(0, start - 1) : root;
       return { root, dir, base, ext, name: base.slice(0, base.length - ext.length) };
     },
-    format(given) {
-      if (given === null || typeof given !== 'object')
-        throw mustBe('pathObject', 'of type object', given);
-      const dir = given.dir || given.root,
+    format(pathObject) {
+      if (pathObject === null || typeof pathObject !== 'object')
+        throw mustBe('pathObject', 'of type object', pathObject);
+      const dir = pathObject.dir || pathObject.root,
         base =
-          given.base ||
-          (given.name ?? '') + (given.ext ? (given.ext[0] === '.' ? '' : '.') + given.ext : '');
-      return !dir ? base : dir === given.root ? dir + base : dir + sep + base;
+          pathObject.base ||
+          (pathObject.name ?? '') +
+            (pathObject.ext ? (pathObject.ext[0] === '.' ? '' : '.') + pathObject.ext : '');
+      return !dir ? base : dir === pathObject.root ? dir + base : dir + sep + base;
     },
     relative(from, to) {
       const [a, b] = [path.resolve(text('from', from)), path.resolve(text('to', to))].map(whole =>
@@ -118,8 +120,8 @@ function paths(sep, delimiter) {
       while (same < a.length && same < b.length && a[same] === b[same]) same++;
       return [...a.slice(same).map(() => '..'), ...b.slice(same)].join(sep);
     },
-    toNamespacedPath: given => given,
-    matchesGlob(given, pattern) {
+    toNamespacedPath: input => input,
+    matchesGlob(input, pattern) {
       const source = pattern
         .replace(/[.+^$()|\\]/g, '\\$&')
         .replace(/\*\*\/?|\*|\?|\{[^}]*\}/g, mark =>
@@ -131,7 +133,7 @@ function paths(sep, delimiter) {
                 ? '[^/]'
                 : '(?:' + mark.slice(1, -1).replaceAll(',', '|') + ')'
         );
-      return new RegExp('^' + source + '$').test(given);
+      return new RegExp('^' + source + '$').test(input);
     }
   };
   return path;
@@ -156,14 +158,14 @@ const querystring = {
   },
   unescapeBuffer: value => Buffer.from(unescaped(value)),
   parse(
-    given,
+    input,
     between,
     equals,
     { maxKeys = 1000, decodeURIComponent: decode = querystring.unescape } = {}
   ) {
     const out = Object.create(null);
-    if (typeof given !== 'string') return out;
-    const pairs = given.split(between || '&').filter(Boolean);
+    if (typeof input !== 'string') return out;
+    const pairs = input.split(between || '&').filter(Boolean);
     for (const part of maxKeys > 0 ? pairs.slice(0, maxKeys) : pairs) {
       const at = part.indexOf(equals || '='),
         [key, value] = (

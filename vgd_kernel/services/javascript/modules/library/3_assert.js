@@ -1,14 +1,14 @@
 // The module assert, and the list of all these modules.
 
 class AssertionError extends Error {
-  constructor(told) {
-    super(told.message);
+  constructor(options) {
+    super(options.message);
     Object.assign(this, {
-      generatedMessage: Boolean(told.generated),
+      generatedMessage: Boolean(options.generated),
       code: 'ERR_ASSERTION',
-      actual: told.actual,
-      expected: told.expected,
-      operator: told.operator
+      actual: options.actual,
+      expected: options.expected,
+      operator: options.operator
     });
     Object.defineProperty(this, 'name', {
       value: 'AssertionError',
@@ -45,7 +45,7 @@ const HEADS = {
   deepStrictEqual: 'Expected values to be strictly deep-equal:',
   deepEqual: 'Expected values to be loosely deep-equal:'
 };
-function told(operator, actual, expected) {
+function defaultMessage(operator, actual, expected) {
   const simple = value =>
     value === null || (typeof value !== 'object' && typeof value !== 'function');
   switch (operator) {
@@ -90,7 +90,7 @@ function claim(good, actual, expected, operator, message) {
   if (good) return;
   if (isError(message)) throw message;
   throw new AssertionError({
-    message: message ?? told(operator, actual, expected),
+    message: message ?? defaultMessage(operator, actual, expected),
     generated: message === undefined,
     actual,
     expected,
@@ -159,15 +159,15 @@ const thrown = call => {
   }
   return null;
 };
-const rejected = async given => {
+const rejected = async promiseOrFn => {
   try {
-    await (typeof given === 'function' ? given() : given);
+    await (typeof promiseOrFn === 'function' ? promiseOrFn() : promiseOrFn);
   } catch (error) {
     return [error];
   }
   return null;
 };
-const wanted = (expected, message, what) =>
+const missingMessage = (expected, message, what) =>
   typeof expected === 'string' && message === undefined
     ? [undefined, expected]
     : [expected, message === undefined ? undefined : what + ': ' + message];
@@ -182,8 +182,8 @@ const ok = (value, message) => {
     );
 };
 const assert = (value, message) => ok(value, message);
-const caught = (found, expected, message, operator, what) => {
-  if (found === null)
+const caught = (outcome, expected, message, operator, what) => {
+  if (outcome === null)
     claim(
       false,
       undefined,
@@ -198,24 +198,24 @@ const caught = (found, expected, message, operator, what) => {
     );
   else
     matches(
-      found[0],
+      outcome[0],
       ...(typeof expected === 'string' ? [undefined] : [expected]),
       operator,
       message
     );
 };
-const unwanted = (found, message, operator, what) => {
-  if (found !== null)
+const unwanted = (outcome, message, operator, what) => {
+  if (outcome !== null)
     claim(
       false,
-      found[0],
+      outcome[0],
       undefined,
       operator,
       'Got unwanted ' +
         what +
         (message ? ': ' + message : '.') +
         '\nActual message: "' +
-        found[0]?.message +
+        outcome[0]?.message +
         '"'
     );
 };
@@ -231,30 +231,30 @@ Object.assign(assert, {
   notDeepEqual: (a, b, m) => claim(!equal(a, b, false), a, b, 'notDeepEqual', m),
   deepStrictEqual: (a, b, m) => claim(equal(a, b), a, b, 'deepStrictEqual', m),
   notDeepStrictEqual: (a, b, m) => claim(!equal(a, b), a, b, 'notDeepStrictEqual', m),
-  match: (given, pattern, m) =>
+  match: (string, pattern, m) =>
     claim(
-      pattern.test(given),
-      given,
+      pattern.test(string),
+      string,
       pattern,
       'match',
       m ??
         'The input did not match the regular expression ' +
           inspect(pattern) +
           '. Input:\n\n' +
-          inspect(given) +
+          inspect(string) +
           '\n'
     ),
-  doesNotMatch: (given, pattern, m) =>
+  doesNotMatch: (string, pattern, m) =>
     claim(
-      !pattern.test(given),
-      given,
+      !pattern.test(string),
+      string,
       pattern,
       'doesNotMatch',
       m ??
         'The input was expected to not match the regular expression ' +
           inspect(pattern) +
           '. Input:\n\n' +
-          inspect(given) +
+          inspect(string) +
           '\n'
     ),
   ifError: error => {
@@ -276,11 +276,11 @@ Object.assign(assert, {
       'doesNotThrow',
       'exception'
     ),
-  rejects: async (given, expected, message) =>
-    caught(await rejected(given), expected, message, 'rejects', 'rejection'),
-  doesNotReject: async (given, expected, message) =>
+  rejects: async (promiseOrFn, expected, message) =>
+    caught(await rejected(promiseOrFn), expected, message, 'rejects', 'rejection'),
+  doesNotReject: async (promiseOrFn, expected, message) =>
     unwanted(
-      await rejected(given),
+      await rejected(promiseOrFn),
       typeof expected === 'string' ? expected : message,
       'doesNotReject',
       'rejection'

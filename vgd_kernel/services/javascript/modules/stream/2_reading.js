@@ -117,12 +117,12 @@ function tellEnd(stream, state) {
       stream.destroy();
   });
 }
-function howMuch(state, wanted) {
-  if (wanted <= 0 || (!state.length && state.ended)) return 0;
+function howMuch(state, size) {
+  if (size <= 0 || (!state.length && state.ended)) return 0;
   if (state.objectMode) return 1;
-  if (Number.isNaN(wanted))
+  if (Number.isNaN(size))
     return state.flowing && state.length ? state.buffer[0].length : state.length;
-  return wanted <= state.length ? wanted : state.ended ? state.length : 0;
+  return size <= state.length ? size : state.ended ? state.length : 0;
 }
 function cut(state, count) {
   const { buffer } = state;
@@ -190,16 +190,16 @@ const reading = {
   },
   read(size) {
     const state = this._readableState,
-      wanted = size === undefined ? NaN : Math.trunc(size);
-    if (wanted > state.highWaterMark) state.highWaterMark = 2 ** Math.ceil(Math.log2(wanted));
-    if (wanted !== 0) state.emittedReadable = false;
+      requested = size === undefined ? NaN : Math.trunc(size);
+    if (requested > state.highWaterMark) state.highWaterMark = 2 ** Math.ceil(Math.log2(requested));
+    if (requested !== 0) state.emittedReadable = false;
     const full = state.length >= Math.max(1, state.highWaterMark);
-    if (wanted === 0 && state.needReadable && (full || state.ended)) {
+    if (requested === 0 && state.needReadable && (full || state.ended)) {
       if (!state.length && state.ended) tellEnd(this, state);
       else announce(this, state);
       return null;
     }
-    let count = howMuch(state, wanted);
+    let count = howMuch(state, requested);
     if (count === 0 && state.ended) {
       if (!state.length) tellEnd(this, state);
       return null;
@@ -215,7 +215,7 @@ const reading = {
         fail(this, error);
       }
       state.sync = false;
-      if (!state.reading) count = howMuch(state, wanted);
+      if (!state.reading) count = howMuch(state, requested);
     }
     const piece = count > 0 && state.length ? cut(state, count) : null;
     if (piece === null) {
@@ -224,7 +224,7 @@ const reading = {
     } else state.length -= count;
     if (!state.length) {
       if (!state.ended) state.needReadable = true;
-      if (wanted !== count && state.ended) tellEnd(this, state);
+      if (requested !== count && state.ended) tellEnd(this, state);
     }
     if (piece !== null && !state.errored && !state.closeEmitted) {
       state.dataEmitted = true;

@@ -206,10 +206,10 @@ Readable.from = (values, options) => {
       try {
         for (let goes = true; goes;) {
           const { value, done } = await each.next(),
-            found = done ? null : await value;
-          if (!done && found === null)
+            chunk = done ? null : await value;
+          if (!done && chunk === null)
             throw fault(TypeError, 'ERR_STREAM_NULL_VALUES', 'May not write null values to stream');
-          goes = this.push(found) && !done;
+          goes = this.push(chunk) && !done;
         }
         busy = false;
       } catch (error) {

@@ -138,8 +138,8 @@ function chain(stages, { end = true, signal } = {}) {
       const made = stage(...(i ? [now] : []), { signal });
       if (last && typeof made?.then === 'function') {
         waits.push(
-          made.then(found => {
-            value = found;
+          made.then(result => {
+            value = result;
           }, stop)
         );
         now = made;
@@ -172,11 +172,11 @@ function chain(stages, { end = true, signal } = {}) {
   });
   return { last: now, through };
 }
-function pipeline(...given) {
-  const back = given.pop();
+function pipeline(...args) {
+  const back = args.pop();
   if (typeof back !== 'function')
     throw mustBe('streams[stream.length - 1]', 'of type function', back);
-  const { last, through } = chain(given.flat());
+  const { last, through } = chain(args.flat());
   through.then(
     value => soon(() => back(undefined, value)),
     error => soon(() => back(error))
@@ -188,11 +188,11 @@ const promises = {
     new Promise((good, bad) => {
       finished(stream, options, error => (error ? bad(error) : good()));
     }),
-  pipeline: async (...given) => {
-    const options = given.at(-1),
+  pipeline: async (...args) => {
+    const options = args.at(-1),
       plain = options && !isStream(options) && Object.getPrototypeOf(options) !== null;
-    const how = plain && ('end' in options || 'signal' in options) ? given.pop() : {};
-    return chain(given.flat(), how).through;
+    const how = plain && ('end' in options || 'signal' in options) ? args.pop() : {};
+    return chain(args.flat(), how).through;
   }
 };
 finished[promised] = promises.finished;

@@ -58,6 +58,6 @@ return {
   'stream/promises': promises,
   readline: {
     Interface,
-    createInterface: given => new Interface(given.input ? given : { input: given })
+    createInterface: options => new Interface(options.input ? options : { input: options })
   }
 };

@@ -31,10 +31,10 @@ function Url() {
 }
 function parse(text, withQuery = false) {
   if (typeof text !== 'string') throw mustBe('url', 'of type string', text);
-  const found = new Url(),
+  const parsed = new Url(),
     [, scheme, auth, name, port, path, search, hash] = LEGACY.exec(text.trim()),
     slashes = /^([a-z0-9.+-]+:)?\/\//i.test(text.trim());
-  Object.assign(found, {
+  Object.assign(parsed, {
     protocol: scheme?.toLowerCase() ?? null,
     slashes: slashes || null,
     auth: auth === undefined ? null : unescaped(auth),
@@ -42,50 +42,51 @@ function parse(text, withQuery = false) {
     search: search ?? (withQuery ? '' : null)
   });
   if (name !== undefined)
-    Object.assign(found, {
+    Object.assign(parsed, {
       hostname: name.toLowerCase(),
       port: port || null,
       host: name.toLowerCase() + (port ? ':' + port : '')
     });
-  found.pathname =
+  parsed.pathname =
     path === ''
-      ? slashes && SLASHED.test(found.protocol ?? '')
+      ? slashes && SLASHED.test(parsed.protocol ?? '')
         ? '/'
         : null
       : escaped(path, PATH);
-  found.query = withQuery
+  parsed.query = withQuery
     ? modules.querystring.parse((search ?? '').slice(1))
     : (search?.slice(1) ?? null);
-  found.path = found.pathname === null && !search ? null : (found.pathname ?? '') + (search ?? '');
-  found.href = format(found);
-  return found;
+  parsed.path =
+    parsed.pathname === null && !search ? null : (parsed.pathname ?? '') + (search ?? '');
+  parsed.href = format(parsed);
+  return parsed;
 }
-function format(given, options = {}) {
-  if (typeof given === 'string') return parse(given).href;
-  if (given instanceof URL) {
-    const copy = new URL(given.href);
+function format(input, options = {}) {
+  if (typeof input === 'string') return parse(input).href;
+  if (input instanceof URL) {
+    const copy = new URL(input.href);
     if (options.fragment === false) copy.hash = '';
     if (options.search === false) copy.search = '';
     if (options.auth === false) copy.username = copy.password = '';
     return copy.href;
   }
-  const scheme = given.protocol ? given.protocol.replace(/:?$/, ':') : '',
+  const scheme = input.protocol ? input.protocol.replace(/:?$/, ':') : '',
     host =
-      given.host ??
-      (given.hostname
-        ? (given.hostname.includes(':') ? '[' + given.hostname + ']' : given.hostname) +
-          (given.port ? ':' + given.port : '')
+      input.host ??
+      (input.hostname
+        ? (input.hostname.includes(':') ? '[' + input.hostname + ']' : input.hostname) +
+          (input.port ? ':' + input.port : '')
         : null);
   const query =
-      given.query !== null && typeof given.query === 'object'
-        ? modules.querystring.stringify(given.query)
+      input.query !== null && typeof input.query === 'object'
+        ? modules.querystring.stringify(input.query)
         : '',
-    search = given.search || (query ? '?' + query : ''),
+    search = input.search || (query ? '?' + query : ''),
     slashes =
-      given.slashes ||
+      input.slashes ||
       ((scheme === '' || SLASHED.test(scheme)) && host !== null && host !== undefined);
-  const path = (given.pathname ?? '').replace(/[?#]/g, encodeURIComponent),
-    auth = given.auth ? encodeURIComponent(given.auth).replace(/%3A/i, ':') + '@' : '';
+  const path = (input.pathname ?? '').replace(/[?#]/g, encodeURIComponent),
+    auth = input.auth ? encodeURIComponent(input.auth).replace(/%3A/i, ':') + '@' : '';
   return (
     scheme +
     (slashes ? '//' : '') +
@@ -93,13 +94,15 @@ function format(given, options = {}) {
     (slashes && path && path[0] !== '/' ? '/' : '') +
     path +
     search.replace(/^([^?])/, '?$1').replace(/#/g, '%23') +
-    (given.hash ?? '').replace(/^([^#])/, '#$1')
+    (input.hash ?? '').replace(/^([^#])/, '#$1')
   );
 }
 function resolve(from, to) {
   const base = new URL(from, 'resolve://'),
-    found = new URL(to, base.href);
-  return found.protocol === 'resolve:' ? found.pathname + found.search + found.hash : found.href;
+    resolved = new URL(to, base.href);
+  return resolved.protocol === 'resolve:'
+    ? resolved.pathname + resolved.search + resolved.hash
+    : resolved.href;
 }
 const url = {
   URL,
@@ -110,27 +113,27 @@ const url = {
   resolve,
   resolveObject: (from, to) => parse(resolve(from, to)),
   domainToASCII: name => (URL.canParse(`http://${name}`) ? new URL(`http://${name}`).hostname : ''),
-  fileURLToPath(given) {
-    const found = typeof given === 'string' ? new URL(given) : given;
-    if (found.protocol !== 'file:')
+  fileURLToPath(input) {
+    const parsed = typeof input === 'string' ? new URL(input) : input;
+    if (parsed.protocol !== 'file:')
       throw fault(TypeError, 'ERR_INVALID_URL_SCHEME', 'The URL must be of scheme file');
-    return decodeURIComponent(found.pathname);
+    return decodeURIComponent(parsed.pathname);
   },
   pathToFileURL: path => new URL('file://' + escaped(path.replaceAll('%', '%25'), PATH)),
-  urlToHttpOptions: found => ({
-    protocol: found.protocol,
-    hostname: found.hostname.replace(/^\[|\]$/g, ''),
-    hash: found.hash,
-    search: found.search,
-    pathname: found.pathname,
-    path: found.pathname + found.search,
-    href: found.href,
-    ...(found.port ? { port: Number(found.port) } : {}),
-    ...(found.username
-      ? { auth: decodeURIComponent(found.username) + ':' + decodeURIComponent(found.password) }
+  urlToHttpOptions: parsed => ({
+    protocol: parsed.protocol,
+    hostname: parsed.hostname.replace(/^\[|\]$/g, ''),
+    hash: parsed.hash,
+    search: parsed.search,
+    pathname: parsed.pathname,
+    path: parsed.pathname + parsed.search,
+    href: parsed.href,
+    ...(parsed.port ? { port: Number(parsed.port) } : {}),
+    ...(parsed.username
+      ? { auth: decodeURIComponent(parsed.username) + ':' + decodeURIComponent(parsed.password) }
       : {})
   })
 };
-url.fileURLToPathBuffer = given => Buffer.from(url.fileURLToPath(given));
+url.fileURLToPathBuffer = input => Buffer.from(url.fileURLToPath(input));
 globalThis.__parts.lacking(url, 'url', 'URLPattern domainToUnicode');
 return { url };

@@ -3,9 +3,13 @@
 
 const { Buffer, modules, mustBe, nextTurn, thrown } = globalThis.__parts,
   { crypto } = modules;
-const told = found => {
-  if (found.code === undefined) return found;
-  throw thrown(found.code.startsWith('ERR_INVALID') ? TypeError : Error, found.code, found.message);
+const throwIfFailed = result => {
+  if (result.code === undefined) return result;
+  throw thrown(
+    result.code.startsWith('ERR_INVALID') ? TypeError : Error,
+    result.code,
+    result.message
+  );
 };
 const bytes = (data, encoding) =>
   typeof data === 'string'
@@ -31,18 +35,20 @@ class ECDH {
   }
   #form(point, encoding, format = 'uncompressed') {
     return shown(
-      format === 'compressed' ? told(ask('point form', this.#curve, point, true)).data : point,
+      format === 'compressed'
+        ? throwIfFailed(ask('point form', this.#curve, point, true)).data
+        : point,
       encoding
     );
   }
   static convertKey(key, curve, encoding, out, format = 'uncompressed') {
     return shown(
-      told(ask('point form', curve, bytes(key, encoding), format === 'compressed')).data,
+      throwIfFailed(ask('point form', curve, bytes(key, encoding), format === 'compressed')).data,
       out
     );
   }
   generateKeys(encoding, format) {
-    this.#keys = told(ask('point', this.#curve, null));
+    this.#keys = throwIfFailed(ask('point', this.#curve, null));
     return this.#form(this.#keys.public, encoding, format);
   }
   getPublicKey(encoding, format) {
@@ -52,12 +58,13 @@ class ECDH {
     return shown(this.#own().private, encoding);
   }
   setPrivateKey(key, encoding) {
-    this.#keys = told(ask('point', this.#curve, bytes(key, encoding)));
+    this.#keys = throwIfFailed(ask('point', this.#curve, bytes(key, encoding)));
     return this;
   }
   computeSecret(other, encoding, out) {
     return shown(
-      told(ask('point secret', this.#curve, this.#own().private, bytes(other, encoding))).data,
+      throwIfFailed(ask('point secret', this.#curve, this.#own().private, bytes(other, encoding)))
+        .data,
       out
     );
   }
@@ -74,7 +81,7 @@ class DiffieHellman {
     this.verifyError = 0;
   }
   #power(base, exponent) {
-    return told(ask('power', base, exponent, this.#prime));
+    return throwIfFailed(ask('power', base, exponent, this.#prime));
   }
   generateKeys(encoding) {
     const { data, exponent } = this.#power(this.#generator, this.#private);
@@ -106,7 +113,7 @@ class DiffieHellman {
 }
 function createDiffieHellman(prime, encoding, generator = 2) {
   if (typeof prime === 'number')
-    return new DiffieHellman(told(ask('prime', prime)).data, Buffer.from([2]));
+    return new DiffieHellman(throwIfFailed(ask('prime', prime)).data, Buffer.from([2]));
   if (typeof encoding !== 'string') generator = encoding ?? 2;
   return new DiffieHellman(
     bytes(prime, encoding),
@@ -115,11 +122,11 @@ function createDiffieHellman(prime, encoding, generator = 2) {
 }
 const pem = key => (key.type === undefined ? String(key) : key.export());
 const diffieHellman = ({ privateKey, publicKey }) =>
-  told(ask('secret', pem(privateKey), pem(publicKey))).data;
+  throwIfFailed(ask('secret', pem(privateKey), pem(publicKey))).data;
 
 // -- WebCrypto: keys are what the module crypto takes, results are ArrayBuffers --------------------------------
-const named = given => (typeof given === 'string' ? { name: given } : given),
-  hash = given => named(given.hash).name.replace('-', '').toLowerCase();
+const named = algorithm => (typeof algorithm === 'string' ? { name: algorithm } : algorithm),
+  hash = algorithm => named(algorithm.hash).name.replace('-', '').toLowerCase();
 const buffer = data => data.buffer.slice(data.byteOffset, data.byteOffset + data.byteLength);
 const refused = (name, message) => Object.assign(new Error(message), { name });
 class CryptoKey {
@@ -128,30 +135,30 @@ class CryptoKey {
     Object.defineProperty(this, 'held', { value: held });
   }
 }
-const secret = (data, given, ...rest) =>
+const secret = (data, algorithm, ...rest) =>
   new CryptoKey(
     'secret',
     {
-      ...given,
-      name: given.name.toUpperCase(),
-      ...(given.name.toUpperCase().startsWith('AES') ? { length: data.length * 8 } : {}),
-      ...(given.hash ? { hash: named(given.hash) } : {})
+      ...algorithm,
+      name: algorithm.name.toUpperCase(),
+      ...(algorithm.name.toUpperCase().startsWith('AES') ? { length: data.length * 8 } : {}),
+      ...(algorithm.hash ? { hash: named(algorithm.hash) } : {})
     },
     ...rest,
     Buffer.from(data)
   );
-const aes = (encrypts, given, key, data) => {
-  const mode = given.name.slice(4).toLowerCase(),
+const aes = (encrypts, algorithm, key, data) => {
+  const mode = algorithm.name.slice(4).toLowerCase(),
     text = bytes(data),
-    size = (given.tagLength ?? 128) / 8,
-    iv = bytes(given.iv ?? given.counter);
+    size = (algorithm.tagLength ?? 128) / 8,
+    iv = bytes(algorithm.iv ?? algorithm.counter);
   const cipher = crypto[encrypts ? 'createCipheriv' : 'createDecipheriv'](
     'aes-' + key.held.length * 8 + '-' + mode,
     key.held,
     iv
   );
   if (mode !== 'gcm') return Buffer.concat([cipher.update(text), cipher.final()]);
-  if (given.additionalData) cipher.setAAD(bytes(given.additionalData));
+  if (algorithm.additionalData) cipher.setAAD(bytes(algorithm.additionalData));
   if (encrypts)
     return Buffer.concat([
       cipher.update(text),
@@ -161,7 +168,7 @@ const aes = (encrypts, given, key, data) => {
   cipher.setAuthTag(text.subarray(text.length - size));
   return Buffer.concat([cipher.update(text.subarray(0, text.length - size)), cipher.final()]);
 };
-const crypted = encrypts => async (given, key, data) => {
+const crypted = encrypts => async (algorithm, key, data) => {
   try {
     if (key.algorithm.name === 'RSA-OAEP')
       return buffer(
@@ -170,48 +177,48 @@ const crypted = encrypts => async (given, key, data) => {
           bytes(data)
         )
       );
-    return buffer(aes(encrypts, { ...named(given), name: key.algorithm.name }, key, data));
+    return buffer(aes(encrypts, { ...named(algorithm), name: key.algorithm.name }, key, data));
   } catch {
     throw refused('OperationError', 'The operation failed for an operation-specific reason');
   }
 };
-const signing = (given, key) => ({
+const signing = (algorithm, key) => ({
   key: key.held,
   dsaEncoding: 'ieee-p1363',
-  ...(key.algorithm.name === 'RSA-PSS' ? { padding: 6, saltLength: given.saltLength } : {})
+  ...(key.algorithm.name === 'RSA-PSS' ? { padding: 6, saltLength: algorithm.saltLength } : {})
 });
-const hashOf = (given, key) =>
-  key.algorithm.name === 'Ed25519' ? null : hash(given.hash ? given : key.algorithm);
+const hashOf = (algorithm, key) =>
+  key.algorithm.name === 'Ed25519' ? null : hash(algorithm.hash ? algorithm : key.algorithm);
 const mac = (key, data) =>
   crypto.createHmac(hash(key.algorithm), key.held).update(bytes(data)).digest();
-const kindOf = given =>
-  given.name.startsWith('RSA')
+const kindOf = algorithm =>
+  algorithm.name.startsWith('RSA')
     ? 'rsa'
-    : given.name.startsWith('EC')
+    : algorithm.name.startsWith('EC')
       ? 'ec'
-      : given.name.toLowerCase();
-const lengthOf = given =>
-  given.length ?? (hash(given) === 'sha512' || hash(given) === 'sha384' ? 1024 : 512);
+      : algorithm.name.toLowerCase();
+const lengthOf = algorithm =>
+  algorithm.length ?? (hash(algorithm) === 'sha512' || hash(algorithm) === 'sha384' ? 1024 : 512);
 const subtle = {
-  digest: async (given, data) =>
+  digest: async (algorithm, data) =>
     buffer(
       crypto
-        .createHash(hash({ hash: given }))
+        .createHash(hash({ hash: algorithm }))
         .update(bytes(data))
         .digest()
     ),
-  async importKey(format, data, given, ...rest) {
-    given = named(given);
+  async importKey(format, data, algorithm, ...rest) {
+    algorithm = named(algorithm);
     if (format === 'raw' || (format === 'jwk' && data.kty === 'oct'))
       return secret(
         format === 'raw' ? bytes(data) : Buffer.from(data.k, 'base64url'),
-        given,
+        algorithm,
         ...rest
       );
     if (format !== 'pkcs8' && format !== 'spki' && format !== 'jwk')
       throw refused(
         'NotSupportedError',
-        'Unable to import ' + given.name + ' key using ' + format + ' format'
+        'Unable to import ' + algorithm.name + ' key using ' + format + ' format'
       );
     const type = format === 'spki' || (format === 'jwk' && !data.d) ? 'public' : 'private',
       held =
@@ -220,7 +227,7 @@ const subtle = {
           : { key: bytes(data), format: 'der', type: format };
     return new CryptoKey(
       type,
-      { ...given, ...(given.hash ? { hash: named(given.hash) } : {}) },
+      { ...algorithm, ...(algorithm.hash ? { hash: named(algorithm.hash) } : {}) },
       ...rest,
       crypto[type === 'public' ? 'createPublicKey' : 'createPrivateKey'](held)
     );
@@ -243,18 +250,18 @@ const subtle = {
       };
     return buffer(key.held.export({ type: format, format: 'der' }));
   },
-  async generateKey(given, extractable, usages) {
-    given = named(given);
-    if (given.name === 'HMAC' || given.name.startsWith('AES'))
-      return secret(crypto.randomBytes(lengthOf(given) / 8), given, extractable, usages);
-    const pair = crypto.generateKeyPairSync(kindOf(given), {
-      modulusLength: given.modulusLength,
-      namedCurve: given.namedCurve
+  async generateKey(algorithm, extractable, usages) {
+    algorithm = named(algorithm);
+    if (algorithm.name === 'HMAC' || algorithm.name.startsWith('AES'))
+      return secret(crypto.randomBytes(lengthOf(algorithm) / 8), algorithm, extractable, usages);
+    const pair = crypto.generateKeyPairSync(kindOf(algorithm), {
+      modulusLength: algorithm.modulusLength,
+      namedCurve: algorithm.namedCurve
     });
     const made = (type, open) =>
       new CryptoKey(
         type,
-        given,
+        algorithm,
         open,
         usages.filter(usage => /^(verify|encrypt|wrapKey)$/.test(usage) === (type === 'public')),
         pair[type + 'Key']
@@ -263,57 +270,63 @@ const subtle = {
   },
   encrypt: crypted(true),
   decrypt: crypted(false),
-  sign: async (given, key, data) =>
+  sign: async (algorithm, key, data) =>
     buffer(
       key.algorithm.name === 'HMAC'
         ? mac(key, data)
-        : crypto.sign(hashOf(named(given), key), bytes(data), signing(given, key))
+        : crypto.sign(hashOf(named(algorithm), key), bytes(data), signing(algorithm, key))
     ),
-  verify: async (given, key, signature, data) =>
+  verify: async (algorithm, key, signature, data) =>
     key.algorithm.name === 'HMAC'
       ? mac(key, data).equals(bytes(signature))
       : crypto.verify(
-          hashOf(named(given), key),
+          hashOf(named(algorithm), key),
           bytes(data),
-          signing(given, key),
+          signing(algorithm, key),
           bytes(signature)
         ),
-  async deriveBits(given, key, length) {
-    if (given.name === 'PBKDF2')
+  async deriveBits(algorithm, key, length) {
+    if (algorithm.name === 'PBKDF2')
       return buffer(
-        crypto.pbkdf2Sync(key.held, bytes(given.salt), given.iterations, length / 8, hash(given))
+        crypto.pbkdf2Sync(
+          key.held,
+          bytes(algorithm.salt),
+          algorithm.iterations,
+          length / 8,
+          hash(algorithm)
+        )
       );
-    if (given.name === 'HKDF')
+    if (algorithm.name === 'HKDF')
       return crypto.hkdfSync(
-        hash(given),
+        hash(algorithm),
         key.held,
-        bytes(given.salt),
-        bytes(given.info),
+        bytes(algorithm.salt),
+        bytes(algorithm.info),
         length / 8
       );
     return buffer(
-      diffieHellman({ privateKey: key.held, publicKey: given.public.held }).subarray(
+      diffieHellman({ privateKey: key.held, publicKey: algorithm.public.held }).subarray(
         0,
         length ? length / 8 : undefined
       )
     );
   },
-  deriveKey: async (given, key, wanted, ...rest) =>
+  deriveKey: async (algorithm, key, derivedAlgorithm, ...rest) =>
     subtle.importKey(
       'raw',
-      await subtle.deriveBits(given, key, lengthOf(named(wanted))),
-      wanted,
+      await subtle.deriveBits(algorithm, key, lengthOf(named(derivedAlgorithm))),
+      derivedAlgorithm,
       ...rest
     )
 };
 // Results arrive in a later event loop iteration, as they do from Node.js's thread pool.
 for (const [name, work] of Object.entries(subtle)) {
   subtle[name] = async (...args) => {
-    const found = await work(...args);
+    const result = await work(...args);
     await new Promise(resolve => {
       nextTurn(resolve);
     });
-    return found;
+    return result;
   };
 }
 Object.assign(crypto.webcrypto, { subtle, CryptoKey });

@@ -22,10 +22,10 @@ const flushes = new WeakMap(); // marker chunks that request a flush, to their f
 function kindOf(name, title) {
   const { Transform } = modules.stream;
   const Kind = {
-    [title]: function (given) {
-      if (!(this instanceof Kind)) return new Kind(given);
-      Transform.call(this, given);
-      const how = given ?? {};
+    [title]: function (opts) {
+      if (!(this instanceof Kind)) return new Kind(opts);
+      Transform.call(this, opts);
+      const how = opts ?? {};
       refuseOptions('zlib', how, 'dictionary');
       this.bytesWritten = 0;
       this._last = how.finishFlush ?? Z_FINISH;
@@ -52,14 +52,14 @@ function kindOf(name, title) {
       return work('zlib stream', number, name, bytes, flush, how);
     },
     _transform(bytes, _, done) {
-      let found;
+      let output;
       try {
-        found = this._processChunk(bytes, flushes.get(bytes) ?? Z_NO_FLUSH);
+        output = this._processChunk(bytes, flushes.get(bytes) ?? Z_NO_FLUSH);
       } catch (error) {
         done(error);
         return;
       }
-      if (found.length) this.push(found);
+      if (output.length) this.push(output);
       done();
     },
     _flush(done) {
@@ -150,9 +150,9 @@ for (const name of [
   'brotliCompress',
   'brotliDecompress'
 ]) {
-  const call = (data, given = {}) => {
-    refuseOptions('zlib', given, 'dictionary', 'info');
-    const { level = -1, maxOutputLength: most = 0, params = {} } = given;
+  const call = (data, opts = {}) => {
+    refuseOptions('zlib', opts, 'dictionary', 'info');
+    const { level = -1, maxOutputLength: most = 0, params = {} } = opts;
     return work('zlib', name, bytesOf(data), { level, most, params });
   };
   zlib[name + 'Sync'] = call;
@@ -163,9 +163,9 @@ for (const name of [
     enumerable: true,
     get: () => (Kind ??= kindOf(name, title))
   });
-  zlib['create' + title] = given => new zlib[title](given);
-  zlib[name] = (data, given, back) => {
-    const [how, done] = typeof given === 'function' ? [{}, given] : [given, back];
+  zlib['create' + title] = opts => new zlib[title](opts);
+  zlib[name] = (data, opts, back) => {
+    const [how, done] = typeof opts === 'function' ? [{}, opts] : [opts, back];
     later(done, () => call(data, how));
   };
 }

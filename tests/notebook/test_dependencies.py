@@ -1,0 +1,147 @@
+"""Functions of a notebook become nodes, with what they use of it."""
+
+from __future__ import annotations
+
+import datetime
+import functools
+import sqlite3
+import xml.dom.minidom as dom
+from collections import Counter as Counted
+from collections.abc import Callable
+from math import sqrt
+from pathlib import Path
+from typing import Any
+
+import pandas as pd
+import pytest
+
+from vgd_kernel.model.errors import FunctionCodeError
+from vgd_kernel.notebook.flow import Flow
+from vgd_kernel.notebook.node_ref import function_code
+
+RATES = {"EUR": 1.0, "NOK": 0.09, "at": datetime.date(2026, 1, 1)}
+FOLDER = Path("/data")
+DATABASE = sqlite3.connect(":memory:")
+TABLE = pd.DataFrame({"n": range(20_000)})
+API_TOKEN = "abc"
+
+
+class Money:
+    """An amount."""
+
+    def __init__(self, amount: float) -> None:
+        self.amount = amount
+
+
+@functools.cache
+def rate(currency: str) -> float:
+    return RATES[currency]
+
+
+def euros(amount: float, currency: str = "EUR") -> Money:
+    return Money(amount * rate(currency))
+
+
+def total(msg: dict[str, Any]) -> dict[str, Any]:
+    """Adds amounts."""
+    table = pd.DataFrame(msg["payload"])
+    found = [euros(*row).amount for row in table.itertuples(index=False)]
+    root = dom.parseString(f"<sum n='{len(found)}'/>").documentElement
+    counted = Counted(table["currency"])
+    return {
+        "payload": [sqrt(sum(found)), root.getAttribute("n"), counted["NOK"], str(FOLDER / "x")]
+    }
+
+
+def again(msg: dict[str, Any]) -> dict[str, Any]:
+    return step(msg)
+
+
+def step(msg: dict[str, Any]) -> dict[str, Any]:
+    msg["payload"] += 1
+    return again(msg) if msg["payload"] < 3 else msg
+
+
+def from_database(msg: dict[str, Any]) -> dict[str, Any]:
+    return {"payload": DATABASE.execute(msg["payload"]).fetchall()}
+
+
+def from_table(msg: dict[str, Any]) -> dict[str, Any]:
+    return {"payload": len(TABLE)}
+
+
+def with_token(msg: dict[str, Any]) -> dict[str, Any]:
+    return {"payload": API_TOKEN}
+
+
+def enclosing(msg: dict[str, Any]) -> dict[str, Any]:
+    row = msg["payload"]
+    names = [key for key in row if row[key]]
+
+    def first() -> str:
+        return names[0]
+
+    return {"payload": first()}
+
+
+def undefined(msg: dict[str, Any]) -> dict[str, Any]:
+    return missing(msg)  # noqa: F821 - this is what it is about
+
+
+def test_imports_constants_functions_and_classes_are_taken_along() -> None:
+    code = function_code(total)
+    head, rest = code.split("\n\n\n", 1)
+    assert head.splitlines() == [
+        "import datetime",
+        "import functools",
+        "import pandas as pd",
+        "import pathlib",
+        "import xml.dom.minidom as dom",
+        "from collections import Counter as Counted",
+        "from math import sqrt",
+        "from typing import Any",
+        "",
+        "FOLDER = pathlib.Path('/data')",
+        "RATES = {'EUR': 1.0, 'NOK': 0.09, 'at': datetime.date(2026, 1, 1)}",
+    ]
+    order = ("class Money:", "@functools.cache\ndef rate(", "def euros(", "def handle(msg: ")
+    assert sorted(order, key=rest.index) == list(order)
+
+
+def test_names_of_its_own_are_not_looked_for_in_the_notebook() -> None:
+    assert function_code(enclosing).startswith("from typing import Any\n\n\ndef handle(msg")
+
+
+def test_the_node_does_what_the_function_does() -> None:
+    amounts = [{"amount": 7, "currency": "EUR"}, {"amount": 100, "currency": "NOK"}]
+    flow = Flow("money")
+    flow.add(total) >> flow.add("debug")
+    flow.add(again) >> flow.add("debug", name="counted")
+    with flow.run() as run:
+        run.send("total", amounts)
+        run.send("again", 0)
+        run.wait()
+        assert run.values("debug") == [[4.0, "2", 1, "/data/x"]]
+        assert run.values("counted") == [3]
+
+
+@pytest.mark.parametrize(
+    ("function", "sentence"),
+    [
+        (
+            from_database,
+            "uses DATABASE, which is a sqlite3.Connection; expected a module, a function",
+        ),
+        (from_table, "uses TABLE, which is a DataFrame of 20,000 values; expected"),
+        (
+            with_token,
+            r'uses API_TOKEN, which would be stored in plain text .* Call env\("API_TOKEN"\)',
+        ),
+        (undefined, "uses missing, which is not defined"),
+    ],
+)
+def test_what_cannot_go_along_is_refused_in_a_sentence(
+    function: Callable[..., Any], sentence: str
+) -> None:
+    with pytest.raises(FunctionCodeError, match=f"^The function {function.__name__} {sentence}"):
+        Flow().add(function)
