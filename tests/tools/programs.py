@@ -144,7 +144,7 @@ def _install_from_conda_forge(name: str) -> None:
             return  # the system may have the program
         for command in package.commands.split():
             (link := FOLDER / "bin" / command).unlink(missing_ok=True)
-            link.symlink_to(shutil.which(command, path=f"{prefix}/bin:{prefix}/sbin"))
+            link.symlink_to(shutil.which(command, path=f"{prefix}/sbin:{prefix}/bin"))
         stamp.write_text(package.conda, "utf-8")
 
 
