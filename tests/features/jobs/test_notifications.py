@@ -1,4 +1,4 @@
-"""Who is told what when a run has ended."""
+"""The recipients and contents of notifications when a run ends."""
 
 import pytest
 

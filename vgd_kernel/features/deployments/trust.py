@@ -38,8 +38,8 @@ class Trust:
         identity: The server's identity.
         authority: Issues certificates; None if it is on another machine. Certificates are then
             renewed by hand, and revocation lists are read from the identity folder.
-        endpoint: This server's enrollment endpoint. The authority knows only the one that opened last,
-            which may belong to another folder's server.
+        endpoint: This server's enrollment endpoint. The authority knows only the one that opened
+            last, which may belong to another folder's server.
         endpoints: Returns the enrollment endpoints of all servers, for workers to remember.
     """
 

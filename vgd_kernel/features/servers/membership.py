@@ -73,8 +73,8 @@ class Membership:
             return cls(**{**data, "others": tuple(data["others"])})
         except (OSError, ValueError, TypeError, KeyError) as error:
             raise PlatformError(
-                f"Cannot read {state / MEMBERSHIP_FILE}: {error}. Remove this server from the group on "
-                "another server, move the state folder away, and join again."
+                f"Cannot read {state / MEMBERSHIP_FILE}: {error}. Remove this server from the "
+                "group on another server, move the state folder away, and join again."
             ) from None
 
     def write(self, state: Path) -> None:

@@ -29,7 +29,7 @@ from vgd_kernel.system.sqlite import lock
 from vgd_kernel.system.tasks import TaskSet
 
 FILES_S = 2.0
-"""How often the limits are read and periodic tasks run: commands in the hub's folder change both."""
+"""How often the limits are read and tasks run: commands in the hub's folder change both."""
 
 ANSWER_S = 15.0
 """The request timeout, so that a slow space does not delay the metrics of the others."""
