@@ -20,7 +20,7 @@ from vgd_kernel.engine.debugging.recorder import Recorder
 from vgd_kernel.engine.delivery.limits import Limits, Load
 from vgd_kernel.engine.delivery.lineage import Ancestor, Lineage
 from vgd_kernel.engine.delivery.links import Answer, Links
-from vgd_kernel.engine.delivery.running_node import OutputTap, RunningNode, Tap
+from vgd_kernel.engine.delivery.running_node import RunningNode, Tap
 from vgd_kernel.engine.execution import diagnosis
 from vgd_kernel.engine.execution.shared_state import SharedRunState
 from vgd_kernel.engine.execution.world import World
@@ -41,7 +41,7 @@ from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.engine.planning.islands import TabEngine
 from vgd_kernel.engine.planning.order import OrderAnalysis
 from vgd_kernel.engine.planning.readers import Readers
-from vgd_kernel.engine.reporting.reports import Observer, OnFailure, Reports
+from vgd_kernel.engine.reporting.reports import Observer, OnError, Reports
 from vgd_kernel.engine.reporting.routing import Routing
 from vgd_kernel.engine.reporting.tracer import Tracer
 from vgd_kernel.engine.scheduling.activity import Activity
@@ -350,15 +350,6 @@ class Run:
 
         return forget
 
-    def tap_outputs(self, node_id: str, callback: OutputTap) -> Callable[[], None]:
-        """Call back with the port and the messages that a node sends, wired or not; see `tap`.
-
-        A node has one such callback, which must not raise.
-        """
-        node = self._node(node_id)
-        node.tap_outputs(callback)
-        return lambda: node.tap_outputs(None)
-
     @property
     def is_changing(self) -> bool:
         """Whether nodes are being restarted or stopped; a new tap would reopen their inputs."""
@@ -375,20 +366,28 @@ class Run:
         times = {id: node.samples.times for id, node in self._nodes.items() if node.samples}
         return {id: each.sum_s / each.total for id, each in times.items() if each.total}
 
-    def observe_nodes(
-        self, connected: Callable[[RunningNode], None], failed: OnFailure
-    ) -> Callable[[], None]:
-        """Report each node, now and when it gets ports, and each error; return an unsubscriber.
+    def observe_errors(self, failed: OnError) -> None:
+        """Call back with every error of a node, for as long as the run lasts."""
+        self._world.reports.on_error.append(failed)
 
-        A run has one such observer, which may set `Port.observe` and ``RunningNode.on_given``.
+    def observe_nodes(
+        self, connected: Callable[[RunningNode], None], failed: OnError, observer: Observer
+    ) -> Callable[[], None]:
+        """Report each node, now and when it gets ports, each error and each event to a recorder.
+
+        ``connected`` may call `Port.observe`. Returns a function that unsubscribes all three.
         """
-        self._starter.on_connected, self._world.reports.on_failure = connected, failed
+        self._starter.on_connected.append(connected)
+        self.observe_errors(failed)
+        forget_events = self.observe(observer)
         for node in self._nodes.values():
             if node.target is not None or node.id in self._starter.left_out:
                 connected(node)
 
         def forget() -> None:
-            self._starter.on_connected = self._world.reports.on_failure = None
+            self._starter.on_connected.remove(connected)
+            self._world.reports.on_error.remove(failed)
+            forget_events()
 
         return forget
 

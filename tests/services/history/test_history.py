@@ -27,6 +27,7 @@ from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.notebook.flow import Flow
+from vgd_kernel.services.inspection.retention import Retention
 from vgd_kernel.services.pins import read_pin
 
 pytestmark = pytest.mark.asyncio
@@ -120,6 +121,64 @@ async def test_messages_are_stored_as_they_were_before_a_node_changed_them(run):
     assert stored.summary()["error"].startswith("ValueError: no")
     assert stored.nodes["grow"]["duration_s"] > 0
     assert [each.node for each in stored.recording()] == ["go", "make", "grow", "spoil"]
+
+
+async def test_an_input_that_changed_in_the_queue_is_retried_as_it_arrived(run):
+    collect = "state.setdefault('rows', []).append(1)\nreturn {'payload': state['rows']}"
+    entries = flow(
+        node("first", "inject", "collect"), node("second", "inject", "collect"),
+        code("collect", collect, "bad"), code("bad", FAIL, "save"), effect("save"),
+    )  # fmt: skip
+    stored = await run(entries)
+    (output,) = stored.node_data("collect").outputs
+    assert [each.msg["payload"] for each in output.messages] == [[1], [1, 1]]
+    count = "return {'payload': len(msg['payload'])}"
+    await run(edited(entries, "bad", code=count), retry_of=stored)
+    assert run.effects("save") == ["2", "2"]
+
+
+async def test_a_list_in_a_table_cell_is_stored_as_it_arrived(run):
+    make = "import pandas\nreturn {'payload': pandas.DataFrame({'tags': [['a']]})}"
+    stored = await run(
+        flow(
+            node("go", "inject", "make"), code("make", make, "bad"),
+            code("bad", f"msg['payload'].tags[0].append('b')\n{FAIL}"),
+        )
+    )  # fmt: skip
+    assert last_input(stored, "bad").msg["payload"].tags[0] == ["a"]
+
+
+async def test_the_data_panel_and_the_history_observe_one_run_independently(tmp_path):
+    document = FlowDocument(
+        flow(node("split", "split", "check"), code("check", "assert msg['payload']\nreturn msg"))
+    )
+    retention = Retention()
+    options = RunOptions(prepare=retention.prepare, observer=lambda _: None)
+    history = HistoryWriter(tmp_path, document, installed())
+    run = await start_run(document, installed(), options, history=history)
+    retention.attach()
+    run.send("split", {"payload": [0, 1]})
+    await run.idle()
+    assert retention.node_data("check").error_count == 1
+    retention.detach()
+    run.send("split", {"payload": [*range(3000)]})
+    await run.idle()
+    assert not any(port.observers for each in run._nodes.values() for port in each.ports)
+    await run.stop()
+    check = StoredRun.open(tmp_path / ".history" / "1").nodes["check"]
+    assert (check["received"], check["sent"], check["uncaught"]) == (3002, [3000], 2)
+    assert len(check["outputs"][0]["messages"]) == 20
+
+
+async def test_a_dead_letter_counts_as_one_error(tmp_path):
+    document = FlowDocument(flow(code("a", PASS)))
+    history = HistoryWriter(tmp_path, document, installed())
+    options = RunOptions(observer=lambda _: None)
+    run = await start_run(document, installed(), options, history=history)
+    run.custody.give_up("a", {"_msgid": "m"}, "it was changed")
+    await run.stop()
+    stored = StoredRun.open(tmp_path / ".history" / "1").nodes["a"]
+    assert (stored["uncaught"], len(stored["errors"])) == (1, 1)
 
 
 @pytest.mark.parametrize("max_mb", [100, 1])

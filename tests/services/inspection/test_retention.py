@@ -41,7 +41,7 @@ def test_data_is_retained_from_attaching_to_detaching_and_across_new_wires():
         retention.detach()
         await send(4)
         assert retention.node_data("a") is None
-        assert all(port.observer is None for node in run._nodes.values() for port in node.ports)
+        assert all(port.observers == () for node in run._nodes.values() for port in node.ports)
         await run.stop()
 
     asyncio.run(scenario())

@@ -17,9 +17,6 @@ from vgd_kernel.model.message import SENDER, Message
 
 Tap = Callable[[Message], None]
 
-OutputTap = Callable[[int, Sequence[Message]], None]
-"""Takes the number of an output and messages that have just left it."""
-
 Refuse = Callable[[str, Message], None]
 """Takes the ID of a node that is not running, and a message for it."""
 
@@ -53,8 +50,7 @@ class RunningNode:
 
     __slots__ = (
         "errors", "extra", "fire", "from_former_wires", "handler", "id", "inbox", "on_given",
-        "output_tap", "part_ids", "plan", "ports", "refuse", "samples", "sent_before", "taps",
-        "target",
+        "part_ids", "plan", "ports", "refuse", "samples", "sent_before", "taps", "target",
     )  # fmt: skip
 
     def __init__(self, plan: NodePlan, inbox: Inbox) -> None:
@@ -70,7 +66,6 @@ class RunningNode:
         self.target: Target | None = None
         self.fire: Inbox | None = None
         self.taps: tuple[Tap, ...] = ()
-        self.output_tap: OutputTap | None = None
         self.samples: Samples | None = None
         self.part_ids: PartIds | None = None
         self.refuse: Refuse | None = None
@@ -98,14 +93,6 @@ class RunningNode:
             scheduler.port(self._inboxes(self.plan, index, nodes), count)
             for index, count in enumerate(self.sent[: len(self.plan.wires)])
         )
-        if self.output_tap is not None:
-            self.tap_outputs(self.output_tap)
-
-    def tap_outputs(self, tap: OutputTap | None) -> None:
-        """Set or remove the tap of its present and future ports."""
-        self.output_tap = tap
-        for number, port in enumerate(self.ports):
-            port.set_tap(None if tap is None else partial(tap, number))
 
     @property
     def sent(self) -> tuple[int, ...]:

@@ -167,13 +167,13 @@ class Hosts:
                     Interest.STEPS if is_stepping else self._interest(port, wires)
                 )
         heard = [id for id in ports if reports.completed or id in reports.routing.completes]
-        is_shown = any(port.observer for node in hosted for port in node.ports)
+        is_shown = any(o.is_shown for node in hosted for port in node.ports for o in port.observers)
         return WatchState(
             ports, heard, is_stepping, world.custody.is_on, reports.routing.has_statuses, is_shown
         )
 
     def _interest(self, port: Port, wires: Iterable[str]) -> Interest:
-        if port.tap or getattr(port.observer, "needs_all", False) or self._tapped(wires):
+        if any(observer.needs_all for observer in port.observers) or self._tapped(wires):
             return Interest.COPIES
         return Interest.SAMPLES if port.is_observed else Interest.COUNTS
 

@@ -9,7 +9,6 @@ from vgd_kernel.engine.delivery.limits import Load
 from vgd_kernel.engine.execution.world import World
 from vgd_kernel.engine.lifecycle.deployment import Change, Deployer, deploy
 from vgd_kernel.engine.lifecycle.starter import Starter
-from vgd_kernel.engine.reporting.reports import OnError
 from vgd_kernel.engine.scheduling.clock import TimerHandle
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
@@ -27,17 +26,6 @@ class Repairs:
         self._deployer = deployer
         self._contexts_before: dict[str, dict[str, Any]] = {}
         self._pauses: dict[str, tuple[TimerHandle, Callable[[], None]]] = {}
-
-    def on_error(self, call: OnError) -> None:
-        """Add a callback for every error that is about a message, after existing callbacks."""
-        earlier = self._world.reports.on_error
-
-        def both(*error: Any) -> None:
-            if earlier is not None:
-                earlier(*error)
-            call(*error)
-
-        self._world.reports.on_error = both
 
     async def restart(self, id: str, *, reset: bool = False) -> None:
         """Stop a node and start it again, with its context, its state and the messages it holds.

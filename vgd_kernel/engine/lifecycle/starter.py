@@ -89,7 +89,7 @@ class Starter:
         self.left_out: dict[str, tuple[Problem, ...]] = {}
         self.hooked = False
         self.installation: Installation | None = None
-        self.on_connected: Callable[[RunningNode], None] | None = None
+        self.on_connected: list[Callable[[RunningNode], None]] = []
         self._fanning: set[RunningNode] = set()
         watch.may_last = self._always_returns
 
@@ -151,8 +151,8 @@ class Starter:
         for node in in_order:
             if self._may_wait(node, late):
                 node.target = _LazyStart(self, node)
-                if self.on_connected is not None:
-                    self.on_connected(node)
+                for call in self.on_connected:
+                    call(node)
             else:
                 self.connect(node)
         starting = iter(in_order)
@@ -222,8 +222,8 @@ class Starter:
         self._share(node)
         if self.hooked:
             self._interception.connect(node)
-        if self.on_connected is not None:
-            self.on_connected(node)
+        for call in self.on_connected:
+            call(node)
 
     def reshare_clones(self, rewired: Iterable[RunningNode]) -> None:
         """Recompute which receivers share clones; queued messages stop being shared."""
@@ -362,8 +362,9 @@ class Starter:
             for msg in msgs:
                 was_observed = port.is_observed
                 port.send(msg)
-            if port.observer is not None and port.sent - before > CHUNK and not was_observed:
-                port.observer.sent((msg,))  # the last of a burst
+            if port.sent - before > CHUNK and not was_observed:
+                for observer in port.observers:
+                    observer.sent((msg,))  # the last of a burst
             return
         new_ids = self._world.new_ids()
         self._scheduler.begin(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 import traceback
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -37,12 +37,9 @@ Observer = Callable[[Event], None]
 Completed = Callable[[RunningNode, Message, str | BaseException | None], None]
 """Called when a node completes a message or fails on it."""
 
-OnError = Callable[[str, str, str | BaseException, Message, bool], None]
+OnError = Callable[[str, str, str | BaseException, Message | None, bool], None]
 """Called with the ID of the failed node, the ID of the node it belongs to (`Routing.author`), the
-error, the message, and whether a catch node handled it."""
-
-OnFailure = Callable[[Sequence[str], str, Message | None], None]
-"""Takes the ids of the nodes that an error concerns, its text, and its message."""
+error, the message if there is one, and whether a catch node handled it."""
 
 
 class Reports:
@@ -55,8 +52,7 @@ class Reports:
         completed: Called when a node finishes a message, while there are hooks.
         caught: Called with each error that a catch node handled.
         uncaught: Called with each error about a message that no catch node handled.
-        on_error: Called with each error about a message.
-        on_failure: Called with each error, before a catch node can change the message.
+        on_error: Called with each error of a node, before it is logged.
         failing: An additional error callback for each graph step, by node ID.
         tracer: The run's tracer, while tracing is on.
         handled: Returns the message being handled, or None.
@@ -68,8 +64,7 @@ class Reports:
         self.completed: Completed | None = None
         self.caught: list[Callable[[str, Message], None]] = []
         self.uncaught: list[Callable[[str, Message], None]] = []
-        self.on_error: OnError | None = None
-        self.on_failure: OnFailure | None = None
+        self.on_error: list[OnError] = []
         self.failing: dict[str, Callable[[str | BaseException, Message], None]] = {}
         self.statuses: dict[str, StatusChanged] = {}
         self.started = False  # as in Node-RED, status nodes get nothing during startup
@@ -114,10 +109,21 @@ class Reports:
         if level == "error" and not self._observers:
             logger.error("%s: %s (msg %s)", node or "run", text, msgid)
 
+    def notify_error(
+        self,
+        failed: str,
+        author: str,
+        error: str | BaseException,
+        msg: Message | None,
+        is_caught: bool = False,
+    ) -> None:
+        """Pass an error to the `on_error` callbacks."""
+        for call in self.on_error:
+            call(failed, author, error, msg, is_caught)
+
     def problem(self, problem: Problem) -> None:
         """Log why a node was left out."""
-        if self.on_failure is not None:
-            self.on_failure((problem.node,), problem.finding, None)
+        self.notify_error(problem.node, problem.node, problem.finding, None)
         name = display_name(problem.node, problem.name, problem.type)
         time_s = self._clock.time()
         self.publish(LogRecord("error", problem.node, problem.finding, "", time_s, name=name))
@@ -135,17 +141,15 @@ class Reports:
         text = error_text(error)
         if "ModuleNotFoundError" in text:
             self.readiness.missing_modules.observe(node, text)
-        if self.on_failure is not None:
-            self.on_failure((failed,) if failed == node.id else (failed, node.id), text, msg)
         if msg is None:
+            self.notify_error(failed, node.id, error, None)
             self.readiness.observe_error(node, text, is_starting=node.target is None)
         else:
             if node.id in self.failing:
                 self.failing[node.id](error, msg)
             shown = error.named if isinstance(error, ThrownError) else text
             is_caught = self.routing.error(node, {"message": shown, **_details(error)}, msg)
-            if self.on_error is not None:
-                self.on_error(failed, node.id, error, msg, is_caught)
+            self.notify_error(failed, node.id, error, msg, is_caught)
             if is_caught:
                 for call in self.caught:
                     call(f"{node}: {text}", msg)

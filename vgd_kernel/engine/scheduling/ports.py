@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from itertools import count
 from types import CellType
-from typing import Any, Protocol
+from typing import Any, ClassVar, Protocol
 
 from vgd_kernel.engine.scheduling.closures import (
     become,
@@ -53,7 +53,19 @@ class Route(Protocol):
 
 
 class PortObserver(Protocol):
-    """Sees what a port sends, after it is counted and before any node handles it."""
+    """Sees what a port sends, after it is counted and before any node handles it.
+
+    Attributes:
+        is_paused: The port runs its unobserved code. Call `Port.observe` after changing it.
+        is_shown: A user watches, so a port in Node.js must report promptly.
+    """
+
+    is_paused: bool
+    is_shown: ClassVar[bool]
+
+    @property
+    def needs_all(self) -> bool:
+        """Whether a port in Node.js must report every message instead of samples."""
 
     def sent(self, msgs: Sequence[Message]) -> None:
         """Take messages; while the observer is paused, at most the last one of a burst."""
@@ -128,14 +140,14 @@ class Port:
             function when the port is rewired.
         inboxes: The ends of the wires, in order.
         route: While set, receives the messages instead of the wires (`intercept`).
-        observer: Sees the messages while ``is_observed``; costs nothing while paused (`observe`).
-        tap: Also sees the messages (`set_tap`).
-        on_observed: Called when the observer or the tap changes.
+        observers: See the messages; those that are paused cost nothing (`observe`).
+        is_observed: An observer is not paused.
+        on_observed: Called when the observers change.
     """
 
     __slots__ = (
-        "_count", "_extend", "_is_paused", "_target", "_unrouted", "_wired_at", "inboxes",
-        "is_observed", "observer", "on_observed", "route", "send", "tap",
+        "_count", "_extend", "_target", "_unrouted", "_wired_at", "inboxes", "is_observed",
+        "observers", "on_observed", "route", "send",
     )  # fmt: skip
 
     def __init__(self, inboxes: tuple[Inbox, ...], sent: int, **shared: CellType) -> None:
@@ -144,9 +156,8 @@ class Port:
         self._extend = shared["extend"]
         self._target = inboxes[0].cell if inboxes else CellType()
         self.route: Route | None = None
-        self.observer: PortObserver | None = None
-        self.tap: Callable[[Sequence[Message]], None] | None = None
-        self.is_observed = self._is_paused = False
+        self.observers: tuple[PortObserver, ...] = ()
+        self.is_observed = False
         self.on_observed: Callable[[], None] | None = None
         self.send = with_cells(drop, count=self._count, target=self._target, **shared)
         self.wire(inboxes)
@@ -214,32 +225,26 @@ class Port:
         self.route = route
         self._become(self._unrouted)
 
-    def observe(self, observer: PortObserver | None, *, is_paused: bool = False) -> None:
-        """Set or remove the observer, or pause it."""
-        self.observer, self._is_paused = observer, is_paused
-        self.set_tap(self.tap)
-
-    def set_tap(self, tap: Callable[[Sequence[Message]], None] | None) -> None:
-        """Set or remove the tap."""
-        self.tap = tap
-        self.is_observed = tap is not None or (self.observer is not None and not self._is_paused)
+    def observe(self, observer: PortObserver, *, is_attached: bool = True) -> None:
+        """Attach or detach an observer, or apply its ``is_paused``."""
+        others = tuple(each for each in self.observers if each is not observer)
+        self.observers = (*others, observer) if is_attached else others
+        self.is_observed = not all(each.is_paused for each in self.observers)
         self._become(self._unrouted)
         if self.on_observed is not None:
             self.on_observed()
 
     def show(self, msgs: Sequence[Message]) -> None:
-        """Show the observer messages that were counted, and did not pass through ``send``."""
-        if self.tap is not None:
-            self.tap(msgs)
-        if self.observer is not None and not self._is_paused:
-            self.observer.sent(msgs)
+        """Show the observers messages that were counted; ``send`` does this itself."""
+        for observer in self.observers:
+            if not observer.is_paused:
+                observer.sent(msgs)
 
     def _become(self, sender: Sender) -> None:
         self._unrouted = sender
         become(self.send, *(sender if self.route is None else (routed, self.route)))
         if self.is_observed:
-            sent = self.show if self.tap or self.observer is None else self.observer.sent
-            become(self.send, observed, twin(self.send), sent)
+            become(self.send, observed, twin(self.send), self.show)
 
     def pass_on(self) -> Target:
         """Return the target for a pass-through node, whose messages already have IDs."""

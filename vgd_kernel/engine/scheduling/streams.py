@@ -66,15 +66,14 @@ class MessageStream:
         port = self._port
         entries = port.pairs(msgs, self._new_ids)
         has_more = len(msgs) == most
-        if port.observer is not None:
+        if port.observers:
             has_more = has_more and self._look_ahead()
             self._is_long = self._is_long or has_more
             if self._is_long:
-                port.observer.streaming(msgs, None if has_more else entries)
+                for observer in port.observers:
+                    observer.streaming(msgs, None if has_more else entries)
             else:
                 port.show(msgs)
-        if port.tap is not None and (port.observer is None or self._is_long):
-            port.tap(msgs)
         if has_more:
             entries += self._fire.target, self
         return entries

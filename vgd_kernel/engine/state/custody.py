@@ -353,9 +353,8 @@ class Custody:
     def give_up(self, node: str, msg: Message, why: str) -> None:
         """Make a message a dead letter; ``why`` completes "because"."""
         text = f'Node "{node}" could not process the message because {why}.'
+        self._reports.notify_error(node, node, MessageError(text), msg)
         self._reports.log(self._nodes.get(node), "error", text, msg)
-        if (on_error := self._reports.on_error) is not None:
-            on_error(node, node, MessageError(text), msg, False)
 
     def count_lost(self) -> None:
         """Count a failed message for which `dead_letters` has no room."""

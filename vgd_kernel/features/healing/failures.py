@@ -53,9 +53,16 @@ class Failures:
         self._failed: set[str] = set()  # since the last report
 
     def record(
-        self, node: str, author: str, error: str | BaseException, msg: Message, is_caught: bool
+        self,
+        node: str,
+        author: str,
+        error: str | BaseException,
+        msg: Message | None,
+        is_caught: bool,
     ) -> None:
         """Record an error; see `vgd_kernel.engine.reporting.reports.OnError`."""
+        if msg is None:
+            return
         self._all[author] += 1
         if isinstance(error, PoisonError):
             self._poison = [author, _line(redact(error_text(error)))]

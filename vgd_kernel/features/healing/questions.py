@@ -29,7 +29,7 @@ class RunRepairs:
         # other runs are not healed, and their messages are not fetched
         if run.custody.is_available:
             self._failures = Failures(run.custody.dead_letters, run.custody.count_lost)
-            run.repairs.on_error(self._failures.record)
+            run.observe_errors(self._failures.record)
 
     def questions(self) -> Mapping[str, Ask]:
         """Return the request handlers by name."""

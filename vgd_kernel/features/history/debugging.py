@@ -5,13 +5,14 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from vgd_kernel.engine.node_recorder import shortened
 from vgd_kernel.features.jobs.run_history.graph import Graph
+from vgd_kernel.features.jobs.run_history.recorder import SMALL_BYTES
 from vgd_kernel.features.jobs.run_history.stored import StoredRun, is_whole
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.services.inspection.snapshots import Snapshot
 from vgd_kernel.services.pins import write_pin
 
 
@@ -132,7 +133,7 @@ class _Pins:
 
     def _sample(self, msg: Message) -> Message:
         """Return the beginning of a message; a table also keeps the rows that caused errors."""
-        sample, table = shortened(msg), msg.get("payload")
+        sample, table = Snapshot(msg, SMALL_BYTES).msg, msg.get("payload")
         if type(table).__name__ == "DataFrame":
             errors = (error for node in self._stored.nodes.values() for error in node["errors"])
             labels = [n - 1 for e in errors for n in e.get("bad_rows", {}).get("numbers", ())]

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.node_recorder import NodeRecorder, RunRecord
+from vgd_kernel.features.jobs.run_history.recorder import NodeRecorder, RunRecord
 from vgd_kernel.model.document.history_limits import history_limits
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.services.inspection import Inspection
@@ -83,8 +83,8 @@ class MessageTraces:
         self._recorder = self._recorder or NodeRecorder(
             self._run, self._record_for, budget=BUDGET, max_bytes=MESSAGE_BYTES, always=0
         )
-        self._recorder.untap()  # nodes may have been replaced
-        self._recorder.tap()
+        self._recorder.stop()  # nodes may have been replaced
+        self._recorder.start()
 
     def _record_for(self, msgid: str) -> RunRecord:
         assert self._recorder is not None, "only a recorder asks"
@@ -176,7 +176,7 @@ class MessageTraces:
             self._paused_until_s = now_s + PAUSE_S
         elif now_s >= self._paused_until_s and self._run.queued < BUDGET:
             self._paused_until_s, recorder.budget = 0.0, BUDGET
-            recorder.tap()
+            recorder.start()
 
     async def find(self, ids: Sequence[str]) -> list[Json]:
         """Return this replica's part of messages that another one has reported."""

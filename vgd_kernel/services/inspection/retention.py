@@ -1,8 +1,8 @@
 """Retains the latest inputs, outputs and errors of every node, within time and memory limits.
 
 A message is copied when it is sent, before another node can change it. The copy serves as an output
-of its sender and an input of its receivers. Run history needs the *first* messages as they arrive
-instead, so it uses `engine.node_recorder`.
+of its sender and an input of its receivers. Run history keeps the *first* messages
+instead, through the same observers and snapshots (`features.jobs.run_history.recorder`).
 
 **Time.** The first messages of every port are always copied. After those, copying continues while a
 CPU time budget lasts and no burst is passing. Then the port is *paused*, which restores its
@@ -20,10 +20,12 @@ import asyncio
 import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Literal
+from dataclasses import dataclass
+from typing import Any, ClassVar, Literal
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.delivery.running_node import RunningNode
+from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.burst_end import TAIL
 from vgd_kernel.model.document.expand import Container
 from vgd_kernel.model.message import Message, as_given
@@ -35,7 +37,7 @@ from vgd_kernel.services.inspection.node_data import (
     RetainedMessage,
     with_subflow_outputs,
 )
-from vgd_kernel.services.inspection.snapshots import SAMPLE_BYTES, Snapshot
+from vgd_kernel.services.inspection.snapshots import SAMPLE_BYTES, RecordedMessage, Snapshot
 
 Policy = Literal["attached", "first", "all", "none"]
 """``attached`` retains data only while a canvas is attached, ``first`` also the start of a run
@@ -72,14 +74,11 @@ _NO_WIRE = -1
 """The pseudo port number for messages that a node receives without a wire."""
 
 
-class _Record:
+@dataclass(slots=True, eq=False)
+class _Record(RecordedMessage):
     """A retained message; `message` is built on demand."""
 
-    __slots__ = ("copy", "number", "receivers", "time_s")
-
-    def __init__(self, copy: Snapshot, number: int, receivers: Sequence[str] = ()) -> None:
-        self.copy, self.number, self.receivers = copy, number, receivers
-        self.time_s = time.time()
+    receivers: Sequence[str] = ()
 
     @property
     def message(self) -> RetainedMessage:
@@ -119,11 +118,8 @@ class _Memory:
         while self._earlier and (self._bytes > limit or self._earlier_bytes > limit // 8):
             self._drop_first(next(iter(self._earlier.values())))
         for record in tuple(self._last) if self._bytes > limit else ():
-            whole = record.copy
-            if self._bytes > limit and whole.size_bytes > SAMPLE_BYTES:
-                record.copy = Snapshot(whole.msg, SAMPLE_BYTES)
-                record.copy.is_shared |= whole.is_shared
-                self._bytes += record.copy.size_bytes - whole.size_bytes
+            if self._bytes > limit and record.copy.size_bytes > SAMPLE_BYTES:
+                self._bytes -= record.truncate(SAMPLE_BYTES)
         while self._bytes > limit:
             self._drop_first(next(iter(self._last.values())))
 
@@ -142,11 +138,14 @@ class _PortLog:
         free: Messages that are copied whatever the budget says.
     """
 
-    __slots__ = ("_final", "_retention", "free", "id", "node", "port", "records")
+    __slots__ = ("_final", "_retention", "free", "id", "is_paused", "node", "port", "records")
+
+    is_shown: ClassVar[bool] = True
 
     def __init__(self, retention: Retention, node: RunningNode, port: int, free: int) -> None:
         self._retention, self.id, self.port, self.free = retention, node.id, port, free
         self.node: RunningNode | None = node
+        self.is_paused = False
         self.records: deque[_Record] = deque()
         self._final: tuple[int, Sequence[str]] = 0, ()
 
@@ -165,21 +164,20 @@ class _PortLog:
 
     @property
     def needs_all(self) -> bool:
-        """Whether a port in Node.js must report every message instead of samples."""
         return self._retention.policy == "all" or self.id in self._retention.complete
 
     def observe(self, *, is_on: bool) -> None:
-        node = self.node
+        node, self.is_paused = self.node, not is_on
         if node is not None and self.port == _NO_WIRE:
             node.on_given = self.sent if is_on else None
         elif node is not None and self.port < len(node.ports):
-            node.ports[self.port].observe(self, is_paused=not is_on)
+            node.ports[self.port].observe(self)
 
     def close(self) -> None:
         """Detach from the run, and freeze the counts."""
         node, self._final = self.node, self.state()
         if node is not None and 0 <= self.port < len(node.ports):
-            node.ports[self.port].observe(None)
+            node.ports[self.port].observe(self, is_attached=False)
         elif node is not None:
             node.on_given = None
         self.node = None
@@ -244,6 +242,8 @@ class Retention:
         run_id: The id of the last run.
         complete: Ids of nodes of which every message is retained, as far as memory allows.
     """
+
+    hears_debug = False
 
     def __init__(self) -> None:
         self.policy: Policy = "attached"
@@ -341,20 +341,14 @@ class Retention:
     def _start(self, run: Run) -> None:
         self._budget_s = BUDGET_S
         run.burst_end.announce = self._announce
-        forget_events = run.observe(_Displays(self._nodes))
-        forget_nodes = run.observe_nodes(self._connected, self._failed)
-
-        def stop() -> None:
-            forget_events()
-            forget_nodes()
-            run.burst_end.forget()
-
-        self._stop_observing = stop
+        self._stop_observing = run.observe_nodes(self._connected, self._failed, self)
 
     def _stop(self) -> None:
         if self._stop_observing is None:
             return
         self._stop_observing()
+        if self._run is not None:
+            self._run.burst_end.forget()
         if self._sampling is not None:
             self._sampling.cancel()
         self._stop_observing = self._sampling = None
@@ -428,9 +422,16 @@ class Retention:
         limit = self._memory.max_bytes
         return limit if self.policy == "all" or hasattr(msg.get("payload"), "iloc") else limit // 4
 
-    def _failed(self, ids: Sequence[str], text: str, msg: Message | None) -> None:
-        began_s = time.thread_time()
-        for log in filter(None, map(self._nodes.get, ids)):
+    def __call__(self, event: Event) -> None:
+        """Retain what each node displayed last."""
+        if event.__class__ is Displayed and (log := self._nodes.get(event.node)) is not None:
+            log.display = event
+
+    def _failed(
+        self, id: str, author: str, error: str | BaseException, msg: Message | None, is_caught: bool
+    ) -> None:
+        began_s, text = time.thread_time(), error_text(error)
+        for log in filter(None, map(self._nodes.get, {id, author})):
             log.error_count += 1
             log.errors.append((text, time.time(), log.error_count))
             if msg is not None and (not log.failed or self._budget_s > 0):
@@ -469,16 +470,3 @@ class Retention:
             self._resume(1)
         if self._budget_s < BUDGET_S:
             self._sampling = asyncio.get_running_loop().call_later(SAMPLE_EVERY_S, self._sample)
-
-
-class _Displays:
-    """An observer of a run that retains what each node displayed last."""
-
-    hears_debug = False
-
-    def __init__(self, nodes: _Nodes) -> None:
-        self._nodes = nodes
-
-    def __call__(self, event: Event) -> None:
-        if event.__class__ is Displayed and (log := self._nodes.get(event.node)) is not None:
-            log.display = event

@@ -1,7 +1,8 @@
 """Copies of messages that later nodes cannot change, within a limit of memory.
 
 Unlike a clone, a snapshot also copies lists and dicts in the cells of a table, and does not copy
-large objects of unknown types, such as trained models.
+large objects of unknown types, such as trained models. The data panel and run history both copy
+and truncate messages with this module.
 """
 
 from __future__ import annotations
@@ -9,6 +10,8 @@ from __future__ import annotations
 import datetime
 import gc
 import sys
+import time
+from dataclasses import dataclass, field
 from decimal import Decimal
 from itertools import islice
 from types import FunctionType, ModuleType
@@ -28,6 +31,7 @@ _MAX_OBJECT_PARTS = 5_000
 
 _ATOMS = IMMUTABLE | {datetime.datetime, datetime.date, datetime.time, datetime.timedelta, Decimal}
 _SMALL_MESSAGE_BYTES = 400
+_SMALL_VALUE_BYTES = SAMPLE_BYTES // SAMPLE_ITEMS
 
 
 class Snapshot:
@@ -38,13 +42,14 @@ class Snapshot:
         size_bytes: Its estimated size.
         omitted: A sentence about what it lacks; empty if it is whole.
         is_shared: It holds an object that was not copied.
+        object_cells: The number of table cells that had to be inspected one by one.
     """
 
-    __slots__ = ("_copies", "is_shared", "msg", "omitted", "size_bytes")
+    __slots__ = ("_copies", "is_shared", "msg", "object_cells", "omitted", "size_bytes")
 
-    def __init__(self, msg: Message, max_bytes: int) -> None:
-        """Copy a message; of one that is larger than ``max_bytes``, only the beginning."""
-        self.omitted, self.is_shared = "", False
+    def __init__(self, msg: Message, max_bytes: float, sample_bytes: int = SAMPLE_BYTES) -> None:
+        """Copy a message; of one above ``max_bytes``, only the first ``sample_bytes`` at most."""
+        self.omitted, self.is_shared, self.object_cells = "", False, 0
         self.size_bytes = _flat_bytes(msg)
         if 0 < self.size_bytes <= max_bytes:
             self.msg = dict(msg)
@@ -53,30 +58,30 @@ class Snapshot:
         try:
             self.size_bytes = estimated_bytes(msg)
             if self.size_bytes > max_bytes:
-                msg = self._shortened(msg, min(max_bytes, SAMPLE_BYTES))
+                msg = self._shortened(msg, min(max_bytes, sample_bytes))
             self.msg = {k: v if k in SHARED_KEYS else self._copy(v) for k, v in msg.items()}
         except Exception as error:  # noqa: BLE001 - observing must not make a node fail
             self.msg, self.size_bytes = {}, _SMALL_MESSAGE_BYTES
             self.omitted = f"The message could not be copied ({type(error).__name__})."
         del self._copies
 
-    def _shortened(self, msg: Message, max_bytes: int) -> Message:
+    def _shortened(self, msg: Message, max_bytes: float) -> Message:
         whole_mb, items = self.size_bytes / 2**20, SAMPLE_ITEMS
+        large_keys = [key for key in msg if estimated_bytes(msg[key]) > _SMALL_VALUE_BYTES]
         while True:
-            short = {key: _head(value, items) for key, value in msg.items()}
+            short = msg | {key: _head(msg[key], items) for key in large_keys}
             self.size_bytes = estimated_bytes(short)
             if self.size_bytes <= max_bytes or not items:
                 break
-            items //= 10
+            items //= 2
         payload: Any = msg.get("payload")
-        part = "the beginning of its values"
-        if isinstance(payload, list) or hasattr(payload, "iloc"):
+        part, verb = "the beginning", "was"
+        if (isinstance(payload, list) or hasattr(payload, "iloc")) and len(payload) > items:
             unit = "items" if isinstance(payload, list) else "rows"
-            if len(payload) > items:
-                part = f"the first {items:,} of {len(payload):,} {unit}"
+            part, verb = f"the first {items:,} of {len(payload):,} {unit}", "were"
         self.omitted = (
-            f"To limit memory, only {part} of this message (about {whole_mb:,.0f} MB) "
-            f"{'was' if part.endswith('values') else 'were'} retained."
+            f"To limit memory, only {part} of this message (about {whole_mb:,.1f} MB) "
+            f"{verb} retained."
         )
         return short
 
@@ -119,12 +124,29 @@ class Snapshot:
 
     def _copy_cells(self, column: Any) -> Any:
         cells = column.to_numpy()
+        self.object_cells += len(cells)
         if not any(kind.__hash__ is None for kind in set(map(type, cells))):
             return column
         copies = cells.copy()
         for row, cell in enumerate(cells):
             copies[row] = self._copy(cell)
         return type(column)(copies, index=column.index, name=column.name, dtype=object)
+
+
+@dataclass(slots=True, eq=False)
+class RecordedMessage:
+    """A snapshot, its position in a sequence (from 1; 0 if unknown), and when it was taken."""
+
+    copy: Snapshot
+    number: int
+    time_s: float = field(default_factory=time.time, kw_only=True)
+
+    def truncate(self, max_bytes: int) -> int:
+        """Replace the snapshot with its beginning; return the number of bytes that this frees."""
+        whole = self.copy
+        self.copy = Snapshot(whole.msg, max_bytes)
+        self.copy.is_shared |= whole.is_shared
+        return whole.size_bytes - self.copy.size_bytes
 
 
 def _flat_bytes(msg: Message) -> int:
@@ -152,7 +174,7 @@ def _head(value: Any, items: int, depth: int = 0) -> Any:
     if type(value).__module__ == "numpy" and value.ndim:
         return value[:items].copy()
     size = estimated_bytes(value)
-    return f"<{type(value).__name__}>" if size > SAMPLE_BYTES // SAMPLE_ITEMS else value
+    return f"<{type(value).__name__}>" if size > _SMALL_VALUE_BYTES else value
 
 
 def _is_data(value: Any) -> bool:

@@ -55,12 +55,17 @@ class FailingNodes:
         self._errors: Counter[str] = Counter()
         self._texts: dict[str, str] = {}
         self._windows: dict[str, _Window] = {}
-        run.repairs.on_error(self._count)
+        run.observe_errors(self._count)
 
     def _count(
-        self, node: str, author: str, error: str | BaseException, msg: Message, is_caught: bool
+        self,
+        node: str,
+        author: str,
+        error: str | BaseException,
+        msg: Message | None,
+        is_caught: bool,
     ) -> None:
-        if is_caught:
+        if is_caught or msg is None:
             return
         self._errors[author] += 1
         window = self._windows.get(author)

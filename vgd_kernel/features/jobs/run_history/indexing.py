@@ -17,7 +17,8 @@ from dataclasses import dataclass, field
 from typing import Any, Self
 
 from vgd_kernel.engine import NodeCounters, Run
-from vgd_kernel.engine.node_recorder import (
+from vgd_kernel.features.jobs.run_history.graph import Graph
+from vgd_kernel.features.jobs.run_history.recorder import (
     MAX_TEXTS,
     SAMPLE_MESSAGES,
     SMALL_BYTES,
@@ -25,15 +26,14 @@ from vgd_kernel.engine.node_recorder import (
     NodeRecord,
     RunRecord,
     Sample,
-    shortened,
 )
-from vgd_kernel.features.jobs.run_history.graph import Graph
 from vgd_kernel.features.jobs.run_history.values import digest_of, encode, pack
 from vgd_kernel.model.errors import BadRows
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.telemetry.events import StatusChanged, shown_status
 from vgd_kernel.model.values.deferred import Deferred
 from vgd_kernel.model.values.serialize import to_jsonable, to_line
+from vgd_kernel.services.inspection.snapshots import Snapshot
 
 Json = dict[str, Any]
 
@@ -222,10 +222,11 @@ class Indexer:
         return {"count": max(count, len(messages)), "value": value, "messages": messages}
 
     def _encoded(self, sample: Sample, *, is_whole: bool) -> tuple[Sample, str, str]:
-        msg, omitted = sample.content
+        copy = sample.copy  # the run's thread may replace it
+        msg, omitted = copy.msg, copy.omitted
         # a sample that was encoded before its node failed lacks the offending rows
         key = id(sample), "offending" if id(sample) in self._offending else "sample"
-        size, known = sample.size_bytes, self._texts.get(key)
+        size, known = copy.size_bytes, self._texts.get(key)
         if known is not None and not (is_whole and known[2]):
             return known
         if is_whole and not omitted and size <= self._room:
@@ -239,10 +240,8 @@ class Indexer:
         if size > SMALL_BYTES and not omitted:
             self._whole_bytes += size * fits
             if not fits:
-                msg = shortened(msg)
-                omitted = (
-                    f"Only the beginning was kept: the message has about {size / 1e6:,.1f} MB."
-                )
+                copy = Snapshot(msg, SMALL_BYTES)
+                msg, omitted = copy.msg, copy.omitted
         if omitted and id(sample) in self._offending:
             msg = {**msg, "payload": with_rows(msg.get("payload"), self._offending[id(sample)])}
         text, lost = encode(msg, 3 * WHOLE_BYTES)
@@ -271,7 +270,7 @@ class Indexer:
         return error | ({"bad_rows": rows} if rows else {})
 
     def _bad_rows(self, failure: Failure) -> Json | None:
-        payload = failure.sample.content[0].get("payload") if failure.sample else None
+        payload = failure.sample.copy.msg.get("payload") if failure.sample else None
         payload, failure.table = payload if failure.table is None else failure.table, None
         rows = failure.bad_rows or quoted_rows(failure.text, payload)
         if rows is None:
@@ -299,7 +298,7 @@ class Indexer:
         if not samples:
             return {}
         has_all = len(samples) == (sum(node["sent"]) if node["sent"] else node["received"])
-        payload = samples[-1].content[0].get("payload")
+        payload = samples[-1].copy.msg.get("payload")
         payload = payload.glimpse() if isinstance(payload, Deferred) else payload
         result: Json = {}
         if has_all and all(sample.rows is not None for sample in samples):
@@ -309,10 +308,10 @@ class Indexer:
             result["columns"] = {redact(str(name)): str(dtype) for name, dtype in columns}
         elif isinstance(payload, list) and payload and isinstance(payload[0], dict):
             result["columns"] = {redact(str(k)): type(v).__name__ for k, v in payload[0].items()}
-        elif has_all and samples[-1].size_bytes < 2000 and not samples[-1].content[1]:
+        elif has_all and samples[-1].copy.size_bytes < 2000 and not samples[-1].copy.omitted:
             result["value"] = _text(_line(payload), 120)
-        if with_digest and has_all and not any(sample.content[1] for sample in samples):
-            digests = [digest_of(sample.content[0].get("payload")) for sample in samples]
+        if with_digest and has_all and not any(sample.copy.omitted for sample in samples):
+            digests = [digest_of(sample.copy.msg.get("payload")) for sample in samples]
             if all(digests):
                 result["digest"] = hashlib.sha256("".join(digests).encode()).hexdigest()[:16]
         return result
@@ -327,7 +326,7 @@ def _line(payload: Any) -> str:
 
 def _was_only_planned(record: NodeRecord) -> bool:
     """Return whether a node sent only steps of deferred queries that never finished."""
-    sent = [each.content[0].get("payload") for side in record.outputs.values() for each in side]
+    sent = [each.copy.msg.get("payload") for side in record.outputs.values() for each in side]
     return bool(sent) and all(isinstance(each, Deferred) and not each.has_run for each in sent)
 
 

@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.engine.debugging.recording import Delivery, Recording
-from vgd_kernel.engine.node_recorder import MAX_MESSAGES
 from vgd_kernel.features.jobs.run_history.indexing import FORMAT
+from vgd_kernel.features.jobs.run_history.recorder import MAX_MESSAGES
 from vgd_kernel.features.jobs.run_history.values import HistoryError, unpack
 from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.errors import UnknownNodeError

@@ -9,7 +9,7 @@ import zlib
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.engine.node_recorder import shortened
+from vgd_kernel.features.jobs.run_history.recorder import SMALL_BYTES
 from vgd_kernel.model.document.pins import is_per_call
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.message import Message
@@ -19,6 +19,7 @@ from vgd_kernel.model.values.deferred import NOT_STORED, is_deferred
 from vgd_kernel.model.values.serialize import MAX_DEPTH, from_jsonable, to_jsonable
 from vgd_kernel.services import lossless
 from vgd_kernel.services.exact import MARK
+from vgd_kernel.services.inspection.snapshots import Snapshot
 
 MAX_UNPACKED_BYTES = 1_500_000_000
 """The most that one stored value may unpack to."""
@@ -52,7 +53,7 @@ def encode(msg: Message, max_bytes: float) -> tuple[str, str]:
     if len(text) <= max_bytes:
         return text, omitted
     omitted = f"Only the beginning was kept: the message has {len(text) / 1e6:,.1f} MB."
-    text = encode(shortened(msg), float("inf"))[0]
+    text = encode(Snapshot(msg, SMALL_BYTES).msg, float("inf"))[0]
     if len(text) > max_bytes:
         text = _json({"_msgid": str(msg.get("_msgid")), "payload": "<too large>"})
     return text, omitted

@@ -21,9 +21,9 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.engine import NodeCounters, Run, RunOptions
-from vgd_kernel.engine.node_recorder import NodeRecorder, RunRecord
 from vgd_kernel.features.jobs.run_history.graph import Graph, storable
 from vgd_kernel.features.jobs.run_history.indexing import Indexer, RunState
+from vgd_kernel.features.jobs.run_history.recorder import NodeRecorder, RunRecord
 from vgd_kernel.features.jobs.run_history.stored import (
     INDEX,
     REACHED,
@@ -151,7 +151,7 @@ class _Entry:
             run, lambda msgid: record, budget=BUDGET, max_bytes=self._max_bytes
         )
         self._recorder.on_first_input = self._note_reached
-        self._recorder.tap()
+        self._recorder.start()
         self._wake = threading.Event()
         self.thread = threading.Thread(target=self._work, name="vgd-history", daemon=True)
         self.thread.start()

@@ -1,9 +1,10 @@
 """Records each node's first and failed messages for run history, within a copy budget.
 
-`Recorder` keeps the newest deliveries of a whole run and slows down every message. This recorder
-removes its taps from a node when the budget is spent, so a long stream soon runs at full speed.
-Unlike the data panel's `services.inspection.retention`, it copies inputs as they arrive and counts
-copies instead of CPU time, because a retry replays exactly these messages.
+It uses the same observers and snapshots as the data panel's `services.inspection.retention`, and
+detaches from a node when the budget is spent, so a long stream soon runs at full speed.
+
+An input is copied again when it arrives, because a retry replays it. The sender's copy would be
+wrong: a queued message changes if it shares a list or a dict with a node's state or a context.
 """
 
 from __future__ import annotations
@@ -13,16 +14,19 @@ import time
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import islice
-from typing import Any
+from typing import Any, ClassVar
 
+from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.run import Run
-from vgd_kernel.engine.scheduling.sizes import estimated_bytes
+from vgd_kernel.engine.scheduling.ports import Port
 from vgd_kernel.model.errors import BadRows, VgdError
-from vgd_kernel.model.message import SENDER, SHARED_KEYS, Message, clone
+from vgd_kernel.model.message import SENDER, Message
 from vgd_kernel.model.telemetry.events import Displayed, Event, LogRecord
 from vgd_kernel.model.values.deferred import NOT_STORED, is_deferred
+from vgd_kernel.services.inspection.snapshots import RecordedMessage, Snapshot
 
 logger = logging.getLogger(__name__)
 
@@ -36,29 +40,19 @@ MAX_TEXTS = 20
 """The maximum number of errors, and of warnings, per node."""
 
 SMALL_BYTES = 64_000
-"""A message up to this size is never shortened."""
-
-_SAMPLE_ITEMS, _SAMPLE_CELLS, _SAMPLE_CHARACTERS = 100, 5000, 10_000
+"""A message up to this size is never truncated, and a larger one may be truncated to this size."""
 
 
-@dataclass(slots=True)
-class Sample:
-    """A copy of a message.
+@dataclass(slots=True, eq=False)
+class Sample(RecordedMessage):
+    """A message of an input or an output.
 
     Attributes:
-        content: The copy, and what it lacks (empty if it is whole). They change together.
-        size_bytes: The estimated size of the whole message.
-        number: Its position among the messages of its input or output, from 1; 0 if unknown.
-        time_s: When it passed, in seconds since the epoch.
         rows: The length of its payload, if that is a table or a list.
         sender: For an input, the node that sent it; empty if that is unknown.
         port: For an input, the output of the sender.
     """
 
-    content: tuple[Message, str]
-    size_bytes: int
-    number: int
-    time_s: float
     rows: int | None = None
     sender: str = ""
     port: int = 0
@@ -70,7 +64,7 @@ class Failure:
 
     Attributes:
         sample: The message as it arrived, if there was one.
-        table: Its whole payload if the sample is shortened, until it was searched for bad rows.
+        table: Its whole payload if the sample is truncated, until it was searched for bad rows.
     """
 
     text: str
@@ -115,7 +109,7 @@ class RunRecord:
     """
 
     def __init__(self, max_bytes: float) -> None:
-        """Start empty; beyond ``max_bytes``, the oldest large messages are shortened."""
+        """Start empty; beyond ``max_bytes``, the oldest large messages are truncated."""
         self.nodes: dict[str, NodeRecord] = {}
         self.started_s = time.time()
         self.max_bytes = max_bytes
@@ -134,18 +128,36 @@ class RunRecord:
         """Add a sample to a list, as far as the limits allow."""
         if len(samples) >= MAX_MESSAGES:
             return
-        is_large = sample.size_bytes > SMALL_BYTES and not sample.content[1]
-        size = sample.size_bytes if is_large else min(sample.size_bytes, SMALL_BYTES)
+        size = sample.copy.size_bytes
         if len(samples) >= SAMPLE_MESSAGES and self.held_bytes + size > self.max_bytes:
             return
         while self._large and self.held_bytes + size > self.max_bytes:
-            oldest = self._large.popleft()
-            oldest.content = shortened(oldest.content[0]), _too_large(oldest.size_bytes)
-            self.held_bytes -= oldest.size_bytes - SMALL_BYTES
+            self.held_bytes -= self._large.popleft().truncate(SMALL_BYTES)
         samples.append(sample)
         self.held_bytes += size
-        if is_large:
+        if size > SMALL_BYTES and not sample.copy.omitted:
             self._large.append(sample)
+
+
+@dataclass(slots=True, eq=False)
+class _Output:
+    """A `PortObserver` that detaches itself when ``take`` returns False for a message."""
+
+    port: Port
+    take: Callable[[Message], bool]
+    is_paused: bool = False
+    is_shown: ClassVar[bool] = False
+    needs_all: ClassVar[bool] = True
+
+    def sent(self, msgs: Sequence[Message]) -> None:
+        try:
+            if not all(map(self.take, msgs)):
+                self.port.observe(self, is_attached=False)
+        except Exception:  # the node must not fail because of its history
+            logger.exception("The output of a node could not be recorded.")
+
+    def streaming(self, msgs: Sequence[Message], entries: list[Any] | None) -> None:
+        self.sent(msgs)
 
 
 class NodeRecorder:
@@ -167,7 +179,7 @@ class NodeRecorder:
         max_bytes: float,
         always: int = MAX_MESSAGES,
     ) -> None:
-        """Subscribe to errors and events; `tap` starts recording messages.
+        """Prepare to record; `start` attaches to the run.
 
         Args:
             run: The run.
@@ -182,39 +194,45 @@ class NodeRecorder:
         self._max_bytes = max_bytes
         self._always = always
         self.on_first_input: Callable[[str], None] = lambda id: None
-        self._taps: dict[tuple[str, str], Callable[[], None]] = {}
+        self._taps: dict[str, Callable[[], None]] = {}
+        self._outputs: dict[str, list[_Output]] = {}
         self._handling: dict[str, dict[int, Sample]] = {}
         self._arriving: dict[str, deque[tuple[Any, str, int]]] = {}
         self._last_msgids: dict[str, str] = {}
         self._reported: tuple[str, str] | None = None
-        self._is_on = True
-        self._forget = run.observe(self)
-        run.repairs.on_error(self._on_error)
+        self._unsubscribe: Callable[[], None] = lambda: None
 
-    def tap(self) -> None:
-        """Tap every node that is not tapped."""
+    def start(self) -> None:
+        """Attach to every node, including those from which the recorder has detached."""
         for id in self._run.counters():
-            if (id, "in") not in self._taps:
+            if id not in self._taps:
                 self._tap_input(id)
-            if (id, "out") not in self._taps:
-                self._tap_outputs(id)
-
-    def untap(self) -> None:
-        """Remove all taps."""
-        for key in tuple(self._taps):
-            self._untap(*key)
+        self._unsubscribe()
+        self._unsubscribe = self._run.observe_nodes(self._connected, self._failed, self)
 
     def stop(self) -> None:
-        self._is_on = False
-        self._forget()
-        self.untap()
+        """Detach from the run."""
+        self._unsubscribe()
+        self._unsubscribe = lambda: None
+        for id in {*self._taps, *self._outputs}:
+            self._untap_input(id)
+            self._detach_outputs(id)
 
-    def _untap(self, id: str, side: str) -> None:
-        if forget := self._taps.pop((id, side), None):
+    def _connected(self, node: RunningNode) -> None:
+        self._detach_outputs(node.id)
+        for number, port in enumerate(node.ports):
+            output = _Output(port, partial(self._take_output, node, number))
+            self._outputs.setdefault(node.id, []).append(output)
+            port.observe(output)
+
+    def _detach_outputs(self, id: str) -> None:
+        for output in self._outputs.pop(id, ()):
+            output.port.observe(output, is_attached=False)
+
+    def _untap_input(self, id: str) -> None:
+        if forget := self._taps.pop(id, None):
             forget()
-        if side == "in":
-            self._handling.pop(id, None)
-            self._arriving.pop(id, None)
+            del self._handling[id], self._arriving[id]
 
     def _tap_input(self, id: str) -> None:
         handling = self._handling[id] = {}
@@ -226,7 +244,7 @@ class NodeRecorder:
             msgid = self._last_msgids[id] = str(msg.get("_msgid", ""))
             record = self._record_for(msgid)
             if self.budget <= 0 and (not self._always or record.node(id).received >= self._always):
-                self._untap(id, "in")
+                self._untap_input(id)
                 return
             node = record.node(id)
             node.received += 1
@@ -238,25 +256,16 @@ class NodeRecorder:
             # holding the message itself would keep every large table of the run alive
             replaced = handling.pop(_identity(msg), None)
             handling[_identity(msg)] = sample
-            held_bytes += sample.size_bytes - (replaced.size_bytes if replaced else 0)
+            held_bytes += sample.copy.size_bytes - (replaced.copy.size_bytes if replaced else 0)
             while len(handling) > MAX_MESSAGES or (len(handling) > 1 and held_bytes > limit):
-                held_bytes -= handling.pop(next(iter(handling))).size_bytes
+                held_bytes -= handling.pop(next(iter(handling))).copy.size_bytes
 
         limit = self._max_bytes / 10
-        self._taps[id, "in"] = self._run.tap(id, take, takes_deferred=True)
+        self._taps[id] = self._run.tap(id, take, takes_deferred=True)
 
-    def _tap_outputs(self, id: str) -> None:
-        def take(port: int, msgs: Sequence[Message]) -> None:
-            try:
-                if not all(self._take_output(id, port, msg) for msg in msgs):
-                    self._untap(id, "out")
-            except Exception:  # the node must not fail because of its history
-                logger.exception("The output of node %s could not be recorded.", id)
-
-        self._taps[id, "out"] = self._run.tap_outputs(id, take)
-
-    def _take_output(self, id: str, port: int, msg: Message) -> bool:
+    def _take_output(self, sender: RunningNode, port: int, msg: Message) -> bool:
         """Record a message that a node has sent; return False if it has sent enough."""
+        id, wires = sender.id, sender.plan.wires
         # a message that leaves by no wire gets no id
         record = self._record_for(str(msg.get("_msgid") or self._last_msgids.get(id, "")))
         node = record.node(id)
@@ -264,32 +273,28 @@ class NodeRecorder:
             return False
         number = node.sent[port] = node.sent.get(port, 0) + 1
         record.keep(node.outputs.setdefault(port, []), self._sample(msg, number))
-        plan = self._run.plan_of(id)
-        for target in plan.wires[port] if plan and port < len(plan.wires) else ():
+        for target in wires[port] if port < len(wires) else ():
             if target in self._arriving:
                 self._arriving[target].append((msg.get("_msgid"), id, port))
         return True
 
     def _sample(self, msg: Message, number: int) -> Sample:
-        size, payload = estimated_bytes(msg), msg.get("payload")
-        if is_deferred(payload):
-            self.budget -= 1
-            known_rows = msg["payload"].known_rows
-            return Sample((clone(msg), NOT_STORED), size, number, time.time(), known_rows)
+        payload: Any = msg.get("payload")
         is_table = type(payload).__name__ == "DataFrame"  # its copy shares the data
-        rows = len(payload) if is_table or isinstance(payload, list) else None  # type: ignore[arg-type]
-        cost = 1 if is_table else 1 + size // 1000
-        if size > SMALL_BYTES and (size > self._max_bytes or cost > max(1, self.budget)):
-            self.budget -= 1
-            return Sample((shortened(msg), _too_large(size)), size, number, time.time(), rows)
-        self.budget -= cost
-        return Sample((clone(msg), ""), size, number, time.time(), rows)
+        limit = self._max_bytes if is_table else min(self._max_bytes, 1000 * self.budget)
+        copy = Snapshot(msg, max(SMALL_BYTES, limit), SMALL_BYTES)
+        rows = len(payload) if is_table or isinstance(payload, list) else None
+        if is_deferred(payload):
+            copy.omitted, rows = NOT_STORED, payload.known_rows
+        cost = copy.object_cells if is_table or copy.omitted else copy.size_bytes
+        self.budget -= 1 + cost // 1000
+        return Sample(copy, number, rows)
 
-    def _on_error(
-        self, failed: str, id: str, error: str | BaseException, msg: Message, is_caught: bool
+    def _failed(
+        self, failed: str, id: str, error: str | BaseException, msg: Message | None, is_caught: bool
     ) -> None:
-        if not self._is_on:
-            return
+        if msg is None:
+            return  # it is recorded when it is logged
         text = error_text(error)
         self._reported = None if is_caught else (id, text)
         node = self._record_for(str(msg.get("_msgid", ""))).node(id)
@@ -297,13 +302,9 @@ class NodeRecorder:
         node.failed += not is_caught
         if len(node.failures) >= (MAX_TEXTS if is_caught else MAX_TEXTS + MAX_MESSAGES):
             return
-        try:
-            sample = self._as_it_arrived(failed, msg)
-        except Exception:
-            logger.exception("The failed message of node %s could not be recorded.", id)
-            sample = None
+        sample = self._as_it_arrived(failed, msg)
         failure = Failure(text, time.time(), sample, _bad_rows(error), is_caught)
-        if sample is not None and sample.rows and sample.content[1] and not node.failures:
+        if sample is not None and sample.rows and sample.copy.omitted and not node.failures:
             failure.table = msg.get("payload")
         node.failures.append(failure)
 
@@ -314,16 +315,16 @@ class NodeRecorder:
             if not handling:
                 return None  # a source has made it
             msgid, own = msg.get("_msgid"), handling.get(_identity(msg))
-            if own is not None and own.content[0].get("_msgid") == msgid:
+            if own is not None and own.copy.msg.get("_msgid") == msgid:
                 return replace(own)
             # the node has made a copy, as JavaScript does
-            samples = [each for each in handling.values() if each.content[0].get("_msgid") == msgid]
+            samples = [each for each in handling.values() if each.copy.msg.get("_msgid") == msgid]
             if len(samples) == 1:
                 return replace(samples[0])
         sample = self._sample(msg, 0)
         plan = self._run.plan_of(id)
-        if not (sample.content[1] or (plan and plan.config and plan.config.only_reads)):
-            sample.content = sample.content[0], "It was copied after the node had worked on it."
+        if not (sample.copy.omitted or (plan and plan.config and plan.config.only_reads)):
+            sample.copy.omitted = "It was copied after the node had worked on it."
         return sample
 
     def __call__(self, event: Event) -> None:
@@ -363,31 +364,3 @@ def _sender(arriving: deque[tuple[Any, str, int]], msg: Message) -> tuple[str, i
             del arriving[position]
             return sender, port
     return str(msg.get(SENDER, "")), 0
-
-
-def _too_large(size_bytes: int) -> str:
-    return f"Only the beginning was kept: the message has about {size_bytes / 1e6:,.1f} MB."
-
-
-def shortened(msg: Message) -> Message:
-    """Return a copy of a message with only the beginning of each long value."""
-    return clone({k: v if k in SHARED_KEYS else _beginning(v, 4) for k, v in msg.items()})
-
-
-def _beginning(value: Any, depth: int) -> Any:
-    if estimated_bytes(value) <= _SAMPLE_CHARACTERS:
-        return value
-    if isinstance(value, (str, bytes, bytearray)):
-        return value[:_SAMPLE_CHARACTERS]
-    if isinstance(value, dict) and depth:
-        return {k: _beginning(v, depth - 1) for k, v in islice(value.items(), _SAMPLE_ITEMS)}
-    if isinstance(value, (list, tuple)) and depth:
-        count = _SAMPLE_ITEMS if estimated_bytes(value[:1]) < SMALL_BYTES / 20 else 5
-        return [_beginning(item, depth - 1) for item in value[:count]]
-    library, shape = type(value).__module__.partition(".")[0], getattr(value, "shape", ())
-    if library == "pandas" and hasattr(value, "head"):
-        rows = max(SAMPLE_MESSAGES, _SAMPLE_CELLS // max(1, value.size // max(1, len(value))))
-        return value.take(range(min(rows, len(value))))  # a slice would keep all rows alive
-    if library == "numpy" and shape:
-        return value[tuple(slice(int(_SAMPLE_CELLS ** (1 / len(shape)))) for _ in shape)].copy()
-    return f"<{type(value).__name__}>"
