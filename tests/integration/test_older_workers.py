@@ -14,7 +14,7 @@ pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtu
 
 STORE = """
 import json, pathlib, sys
-from vgd_kernel.model.distribution.placement import Placement
+from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.store import Store
 
 store = Store(pathlib.Path("state"))
