@@ -22,12 +22,13 @@ from typing import Any
 
 import psutil
 import zmq
+from vgd_kernel.model.partitions import Crossing
+from vgd_kernel.model.wires import Wires
+from vgd_kernel.services.wires import Exchange, Peer, RunWires
 
+# The previous release runs this script too, so it uses the module paths of that release.
 from vgd_kernel.engine import Run, RunOptions, start
-from vgd_kernel.features.deployments.wires import Exchange, Peer, RunWires
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.distribution.partitions import Crossing
-from vgd_kernel.model.distribution.wires import Wires
 from vgd_kernel.services.security.curve import CurveKeys
 
 BURST = 500
