@@ -13,12 +13,16 @@ RELEASES = {"0.1.0": "6cc8c83", "0.2.0": "508be9f9"}
 PREVIOUS = "0.2.0"
 """The release whose workers a server has to accept."""
 
+SNAPSHOTS = {"0.3.0.dev0": "9f3c9dd7"}
+"""Commits between releases whose stored files have to stay readable."""
+
 
 def unpack(release: str, folder: Path) -> str:
-    """Unpack a release; return the PYTHONPATH under which it takes the installed one's place."""
+    """Unpack a release or snapshot; return the PYTHONPATH under which it replaces today's code."""
     parts = ("vgd_kernel", "server_ext/vgd_server", "pyproject.toml")
+    commit = (RELEASES | SNAPSHOTS)[release]
     done = subprocess.run(
-        ["git", "archive", RELEASES[release], *parts], cwd=ROOT, capture_output=True, check=False
+        ["git", "archive", commit, *parts], cwd=ROOT, capture_output=True, check=False
     )
     assert done.returncode == 0, f"Run `git fetch --unshallow` first: {done.stderr.decode()}"
     with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:

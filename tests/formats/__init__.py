@@ -1,0 +1,14 @@
+"""What earlier commits stored opens whole with today's code, and can be written to.
+
+Each archive in ``fixtures`` was written by one commit's own code: format 1 by 6cc8c83, format 2 by
+508be9f9 and format 3 by 9f3c9dd7. Its keys and passwords are made up. ``regenerate.py`` writes it
+again, with ``writer.py.txt``, whose suffix keeps refactoring tools away from the old names in it.
+If a test here fails, add a migration; do not regenerate the fixture with newer code.
+
+Other tests open these files of 508be9f9, so its fixture leaves them out:
+
+- canvas files: ``notebook/test_drawn_ownership.py``
+- chat records and sessions: ``features/documents/test_release_0_2.py``
+- approvals of agents: ``features/ai/nodes/test_stored_approvals.py``
+- threads of graphs written in Python: ``features/ai/nodes/test_langgraph_written.py``
+"""

@@ -1,0 +1,68 @@
+"""Writes the fixtures again: ``python tests/formats/regenerate.py [FORMAT ...]``.
+
+Runs ``writer.py.txt`` with the code of each format's commit, and packs what it leaves behind.
+"""
+
+import getpass
+import gzip
+import os
+import shutil
+import socket
+import subprocess
+import sys
+import tarfile
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE.parent / "tools"))
+
+from releases import ROOT, SNAPSHOTS, unpack  # noqa: E402
+from stored_formats import VERSIONS, WRITTEN_IN  # noqa: E402
+
+NEUTRAL_HOST = 'import socket\nsocket.gethostname = lambda: "plant-server"\n'
+
+
+def write(number: int, base: Path) -> None:
+    path = unpack(VERSIONS[number], base / "code")
+    (base / "code/sitecustomize.py").write_text(NEUTRAL_HOST)
+    if number >= 3:  # that commit's stand-in for a notebook's page
+        show = ["git", "show", f"{SNAPSHOTS[VERSIONS[number]]}:tests/notebook/drawing.py"]
+        (base / "code/drawing.py").write_bytes(subprocess.check_output(show, cwd=ROOT))
+    (base / "work").mkdir()
+    environment = {
+        "PATH": os.environ["PATH"],
+        "PYTHONPATH": path,
+        "HOME": str(base / "home"),
+        "VGD_STATE_DIR": str(base / "state"),
+        "USER": "ada",
+        "LANG": "C.UTF-8",
+    }
+    command = [sys.executable, "-P", str(HERE / "writer.py.txt"), str(number)]
+    subprocess.run(command, cwd=base / "work", env=environment, check=True)
+
+
+def pack(number: int, base: Path) -> None:
+    private = [str(ROOT), sys.prefix, f"{Path.home()}/"]
+    private += [f'"{name}"' for name in (socket.gethostname(), getpass.getuser())]
+    files = [file for part in ("state", "work", "apart") for file in (base / part).rglob("*")]
+    files = sorted(file for file in files if file.is_file() and file.suffix != ".pyc")
+    for file in files:
+        data = gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes()
+        if leaks := [text for text in private if text.encode() in data]:
+            sys.exit(f"{file} names this machine: {leaks}")
+    with tarfile.open(HERE / f"fixtures/format-{number}.tar.xz", "w:xz") as archive:
+        for file in files:
+            member = archive.gettarinfo(file, file.relative_to(base).as_posix())
+            member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""
+            with file.open("rb") as content:
+                archive.addfile(member, content)
+
+
+if __name__ == "__main__":
+    for number in map(int, sys.argv[1:] or VERSIONS):
+        WRITTEN_IN.mkdir()
+        try:
+            write(number, WRITTEN_IN)
+            pack(number, WRITTEN_IN)
+        finally:
+            shutil.rmtree(WRITTEN_IN)

@@ -1,0 +1,163 @@
+"""What lies in a user's folder, and what runs there keep: flows, contexts, threads and models."""
+
+import datetime
+import json
+from contextlib import closing
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from drawing import Kernel, end_kernel
+from patience import PATIENCE_S
+from stored_formats import since
+
+from vgd_kernel import Flow, ModelRegistry, VectorStore
+from vgd_kernel.features.ai.nodes._chat_store import ChatStore
+from vgd_kernel.features.environments.bundles import Bundle, requirements_of
+from vgd_kernel.features.environments.cache import Cache
+from vgd_kernel.features.environments.local import LocalEnvironments
+from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
+from vgd_kernel.features.nodered.runtime.vault import Vault
+from vgd_kernel.features.serving.registry import Registry
+from vgd_kernel.model.document.pins import pins_of
+from vgd_kernel.services.pins import read_pin
+from vgd_kernel.settings import read_settings
+
+
+def evaluate(code):
+    """Return the payload that Python code sets, in a run of its own."""
+    flow = Flow("contexts")
+    flow.add("python", id="code", code=f"{code}\nreturn msg") >> flow.add("debug", id="out")
+    with flow.run() as run:
+        run.send("code", {"payload": None})
+        assert run.wait(PATIENCE_S)
+        return run.values("out")[0]
+
+
+@since(1)
+def test_a_flow_file_is_saved_unchanged_and_can_be_edited(stored):
+    before = Path("plant.flow.json").read_bytes()
+    flow = Flow.load("plant.flow.json")
+    assert (flow.entry("count")["name"], flow.entry("count")["wires"]) == ("Zähler", [["out"]])
+    assert flow.save().read_bytes() == before
+    flow.update("count", {"name": "Summe"})
+    assert flow.save().read_bytes() == before.replace("Zähler".encode(), b"Summe")
+
+
+@since(1)
+def test_a_run_counts_on_from_its_state_file(stored):
+    for total in (6, 7):
+        with Flow.load("plant.flow.json").run(state=stored.work / "plant.state") as run:
+            run.send("count", {"payload": 1})
+            assert run.wait(PATIENCE_S)
+            assert run.values("out") == [total]
+
+
+@since(1)
+def test_context_stores_have_their_values(stored):
+    Path("contexts.toml").rename("vgd.toml")
+    shift = {"name": "Früh", "counts": [1, 2.5, None]}
+    shifts = 'msg["payload"] = [flow.get("shift", store=store) for store in ("files", "rows")]'
+    assert evaluate(shifts) == [shift, shift]
+    assert evaluate('msg["payload"] = [flow.get(key, store="rows") for key in ("raw", "at")]') == [
+        b"\x00\xff",
+        datetime.datetime(2026, 1, 2, tzinfo=datetime.UTC),
+    ]
+    evaluate('for store in ("files", "rows"): flow.set("shift.name", "Spät", store)')
+    assert evaluate(shifts) == [shift | {"name": "Spät"}] * 2
+
+
+@since(1)
+def test_a_served_flows_file_has_its_credentials(stored):
+    files = RuntimeFiles(stored.apart / "served")
+    assert files.read(files.flows) == list(Flow.load("plant.flow.json"))
+    vault = Vault(files, None)
+    credentials, _ = vault.load()
+    assert credentials == {"fetch": {"user": "ada", "password": "made-up-4"}}
+    vault.save(more := credentials | {"other": {"user": "bob"}})
+    assert Vault(files, None).load()[0] == more
+
+
+@since(2)
+def test_a_vector_store_finds_by_words_and_by_vectors(stored):
+    with VectorStore("vectors.db") as store:
+        store.add([{"text": "The fan is quiet.", "vector": [1, 1], "metadata": {"source": "fan"}}])
+        (hit,) = store.search("E417", mode="words")
+        assert (hit["text"], hit["metadata"]["source"]) == ("Error E417: no paper.", "printer")
+        hits = store.search([1, 0], mode="vectors")
+        assert [hit["metadata"]["source"] for hit in hits] == ["pump", "fan", "printer"]
+
+
+@since(2)
+def test_a_thread_that_waits_for_a_person_resumes(stored):
+    with Flow.load("review.flow.json").run(state=stored.work / "review.state") as run:
+        (question,) = run.questions(count=1, timeout_s=PATIENCE_S)
+        assert (question["text"], question["thread"]) == ("Is 2 good?", "t")
+        run.answer(question, "yes")
+        assert run.wait(PATIENCE_S)
+        (msg,) = run.messages("out")
+    assert (msg["payload"], msg["answer"], msg["table"]["x"].tolist()) == (2, "yes", [1, 2])
+
+
+@since(2)
+def test_models_have_their_versions_files_and_shares(stored):
+    versions = ModelRegistry().versions("scale")[["version", "share", "metrics.r2"]]
+    assert versions.to_numpy().tolist() == [[1, 0.75, 0.5], [2, 0.25, 0.75]]
+    registry = Registry(stored.state / "models")
+    assert registry.read(registry.version("scale", 1)) == b"def predict(row):\n    return row * 2\n"
+    Path("scale.py").write_text("def predict(row):\n    return row\n")
+    assert ModelRegistry().add("scale.py", "scale").version == 3
+
+
+@since(3)
+@pytest.mark.parametrize("place", ["metadata", "output"])
+def test_a_notebook_has_its_canvas_changes(stored, place, monkeypatch, request):
+    request.addfinalizer(end_kernel)
+    source = json.loads(Path(f"{place}.ipynb").read_bytes())["cells"][0]["source"]
+
+    def build():
+        exec(source, names := {})
+        return names["flow"]
+
+    def open_notebook():
+        kernel = Kernel(monkeypatch, stored.work, f"{place}.ipynb")
+        flow = kernel.cell(build, "cell")
+        flow.settle()
+        return kernel, flow
+
+    kernel, flow = open_notebook()
+    assert (flow.entry("in")["topic"], flow.entry("note")["name"]) == ("drawn", "Prüfen")
+    with flow.drawing():
+        flow.update("note", {"name": "Fertig"})
+    flow.take_edits()
+    kernel.save()
+    _, flow = open_notebook()
+    assert (flow.entry("in")["topic"], flow.entry("note")["name"]) == ("drawn", "Fertig")
+
+
+@since(3)
+def test_an_environment_has_its_lock_and_its_files(stored):
+    cache = Cache.of(read_settings(stored.work))
+    lock = LocalEnvironments(cache).stored(requirements_of(list(Flow.load("packaged.flow.json"))))
+    assert [(package.name, package.version) for package in lock.packages] == [("gauge", "1.2")]
+    digest = (stored.apart / "bundle-digest").read_text()
+    bundle = Bundle.load(cache, digest)
+    assert bundle.lock == lock
+    assert cache.blob(bundle.files["limits.csv"]).read_bytes() == b"limit\n7\n"
+    assert bundle.save(cache) == digest
+
+
+@since(3)
+def test_a_node_has_its_pinned_messages(stored):
+    flow = Flow.load("pinned.flow.json")
+    assert read_pin(pins_of(flow.entry("count"))) == [[{"payload": 9, "raw": b"\x00\xff"}]]
+
+
+@since(3)
+def test_a_chat_has_its_turns(stored):
+    with closing(ChatStore(stored.work / "chats.db", "chat")) as chats:
+        (turn,) = chats.turns("ada", "c1")
+        assert (turn.text, turn.answer, turn.rating) == ("Why E417?", "No paper.", 1)
+        assert chats.passages("t1") == [{"text": "Error E417: no paper."}]
+        chats.add(replace(turn, id="t2", time=turn.time + 1), "ada", "")
+        assert [each.id for each in chats.turns("ada", "c1")] == ["t1", "t2"]

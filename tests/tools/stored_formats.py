@@ -1,0 +1,20 @@
+"""What the tests in ``tests/formats`` share with the script that writes their fixtures."""
+
+from pathlib import Path
+
+import pytest
+
+VERSIONS = {1: "0.1.0", 2: "0.2.0", 3: "0.3.0.dev0"}
+"""What `releases.unpack` calls the commit of each format."""
+
+WRITTEN_IN = Path("/tmp/vgd-formats")
+"""The folder that absolute paths in the fixtures name."""
+
+NOW = 1_790_000_000.0
+"""The time of everything whose writer takes a time."""
+
+
+def since(first: int) -> pytest.MarkDecorator:
+    """Run a test with the fixture ``stored`` of this format and of every later one."""
+    numbers = [number for number in VERSIONS if number >= first]
+    return pytest.mark.parametrize("stored", numbers, indirect=True, ids="format-{}".format)
