@@ -45,9 +45,9 @@ PACKAGES = {
         conda="kubernetes-server=1.34.3 kubernetes-client=1.34.3 kubernetes-node=1.34.3",
     ),
     "llama.cpp": Package("llama-server", conda="llama.cpp"),
-    "mosquitto": Package(
-        "mosquitto mosquitto_pub mosquitto_sub", "mosquitto mosquitto-clients", "mosquitto=2.0.20"
-    ),
+    # conda-forge's build has no WebSockets
+    "mosquitto": Package("mosquitto", "mosquitto"),
+    "mosquitto-clients": Package("mosquitto_pub mosquitto_sub", "mosquitto-clients"),
     "nftables": Package("nft", "nftables"),
     "nginx": Package("nginx", "nginx", "nginx=1.30.0"),
     "openssl": Package("openssl", "openssl"),
@@ -71,7 +71,7 @@ _WINE = ("wine",) if (sys.platform, platform.machine()) == ("linux", "x86_64") e
 GROUPS = {
     "integration": _INTEGRATION,
     "long": (*_INTEGRATION, "fish", "victoria-metrics", "zsh", *_LINUX, *_WINE),
-    "bench": ("etcd", "helm", "kubernetes", "mosquitto", "postgresql", "wrk"),
+    "bench": ("etcd", "helm", "kubernetes", "mosquitto", "mosquitto-clients", "postgresql", "wrk"),
 }
 
 _OTHER_NAMES = {"chromium-headless-shell": ("chromium", "chromium-browser")}

@@ -143,7 +143,12 @@ def parts_of(tier: str, folder: Path) -> list[Part]:
     parts = []
     for number, (title, files) in enumerate(files_by_part(tier).items()):
         results = folder / f"{number}.jsonl"
-        options = ("-q", f"--tier={tier}", f"--results={results}")
+        options = (
+            "-q",
+            "--continue-on-collection-errors",
+            f"--tier={tier}",
+            f"--results={results}",
+        )
         parts.append(Part(title, [*PYTEST, *options, *map(str, files)], results))
     if tier == "unit":
         results = folder / "web.json"

@@ -36,7 +36,7 @@ def install() -> Installation:
     Raises:
         subprocess.CalledProcessError: npm or apt failed; they have said why.
     """
-    programs.install("mosquitto", "wrk")
+    programs.install("mosquitto", "mosquitto-clients", "wrk")
     modules = HERE / "node_modules"
     lock, done = HERE / "package-lock.json", modules / ".installed"
     if not done.is_file() or done.read_text("utf-8") != lock.read_text("utf-8"):

@@ -46,11 +46,13 @@ def remote(server, key):
     return SharedVectors().embedder(choice)
 
 
+@pytest.mark.integration
 def test_a_provider_gets_texts_and_gives_their_vectors(server):
     _, vector = remote(server, KEY).passages(["The pump.", "The canteen."])
     assert vector.tolist() == server.embedder.question("The canteen.").tolist()
 
 
+@pytest.mark.integration
 def test_a_refused_key_is_reported_without_the_key(server):
     with pytest.raises(PeerError, match=r"openai:minilm at http.*401.*wrong key \*\*\*"):
         remote(server, "secret").question("The pump.")

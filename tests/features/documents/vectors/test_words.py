@@ -52,6 +52,7 @@ def best(store, mode="words"):
     return {each: "".join(sources(store, each, mode=mode, count=1)) for each in QUESTIONS}
 
 
+@pytest.mark.integration
 def test_words_are_found_in_any_script_and_english_vectors_do_not_bury_them():
     with VectorStore() as store:
         store.add(DOCUMENTS)
