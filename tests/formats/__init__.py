@@ -5,10 +5,9 @@ Each archive in ``fixtures`` was written by one commit's own code: format 1 by 6
 again, with ``writer.py.txt``, whose suffix keeps refactoring tools away from the old names in it.
 If a test here fails, add a migration; do not regenerate the fixture with newer code.
 
-Other tests open these files of 508be9f9, so its fixture leaves them out:
+Other tests open these, so the fixtures leave them out:
 
-- canvas files: ``notebook/test_drawn_ownership.py``
-- chat records and sessions: ``features/documents/test_release_0_2.py``
-- approvals of agents: ``features/ai/nodes/test_stored_approvals.py``
-- threads of graphs written in Python: ``features/ai/nodes/test_langgraph_written.py``
+- canvas files of 508be9f9: ``notebook/test_drawn_ownership.py``
+- chat records of 508be9f9: ``features/documents/test_release_0_2.py``
+- drafts of forms, which the browser stores: ``web/canvas/drafts.test.tsx``
 """

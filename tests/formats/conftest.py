@@ -9,6 +9,10 @@ import pytest_asyncio
 from deployment_site import DeploymentSite
 from servers import run_platform
 
+from vgd_kernel.features.deployments.rollouts import service as rollouts
+from vgd_kernel.features.deployments.service import Deployments
+from vgd_kernel.settings import read_settings
+
 FIXTURES = Path(__file__).with_name("fixtures")
 
 
@@ -41,9 +45,32 @@ async def site(tmp_path):
         await site.end_worker(name)
 
 
+def forget_workers(state):
+    """Keep a server from dialing the ports of another day."""
+    with closing(sqlite3.connect(state / "vgd.sqlite")) as database, database:
+        database.execute("UPDATE copy SET worker = ''")
+
+
 @pytest_asyncio.fixture
 async def platform(stored, site):
-    with closing(sqlite3.connect(stored.state / "vgd.sqlite")) as database, database:
-        database.execute("UPDATE copy SET worker = ''")  # or it dials a port of another day
+    forget_workers(stored.state)
     async with run_platform(stored.work, site, store={"state_dir": stored.state}) as platform:
         yield platform
+
+
+@pytest_asyncio.fixture
+async def rolling(stored, site, monkeypatch):
+    """The deployments of a server that was stopped during rollouts; it has no workers yet."""
+    monkeypatch.setattr(rollouts, "POLL_S", 3600)  # an observation would change what was stored
+    forget_workers(state := stored.apart / "rollouts/state")
+    async with run_platform(stored.work, site, store={"state_dir": state}) as platform:
+        yield platform[Deployments]
+
+
+@pytest.fixture
+def default_settings(stored, monkeypatch):
+    """The settings of a user who has set nothing, with the fixture's home directory."""
+    monkeypatch.setenv("HOME", str(stored.apart / "home"))
+    for name in ("VGD_STATE_DIR", "XDG_STATE_HOME"):
+        monkeypatch.delenv(name)
+    return read_settings(stored.work)

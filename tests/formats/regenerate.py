@@ -25,6 +25,7 @@ NEUTRAL_HOST = 'import socket\nsocket.gethostname = lambda: "plant-server"\n'
 def write(number: int, base: Path) -> None:
     path = unpack(VERSIONS[number], base / "code")
     (base / "code/sitecustomize.py").write_text(NEUTRAL_HOST)
+    shutil.copy(ROOT / "tests/tools/model_server.py", base / "code")
     if number >= 3:  # that commit's stand-in for a notebook's page
         show = ["git", "show", f"{SNAPSHOTS[VERSIONS[number]]}:tests/notebook/drawing.py"]
         (base / "code/drawing.py").write_bytes(subprocess.check_output(show, cwd=ROOT))

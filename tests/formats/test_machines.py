@@ -3,6 +3,7 @@
 import datetime
 from base64 import urlsafe_b64decode
 from contextlib import AsyncExitStack, closing
+from types import SimpleNamespace
 
 import pytest
 import zmq
@@ -11,21 +12,37 @@ from stored_formats import NOW, since
 from waiting import until
 
 from vgd_kernel import Flow
+from vgd_kernel.cli.main import main
 from vgd_kernel.features.backup.plans import read_plan
 from vgd_kernel.features.deployments.wires import Exchange, Peer
 from vgd_kernel.features.deployments.worker.data_directory import DataDirectory, home_folder
 from vgd_kernel.features.edge.files import LocalFiles
 from vgd_kernel.features.edge.tables.table_file import TableFile
+from vgd_kernel.features.hub.space_lists import KNOWN, RUNNING, read_names
+from vgd_kernel.features.hub.spaces.hub_note import HubNote, read_note
+from vgd_kernel.features.hub.spaces.locks import SpaceLocks
 from vgd_kernel.features.hub.usage.ledger import Ledger
 from vgd_kernel.features.hub.usage.limits import LimitFile
 from vgd_kernel.features.hub.web_service.sharing import ShareStore
+from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.mesh.history import History
 from vgd_kernel.features.mesh.snapshot import MeshSnapshot
 from vgd_kernel.features.monitoring.series.store import SeriesStore, series_key
+from vgd_kernel.features.servers import etcd, log
+from vgd_kernel.features.servers.file_sync import FileSync
+from vgd_kernel.features.servers.keys import Keys
+from vgd_kernel.features.servers.membership import Membership, own_folder
+from vgd_kernel.features.servers.records import SecretRecords
+from vgd_kernel.features.servers.replica import Replica
+from vgd_kernel.model import installed
+from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.security.authority import SECRET_BYTES, Authority
 from vgd_kernel.services.security.certificates import make_request, new_key, to_pem
 from vgd_kernel.services.security.curve import CurveKeys
 from vgd_kernel.services.security.identity import Identity
+from vgd_kernel.services.store import Store
+from vgd_kernel.services.store.store import is_replica
+from vgd_kernel.system.sqlite import Statement
 
 
 def assert_is_reading(msg, number):
@@ -187,3 +204,76 @@ def test_a_hub_has_its_limits_usage_and_backup_plan(stored):
 
     plan = read_plan(hub)
     assert (plan.cron, plan.timezone, plan.order.keep) == ("0 3 * * *", "UTC", 7)
+
+
+@since(1)
+def test_a_hub_has_its_lists_of_spaces(stored):
+    spaces = stored.apart / "campus/spaces"
+    assert read_names(spaces / RUNNING) == ["@lab"]
+    assert read_names(spaces / KNOWN) == ([] if stored.format == 1 else ["@idle", "@lab"])
+    assert SpaceLocks(spaces).all() == {"@gone": NOW}
+
+
+def assert_is_space(files, state, name, jobs):
+    assert Flow.load(files / "plant.flow.json").entry("count")["name"] == name
+    secrets = SecretStore(state / "secrets", installed()).export()
+    assert secrets == {"fetch": {"password": f"made-up{name}"}}
+    with closing(Store(state)) as store:
+        assert [each.job.name for each in store[JobTable].all()] == jobs
+
+
+@since(2)
+@pytest.mark.parametrize("kind", ["hub", "space"])
+def test_a_backup_of_a_hub_or_space_is_restored_at_another_path(stored, tmp_path, kind):
+    (archive,) = (stored.apart / f"{kind}-backups").glob("*.tar.gz")
+    folder, state = tmp_path / "new/folder", tmp_path / "new/state"
+    assert main(["restore", str(archive), str(folder), "--state", str(state)]) == 0
+    if kind == "space":
+        assert_is_space(folder, state, "@lab", ["survey"])
+        return
+    spaces = folder / "spaces"
+    assert read_note(folder) == HubNote(folder, spaces)
+    assert (folder / "jupyterhub_config.py").read_text() == "# campus\n"
+    assert (read_names(spaces / RUNNING), SpaceLocks(spaces).all()) == (["@lab"], {"@gone": NOW})
+    for name, jobs in (("@lab", ["survey"]), ("@idle", [])):
+        assert_is_space(spaces / name / "files", spaces / name / "state", name, jobs)
+    secrets = SecretStore(state / "secrets", installed()).export()
+    assert secrets["other"] == {"password": "made-up-3"}
+
+
+@since(2)
+def test_a_server_has_its_place_in_its_group(stored):
+    state = stored.apart / "member"
+    assert is_replica(state)
+    assert Membership.read(state) == Membership(
+        group="0123456789abcdef", name="north", address="192.0.2.1:8800",
+        others=("192.0.2.2:8800",), ticket=12,
+    )  # fmt: skip
+    keys = Keys(own_folder(state))
+    assert keys.context(listens=True).cert_store_stats()["x509_ca"] == 1
+    certificate = x509.load_pem_x509_certificate(keys.certificate.read_bytes())
+    names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    assert list(map(str, names.get_values_for_type(x509.IPAddress))) == ["192.0.2.1"]
+
+
+@since(2)
+def test_a_replica_continues_after_its_last_entry(stored, tmp_path):
+    rename = Statement("UPDATE cluster SET id = id || ?", ["+"], 1)
+    with closing(Replica(stored.apart / "member/vgd.sqlite")) as replica:
+        assert replica.position()[0] == 1
+        replica.apply({1: log.encode([rename]), 2: log.encode([rename])})
+        (copy := tmp_path / "copy").mkdir()
+        assert replica.export(copy / "vgd.sqlite") == 2
+    with closing(Store(copy)) as store:
+        assert (store.cluster_id(), store[JobTable].get("j").job.name) == ("c1+", "first")
+
+
+@since(2)
+def test_a_server_remembers_which_secrets_it_has_shared(stored):
+    state = stored.apart / "member"
+    secrets = SecretStore(state / "secrets", installed())
+    assert secrets.export() == {"fetch": {"password": "made-up-6"}}
+    # Only the merge base tells a secret that another server deleted from a new one.
+    empty = SimpleNamespace(transact=lambda *_, **__: etcd.Outcome(True, 2, [[]]))
+    FileSync(SecretRecords(secrets), empty, Keys(own_folder(state)), "0123456789abcdef").merge()
+    assert secrets.export() == {}

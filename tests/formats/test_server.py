@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import sqlite3
 from contextlib import closing
 from pathlib import Path
 
@@ -31,11 +32,12 @@ from vgd_kernel.features.jobs.store.approvals import ApprovalTable
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.notices import NoticeTable
 from vgd_kernel.features.jobs.store.runs import RunTable
-from vgd_kernel.features.jobs.store.triggers import JobFileTable
+from vgd_kernel.features.jobs.store.triggers import JobFileTable, JobMessageTable
 from vgd_kernel.features.monitoring.alerts import Alerts
 from vgd_kernel.features.monitoring.store import AlertTable
 from vgd_kernel.features.upgrades.service import Upgrades
 from vgd_kernel.model import installed
+from vgd_kernel.model.net.mqtt import MqttMessage
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.store import Store
@@ -294,3 +296,77 @@ async def test_a_revision_has_its_device_values_and_files(stored):
         references = table.revision("fleet", 1).devices.of("press")
         assert table.secrets.with_variables(references)["LINE"] == "2"
         assert store[BundleTable].get(hashlib.sha256(b"limit").hexdigest()) == b"limit"
+
+
+@since(1)
+async def test_a_redelivered_mqtt_message_starts_no_second_run(stored):
+    with closing(Store(stored.apart / "store")) as store:
+
+        def take(payload):
+            message = MqttMessage("plant/ü", payload, 1, number=7, again=True)
+            return store[JobMessageTable].take(message, [JobRun(id="new", job="j", scheduled=NOW)])
+
+        assert not take(b"\x00\xff")
+        assert {run.id for run in store[RunTable].of("j")} == {"queued", "failed"}
+        assert take(b"other")
+        assert {run.id for run in store[RunTable].of("j")} == {"queued", "failed", "new"}
+
+
+def stored_part(actual, expected):
+    """Return JSON data without the fields that were added after ``expected`` was written."""
+    if isinstance(actual, dict) and isinstance(expected, dict):
+        return {key: stored_part(actual[key], expected[key]) for key in actual if key in expected}
+    return actual
+
+
+def assert_has_its_evidence(deployments, name, stored):
+    """Compare a rollout with its stored JSON, because the counts differ in each fixture."""
+    with closing(sqlite3.connect(stored.apart / "rollouts/state/vgd.sqlite")) as database:
+        query = "SELECT body FROM outcome WHERE deployment = ? AND number = 2"
+        ((body,),) = database.execute(query, (name,))
+    course, written = deployments.rollouts.outcome(name).course, json.loads(body)["course"]
+    for part in {"trial", "behavior", "before", "after"} & written.keys():
+        assert stored_part(course.model_dump(mode="json")[part], written[part]) == written[part]
+    assert course.trial.new_messages >= 5
+
+
+async def until_sent(deployments, name, *payloads):
+    journal = deployments.journal(name)
+    after = journal.cursor.seq
+
+    def sent():
+        return {tuple(each.body["msg"]["payload"]) for each in journal.read("debug", after=after)}
+
+    await until(lambda: sent() >= set(payloads))
+
+
+@since(2)
+async def test_a_canary_goes_on_with_its_share(stored, rolling, site):
+    rollout = rolling.describe("canary")["rollout"]
+    assert (rollout["strategy"], rollout["phase"], rollout["share"]) == ("canary", "judging", 25)
+    assert (rollout["base"], rollout["revision"]) == (1, 2)
+    course = rolling.rollouts.outcome("canary").course
+    assert (course.plan.shares, course.plan.duration_s) == ((25, 50), 3600)
+    assert course.sources == ("tick",)
+    assert_has_its_evidence(rolling, "canary", stored)
+
+    await site.add_worker("press")
+    await until_sent(rolling, "canary", (None, "old"), (None, "new"))
+    await rolling.end_rollout("canary", keep=True, owner="bob")
+    assert rolling.rollouts.outcome("canary").verdict == "accepted"
+
+
+@since(3)
+async def test_waves_go_on_with_the_devices_that_they_reached(stored, rolling, site):
+    rollout = rolling.describe("waves")["rollout"]
+    assert (rollout["strategy"], rollout["wave"], rollout["share"]) == ("waves", 1, 33)
+    course = rolling.rollouts.outcome("waves").course
+    assert (course.base, course.plan.shares, course.plan.on_failure) == (1, (30,), "stop")
+    assert (course.waves.released, course.waves.soak_s, course.devices) == ({"a"}, 1800, 3)
+    assert_has_its_evidence(rolling, "waves", stored)
+
+    for name in "abc":
+        await site.add_worker(name, role="meter")
+    await until_sent(rolling, "waves", ("a", "new"), ("b", "old"), ("c", "old"))
+    await rolling.end_rollout("waves", keep=True, owner="bob")
+    await until_sent(rolling, "waves", ("b", "new"), ("c", "new"))

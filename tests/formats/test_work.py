@@ -5,17 +5,22 @@ import json
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from drawing import Kernel, end_kernel
+from model_server import ModelServer
 from patience import PATIENCE_S
-from stored_formats import since
+from stored_formats import NOW, WRITTEN_IN, since
 
 from vgd_kernel import Flow, ModelRegistry, VectorStore
 from vgd_kernel.features.ai.nodes._chat_store import ChatStore
 from vgd_kernel.features.environments.bundles import Bundle, requirements_of
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.local import LocalEnvironments
+from vgd_kernel.features.jobs.running.cache import CachedRun, NotebookCache, key_of
+from vgd_kernel.features.nodered.admin import library
+from vgd_kernel.features.nodered.admin.request import AdminRequest
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
 from vgd_kernel.features.nodered.runtime.vault import Vault
 from vgd_kernel.features.serving.registry import Registry
@@ -161,3 +166,97 @@ def test_a_chat_has_its_turns(stored):
         assert chats.passages("t1") == [{"text": "Error E417: no paper."}]
         chats.add(replace(turn, id="t2", time=turn.time + 1), "ada", "")
         assert [each.id for each in chats.turns("ada", "c1")] == ["t1", "t2"]
+
+
+@since(2)
+def test_a_thread_of_a_written_graph_resumes_with_its_objects(stored):
+    with Flow.load("written.flow.json").run(state=stored.work / "written.state") as run:
+        (question,) = run.questions(count=1, timeout_s=PATIENCE_S)
+        assert (question["text"], question["thread"]) == ("Pay?", "t")
+        run.answer(question, "yes")
+        assert run.wait(PATIENCE_S)
+        assert run.values("out")[0]["result"] == ["yes", True, 300]
+
+
+@pytest.fixture
+def model(monkeypatch):
+    monkeypatch.setattr("platform.platform", lambda: "Linux")  # or the client runs `uname`
+    with ModelServer() as server:
+        yield server
+
+
+@pytest.fixture
+def agents(stored, model):
+    flow = Flow.load("agents.flow.json")
+    flow.update("model", {"url": model.url})
+    flow.update("call", {"address": f"{model.url}/chat/completions"})
+    with flow.run(state=stored.work / "agents.state") as run:
+        yield run
+
+
+@since(2)
+def test_a_chat_remembers_its_session(agents, model):
+    agents.send("chat", {"payload": "Who am I?", "session": "s"})
+    assert agents.wait(PATIENCE_S)
+    (request,) = model.requests
+    assert [(turn["role"], turn["content"]) for turn in request["messages"]] == [
+        ("user", "I am Ada"), ("assistant", "Hello, Ada."), ("user", "Who am I?"),
+    ]  # fmt: skip
+
+
+@since(2)
+def test_an_agent_calls_its_tool_once_that_is_approved(agents, model):
+    (question,) = agents.questions(count=1, timeout_s=PATIENCE_S)
+    assert (question["node"], model.requests) == ("agent", [])
+    agents.answer(question, "yes")
+    assert agents.wait(PATIENCE_S)
+    (msg,) = agents.messages("out")
+    assert (msg["topic"], msg["payload"]) == ("bill", "paid 5 to 555")
+    assert model.requests[0]["messages"][0]["content"] == "Pay 5"
+
+
+@since(2)
+def test_the_dead_letter_of_a_call_can_be_sent_again(agents, model):
+    (letter,) = agents.dead_letters()
+    assert (letter["node"], letter["code"], letter["call"]["status"]) == ("call", "ESTATUS", 400)
+    assert agents.send_again() == 1
+    assert agents.wait(PATIENCE_S)
+    assert model.requests == [{"model": "test", "messages": [{"role": "user", "content": "Grüße"}]}]
+    assert ([msg["raw"] for msg in agents.messages("out")], agents.dead_letters()) == (
+        [b"\x00\xff"],
+        [],
+    )
+
+
+@since(1)
+def test_a_notebook_with_the_same_inputs_has_its_cached_run(stored):
+    (entry,) = Path("runs/cache").glob("*.json")
+    fields = json.loads(entry.read_bytes())  # it names the executed copy by its absolute path
+    output = stored.work / Path(fields["output"]).relative_to(WRITTEN_IN / "work")
+    entry.write_text(json.dumps(fields | {"output": str(output)}))
+
+    def find():
+        key = key_of(stored.work / "nightly.ipynb", {"site": "north"}, ["readings.csv"])
+        return NotebookCache(stored.work).find(key, since=NOW)
+
+    assert find() == CachedRun(output, {"site": "north"}, NOW, 2.5)
+    Path("readings.csv").write_text("n\n2\n")
+    assert find() is None
+
+
+@since(1)
+@pytest.mark.asyncio
+async def test_the_library_has_its_flows_and_functions(stored):
+    api = SimpleNamespace(files=RuntimeFiles(stored.apart / "served"))
+
+    async def read(kind, name=""):
+        place = {"library": "local", "type": kind, "0": name}
+        *_, body = await library.read(api, AdminRequest("GET", "", place, {}, {}))
+        return body
+
+    assert json.loads(await read("flows")) == ["plant"]
+    assert json.loads(await read("flows", "plant/counter")) == list(Flow.load("plant.flow.json"))
+    assert json.loads(await read("functions")) == [
+        {"name": "Zähler", "outputs": "2", "fn": "count.js"}
+    ]
+    assert await read("functions", "count.js") == b"// count\nreturn msg;"

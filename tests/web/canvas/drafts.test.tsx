@@ -102,6 +102,17 @@ describe('a page that goes', () => {
     expect(localStorage.getItem('vgd.drafts')).toBeNull();
   });
 
+  it('restores a draft as commits 508be9f9 and 9f3c9dd7 stored it', () => {
+    localStorage.setItem(
+      'vgd.drafts',
+      String.raw`[["[\"sample\",\"a\"]",{"name":{"was":"Alpha","is":"Zähler"},"topic":{"is":"new"}}]]`
+    );
+    const { doc } = show();
+    fireEvent.click(screen.getByTestId('notice-offer'));
+    fireEvent.click(screen.getByTestId('form-done'));
+    expect(doc.getSnapshot().byId.get('a')).toMatchObject({ name: 'Zähler', topic: 'new' });
+  });
+
   it('leaves a field alone that was changed elsewhere since', () => {
     show();
     open('a');
