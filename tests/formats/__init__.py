@@ -9,5 +9,5 @@ Other tests open these, so the fixtures leave them out:
 
 - canvas files of 508be9f9: ``notebook/test_drawn_ownership.py``
 - chat records of 508be9f9: ``features/documents/test_release_0_2.py``
-- drafts of forms, which the browser stores: ``web/canvas/drafts.test.tsx``
+- what the browser stores: ``web/canvas/drafts.test.tsx`` and ``web/lab/stored.test.ts``
 """

@@ -1,3 +1,5 @@
+import json
+import os
 import sqlite3
 import tarfile
 from contextlib import closing
@@ -8,6 +10,7 @@ import pytest
 import pytest_asyncio
 from deployment_site import DeploymentSite
 from servers import run_platform
+from stored_formats import WRITTEN_IN
 
 from vgd_kernel.features.deployments.rollouts import service as rollouts
 from vgd_kernel.features.deployments.service import Deployments
@@ -18,12 +21,46 @@ FIXTURES = Path(__file__).with_name("fixtures")
 
 @dataclass(frozen=True)
 class Stored:
-    """An unpacked fixture: a server's folder, its state, and the files of other machines."""
+    """An unpacked fixture: a server's folder, its state, and the files of other machines.
+
+    Attributes:
+        former_work: Where the state says that ``work`` was; nothing is there.
+    """
 
     format: int
     work: Path
     state: Path
     apart: Path
+    former_work: Path
+
+
+@pytest.fixture(autouse=True)
+def stay_out_of_the_writers_folder(monkeypatch):
+    """Fail a test that looks at `WRITTEN_IN`, where anyone may have put anything."""
+    touched = []
+
+    def watch(function):
+        def watched(path, *arguments, **options):
+            if str(path).startswith(str(WRITTEN_IN)):
+                touched.append(path)
+            return function(path, *arguments, **options)
+
+        return watched
+
+    for name in ("stat", "lstat", "mkdir"):
+        monkeypatch.setattr(os, name, watch(getattr(os, name)))
+    yield
+    assert not touched
+
+
+def replace_origin(state, former):
+    """Make a state name a folder of the test, because a server checks whether it still exists."""
+    if (origin := state / "folder.json").exists():
+        fields = json.loads(origin.read_bytes())
+        origin.write_text(json.dumps(fields | {"path": str(former)}))
+    with closing(sqlite3.connect(state / "revisions.sqlite")) as database, database:
+        query = "UPDATE flow_revision SET path = replace(path, ?, ?)"
+        database.execute(query, (str(WRITTEN_IN / "work"), str(former)))
 
 
 @pytest.fixture
@@ -33,7 +70,11 @@ def stored(request, tmp_path, monkeypatch):
     monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path / "state"))
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "account"))
     monkeypatch.chdir(tmp_path / "work")
-    return Stored(request.param, tmp_path / "work", tmp_path / "state", tmp_path / "apart")
+    stored = Stored(
+        request.param, *(tmp_path / name for name in ("work", "state", "apart", "gone"))
+    )
+    replace_origin(stored.state, stored.former_work)
+    return stored
 
 
 @pytest_asyncio.fixture

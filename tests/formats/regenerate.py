@@ -1,8 +1,10 @@
-"""Writes the fixtures again: ``python tests/formats/regenerate.py [FORMAT ...]``.
+"""Writes the fixtures again: ``python tests/formats/regenerate.py [--add STEP] [FORMAT ...]``.
 
 Runs ``writer.py.txt`` with the code of each format's commit, and packs what it leaves behind.
+With ``--add``, only that function of the writer runs, on top of the existing fixture.
 """
 
+import argparse
 import getpass
 import gzip
 import os
@@ -22,7 +24,7 @@ from stored_formats import VERSIONS, WRITTEN_IN  # noqa: E402
 NEUTRAL_HOST = 'import socket\nsocket.gethostname = lambda: "plant-server"\n'
 
 
-def write(number: int, base: Path) -> None:
+def write(number: int, base: Path, steps: list[str]) -> None:
     path = unpack(VERSIONS[number], base / "code")
     (base / "code/sitecustomize.py").write_text(NEUTRAL_HOST)
     shutil.copy(ROOT / "tests/tools/model_server.py", base / "code")
@@ -30,6 +32,9 @@ def write(number: int, base: Path) -> None:
         show = ["git", "show", f"{SNAPSHOTS[VERSIONS[number]]}:tests/notebook/drawing.py"]
         (base / "code/drawing.py").write_bytes(subprocess.check_output(show, cwd=ROOT))
     (base / "work").mkdir()
+    if steps:
+        with tarfile.open(HERE / f"fixtures/format-{number}.tar.xz") as archive:
+            archive.extractall(base, filter="data")
     environment = {
         "PATH": os.environ["PATH"],
         "PYTHONPATH": path,
@@ -38,7 +43,7 @@ def write(number: int, base: Path) -> None:
         "USER": "ada",
         "LANG": "C.UTF-8",
     }
-    command = [sys.executable, "-P", str(HERE / "writer.py.txt"), str(number)]
+    command = [sys.executable, "-P", str(HERE / "writer.py.txt"), str(number), *steps]
     subprocess.run(command, cwd=base / "work", env=environment, check=True)
 
 
@@ -60,10 +65,14 @@ def pack(number: int, base: Path) -> None:
 
 
 if __name__ == "__main__":
-    for number in map(int, sys.argv[1:] or VERSIONS):
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("formats", nargs="*", type=int, metavar="FORMAT")
+    parser.add_argument("--add", action="append", default=[], metavar="STEP")
+    options = parser.parse_args()
+    for number in options.formats or VERSIONS:
         WRITTEN_IN.mkdir()
         try:
-            write(number, WRITTEN_IN)
+            write(number, WRITTEN_IN, options.add)
             pack(number, WRITTEN_IN)
         finally:
             shutil.rmtree(WRITTEN_IN)

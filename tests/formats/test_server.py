@@ -7,7 +7,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from stored_formats import NOW, WRITTEN_IN, since
+from stored_formats import NOW, since
 from waiting import until
 
 from vgd_kernel import Flow
@@ -133,7 +133,7 @@ async def test_an_owner_who_lost_the_right_to_run_jobs_stays_without_it(platform
 @since(1)
 async def test_a_flow_file_has_its_revisions(stored, platform):
     # Format 1 does not record its folder, so nothing tells the server that it has moved.
-    folder = WRITTEN_IN / "work" if stored.format == 1 else stored.work
+    folder = stored.former_work if stored.format == 1 else stored.work
     path, revisions = str(folder / "plant.flow.json"), platform.revisions
     saved = {each.number: (each.message, each.author, each.created) for each in revisions.all(path)}
     assert saved == {1: ("first", "ada", NOW), 2: ("Zähler", "ada", NOW + 1)}

@@ -1,7 +1,10 @@
 """What lies in a user's folder, and what runs there keep: flows, contexts, threads and models."""
 
+import asyncio
 import datetime
+import hashlib
 import json
+import os
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
@@ -19,10 +22,12 @@ from vgd_kernel.features.environments.bundles import Bundle, requirements_of
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.local import LocalEnvironments
 from vgd_kernel.features.jobs.running.cache import CachedRun, NotebookCache, key_of
-from vgd_kernel.features.nodered.admin import library
-from vgd_kernel.features.nodered.admin.request import AdminRequest
+from vgd_kernel.features.nodered.admin import library, runtime_settings
+from vgd_kernel.features.nodered.admin.access import Access, UnauthorizedError
+from vgd_kernel.features.nodered.admin.request import AdminRequest, User
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
 from vgd_kernel.features.nodered.runtime.vault import Vault
+from vgd_kernel.features.nodered.settings import ServeSettings
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.services.pins import read_pin
@@ -114,29 +119,68 @@ def test_models_have_their_versions_files_and_shares(stored):
     assert ModelRegistry().add("scale.py", "scale").version == 3
 
 
-@since(3)
-@pytest.mark.parametrize("place", ["metadata", "output"])
-def test_a_notebook_has_its_canvas_changes(stored, place, monkeypatch, request):
-    request.addfinalizer(end_kernel)
-    source = json.loads(Path(f"{place}.ipynb").read_bytes())["cells"][0]["source"]
+@pytest.fixture
+def open_notebook(stored, monkeypatch):
+    """A function that runs a notebook's cell in a new kernel, and returns that and the flow."""
 
-    def build():
-        exec(source, names := {})
-        return names["flow"]
+    def open_notebook(name, **options):
+        kernel = Kernel(monkeypatch, stored.work, name, **options)
 
-    def open_notebook():
-        kernel = Kernel(monkeypatch, stored.work, f"{place}.ipynb")
+        def build():
+            exec(kernel.document["cells"][0]["source"], names := {})
+            return names["flow"]
+
         flow = kernel.cell(build, "cell")
         flow.settle()
         return kernel, flow
 
-    kernel, flow = open_notebook()
+    yield open_notebook
+    end_kernel()
+
+
+@since(3)
+@pytest.mark.parametrize("place", ["metadata", "output"])
+def test_a_notebook_has_its_canvas_changes(open_notebook, place):
+    kernel, flow = open_notebook(f"{place}.ipynb")
     assert (flow.entry("in")["topic"], flow.entry("note")["name"]) == ("drawn", "Prüfen")
     with flow.drawing():
         flow.update("note", {"name": "Fertig"})
     flow.take_edits()
     kernel.save()
-    _, flow = open_notebook()
+    _, flow = open_notebook(f"{place}.ipynb")
+    assert (flow.entry("in")["topic"], flow.entry("note")["name"]) == ("drawn", "Fertig")
+
+
+def reattach_draft(stored, name):
+    """Undo what unpacking did to a draft's notebook: it has another inode, time and path."""
+
+    def owner(device, inode):
+        return hashlib.sha256(f"{device} {inode}".encode()).hexdigest()[:12]
+
+    device, inode, time_ns = json.loads((stored.apart / "notebook-inodes.json").read_bytes())[name]
+    os.utime(notebook := stored.work / name, ns=(time_ns, time_ns))
+    (draft,) = (stored.state / "canvas-drafts").glob(f"{owner(device, inode)}.*.json")
+    fields, status = json.loads(draft.read_bytes()), notebook.stat()
+    assert fields["path"] == str(WRITTEN_IN / "work" / name)
+    draft.write_text(json.dumps(fields | {"path": str(notebook)}))
+    draft.rename(draft.with_name(owner(status.st_dev, status.st_ino) + "".join(draft.suffixes)))
+
+
+@since(3)
+@pytest.mark.parametrize(
+    ("name", "has_extension"), [("unsaved.ipynb", True), ("plain.ipynb", False)]
+)
+def test_a_draft_has_the_canvas_changes_that_its_notebook_lacks(
+    stored, open_notebook, name, has_extension
+):
+    assert b'"note"' not in Path(name).read_bytes()
+    reattach_draft(stored, name)
+    _, flow = open_notebook(name, has_extension=has_extension)
+    assert (flow.entry("in")["topic"], flow.entry("note")["name"]) == ("drawn", "Prüfen")
+    with flow.drawing():
+        flow.update("note", {"name": "Fertig"})
+    flow.take_edits()
+    _, flow = open_notebook(name, has_extension=has_extension)
     assert (flow.entry("in")["topic"], flow.entry("note")["name"]) == ("drawn", "Fertig")
 
 
@@ -260,3 +304,41 @@ async def test_the_library_has_its_flows_and_functions(stored):
         {"name": "Zähler", "outputs": "2", "fn": "count.js"}
     ]
     assert await read("functions", "count.js") == b"// count\nreturn msg;"
+
+
+@since(1)
+@pytest.mark.asyncio
+async def test_a_login_lasts_with_its_scope_until_it_expires_or_is_revoked(stored):
+    tokens = json.loads((stored.apart / "tokens.json").read_bytes())
+    settings = ServeSettings(admin_users=[{"username": name, "password": "-"} for name in tokens])
+
+    def start(after_s):
+        files = RuntimeFiles(stored.apart / "served")
+        return Access(settings, files, "localhost", lambda: NOW + after_s)
+
+    assert start(3599).user(tokens["ada"], "flows.write") == User("ada", ("*",))
+    with pytest.raises(UnauthorizedError, match="expired"):
+        start(3601).user(tokens["ada"], "")
+
+    await start(0).revoke(tokens["ada"])
+    assert start(0).user(tokens["bob"], "flows.read") == User("bob", ("read",))
+    with pytest.raises(UnauthorizedError, match="invalid"):
+        start(0).user(tokens["ada"], "")
+
+
+@since(1)
+@pytest.mark.asyncio
+async def test_each_user_has_their_editor_preferences(stored):
+    api = SimpleNamespace(files=RuntimeFiles(stored.apart / "served"), writing=asyncio.Lock())
+    ada, headers = User("ada", ("*",)), {"content-type": "application/json"}
+
+    async def read(user):
+        request = AdminRequest("GET", "", {}, {}, {}, user=user)
+        *_, body = await runtime_settings.get_user_settings(api, request)
+        return json.loads(body)
+
+    assert await read(ada) == {"editor": {"view": {"grid": 20}, "tab": "Zähler"}}
+    change = AdminRequest("POST", "", {}, {}, headers, b'{"editor": {"view": {"grid": 5}}}', ada)
+    await runtime_settings.update_user_settings(api, change)
+    assert await read(ada) == {"editor": {"view": {"grid": 5}, "tab": "Zähler"}}
+    assert await read(None) == {"editor": {"view": {"grid": 10}}}

@@ -8,7 +8,7 @@ VERSIONS = {1: "0.1.0", 2: "0.2.0", 3: "0.3.0.dev0"}
 """What `releases.unpack` calls the commit of each format."""
 
 WRITTEN_IN = Path("/tmp/vgd-formats")
-"""The folder that absolute paths in the fixtures name."""
+"""The folder that absolute paths in the fixtures name. No test may look at it."""
 
 NOW = 1_790_000_000.0
 """The time of everything whose writer takes a time."""

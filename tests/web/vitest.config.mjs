@@ -7,8 +7,8 @@ const model = {
   environment: 'node',
   isolate: false // one process for many files
 };
-/** These leave something behind: drafts of a closed page, or an installed feature. */
-const ISOLATED = ['canvas/{drafts,features}.test.tsx'];
+/** These leave something behind: drafts of a closed page, an installed feature, or a chat page. */
+const ISOLATED = ['canvas/{drafts,features}.test.tsx', 'lab/stored.test.ts'];
 const page = {
   name: 'page',
   include: ['{,features/*/}{canvas,extras,lab,widget}/**/*.test.{ts,tsx}'],
