@@ -1,4 +1,7 @@
-/** The root component of the editor: toolbar, palette, stage and panels. Every host renders it. */
+/**
+ * The root component of the editor: toolbar, palette, stage, panels and dialogs. Every host renders
+ * it. It creates the editor's context, and passes the commands to the host.
+ */
 
 import { ReactFlowProvider } from '@xyflow/react';
 import {

@@ -1,4 +1,4 @@
-/** The editing actions behind the canvas's buttons, shortcuts and menus. */
+/** The editing and navigation actions behind the canvas's buttons, shortcuts and menus. */
 
 import { useReactFlow, useStoreApi } from '@xyflow/react';
 import { useMemo } from 'react';

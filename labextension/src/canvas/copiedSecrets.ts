@@ -1,4 +1,7 @@
-/** Asks the kernel or server to copy the secrets of copied nodes. The browser never sees them. */
+/**
+ * Asks the kernel or server to copy the secrets of copied nodes. The browser never sees them.
+ * Pasted nodes that were not copied in this browser lose their secret markers.
+ */
 
 import type { Origins } from '../model/copy.js';
 import { isObject, labelOf, type Entry } from '../model/entry.js';

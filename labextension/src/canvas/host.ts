@@ -1,4 +1,7 @@
-/** The `Host` interface between the canvas and a notebook output, document or page. */
+/**
+ * The `Host` interface between the canvas and a notebook output, document or page, and the DOM
+ * events for palette changes, job forms and new cells.
+ */
 
 import type { Json, JsonObject } from '../model/entry.js';
 import type { Presence } from '../model/presence.js';

@@ -1,4 +1,4 @@
-/** The current state of an editor, which actions and commands read. */
+/** The `EditorState` type: the stores, palette, graph and host that actions and commands read. */
 
 import type { FlowSnapshot, FlowStore } from '../model/flow.js';
 import type { LiveStore } from '../model/live.js';

@@ -1,4 +1,4 @@
-/** Controls the viewport (fit, center, pan) and finds free positions for new nodes. */
+/** Controls and remembers each tab's viewport (fit, center, pan), and positions new nodes. */
 
 import {
   getViewportForBounds,

@@ -1,4 +1,4 @@
-/** Languages of the code editors. */
+/** Maps a code field's language name to its CodeMirror syntax support and indentation. */
 
 import { css } from '@codemirror/lang-css';
 import { html } from '@codemirror/lang-html';

@@ -1,4 +1,7 @@
-/** The content widget of a flow document, which renders the canvas once the file is loaded. */
+/**
+ * The content widget of a flow document. It sets up the host, revisions, presence and file watch,
+ * loads the palette, and renders the canvas once the file is loaded.
+ */
 
 import { ReactWidget, type IThemeManager } from '@jupyterlab/apputils';
 import { PathExt } from '@jupyterlab/coreutils';

@@ -1,4 +1,4 @@
-/** The commands of flow documents, with ids `vgd:verb-noun`. */
+/** Adds New Visual Flow and the active canvas's commands to JupyterLab, as `vgd:verb-noun`. */
 
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import type { ICommandPalette, WidgetTracker } from '@jupyterlab/apputils';

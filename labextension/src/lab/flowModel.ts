@@ -1,4 +1,4 @@
-/** The document model of a flow file. */
+/** The JupyterLab document model of a flow file, which wraps `SharedFlow`, and its factory. */
 
 import type { IChangedArgs } from '@jupyterlab/coreutils';
 import type { DocumentRegistry } from '@jupyterlab/docregistry';

@@ -1,4 +1,4 @@
-/** The revisions of a flow file, and those of its deployment, from the server. */
+/** Lists and loads the revisions of a flow file and its deployment, and saves new ones (REST). */
 
 import { isObject, type Entry } from '../model/entry.js';
 import { checkEntries } from '../model/parse.js';

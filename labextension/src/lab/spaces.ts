@@ -1,4 +1,7 @@
-/** The hub store that all panels share: the user's spaces, report URLs and hub actions. */
+/**
+ * The hub store that all panels share: the user's spaces, report URLs and hub actions. Also has the
+ * hook for the Share page of a job or deployment.
+ */
 
 import { createContext, useContext, useSyncExternalStore, type ReactNode } from 'react';
 import { Token } from '@lumino/coreutils';

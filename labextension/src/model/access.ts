@@ -1,4 +1,4 @@
-/** Formats the resources that a flow accesses and its sandbox grants as labeled lines. */
+/** Formats the resources that a flow accesses and its sandbox grants, and adds missing grants. */
 
 import type * as Rest from '../generated/rest.js';
 

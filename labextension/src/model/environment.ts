@@ -1,4 +1,7 @@
-/** Environment values of tabs, groups and subflows, and the inputs that subflows declare. */
+/**
+ * Reads and writes the environment variables of tabs, groups and subflow instances, and the inputs
+ * that subflows declare.
+ */
 
 import { isObject, textOf, type Entry, type Json, type JsonObject } from './entry.js';
 

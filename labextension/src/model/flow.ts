@@ -1,5 +1,6 @@
 /**
- * The flow document: entries in a Yjs document, with undo and collaborative editing.
+ * The flow document: entries in a Yjs document, with undo and collaborative editing. It loads and
+ * serializes the file's text, and applies three-way merges.
  *
  * Its roots are `nodes` (a map from ID to a map of JSON fields), `order` (an array of IDs) and
  * `meta` (`broken`: the unchanged text of an invalid file; `source`: the text of a file with custom

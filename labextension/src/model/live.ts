@@ -1,6 +1,7 @@
 /**
- * The store for a run's live state: counts, metrics, statuses and events. It batches frames and
- * notifies the subscribers of the changed topics once per repaint.
+ * The store for a run's live state: counts, metrics, statuses, events and debugger state, and the
+ * canvas's notices and banner. It batches frames and notifies the subscribers of the changed topics
+ * once per repaint.
  */
 
 import {

@@ -1,4 +1,7 @@
-/** Types and helpers for the `data.node` response (`services/inspection/node_data.py`). */
+/**
+ * Types and helpers for a node's retained inputs, outputs and errors (`data.node`,
+ * `services/inspection/node_data.py`), and for its run IDs inside subflow instances.
+ */
 
 import { tabOf, type Entry } from './entry.js';
 import { instancesOf, isSubflow } from './subflows.js';

@@ -1,4 +1,7 @@
-/** Parses the node types sent by the kernel or server, and groups them by category. */
+/**
+ * Parses the node types sent by the kernel or server, and groups them by category. Also resolves
+ * qualified type names, and counts and labels a node's ports.
+ */
 
 import { isObject, textOf, type Entry, type Json, type JsonObject } from './entry.js';
 import { parseLabels, type Label } from './labels.js';

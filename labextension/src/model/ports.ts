@@ -1,12 +1,12 @@
 /**
- * The ports of a subflow, seen from inside. Its definition (Node-RED's entry `subflow`) lists them:
+ * Reads, adds, moves, wires and removes the ports of a subflow, which its `subflow` entry lists:
  *
- *     in:     [{x, y, wires: [{id}]}]          at most one; wires lead to nodes of the subflow
- *     out:    [{x, y, wires: [{id, port}]}]    wires come from outputs of nodes of the subflow
- *     status: {x, y, wires: [{id, port}]}
+ * - `in: [{x, y, wires: [{id}]}]`: at most one; wires lead to nodes of the subflow
+ * - `out: [{x, y, wires: [{id, port}]}]`: wires come from outputs of nodes of the subflow
+ * - `status: {x, y, wires: [{id, port}]}`
  *
- * On the canvas a port is drawn like a node; it has an id of its own, `SUBFLOW:in:0`. A wire from
- * the input straight to an output is kept by Node-RED under the id of the subflow itself.
+ * The canvas draws a port like a node, with an ID such as `SUBFLOW:in:0`. Node-RED stores a wire
+ * from the input straight to an output under the ID of the subflow itself.
  */
 
 import type { Point } from './geometry.js';

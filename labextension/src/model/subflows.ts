@@ -1,4 +1,7 @@
-/** Helpers for subflow definitions (`subflow` entries) and their instances (`subflow:ID`). */
+/**
+ * Finds and removes subflows (`subflow` entries) and their instances (`subflow:ID`), adds them to
+ * the palette, and computes an instance's environment.
+ */
 
 import { isObject, tabOf, textOf, type Entry, type Json } from './entry.js';
 import type { FlowWriter } from './flow.js';

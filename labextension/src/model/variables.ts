@@ -1,4 +1,7 @@
-/** Variables of a notebook as sources; see `vgd_kernel/model/runtime/notebook_variables.py`. */
+/**
+ * Recognizes `notebook variable` nodes, and adds the kernel's snapshots of their values. See
+ * `vgd_kernel/model/runtime/notebook_variables.py`.
+ */
 
 import { isObject, textOf, type Entry, type Json } from './entry.js';
 

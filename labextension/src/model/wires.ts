@@ -1,4 +1,4 @@
-/** Lists the wires of a tab or subflow, including those of its ports. */
+/** Lists the wires of a tab or subflow (ports included), or those that cross a set of nodes. */
 
 import { tabOf, wiresOf, type Entry, type WireEnds } from './entry.js';
 import { portEntries, wiresInto } from './ports.js';

@@ -1,5 +1,6 @@
 /**
- * The revisions of a notebook's flow, stored by its kernel (`vgd_kernel/notebook/revisions.py`).
+ * Lists, loads and saves a notebook flow's revisions through its kernel
+ * (`vgd_kernel/notebook/revisions.py`).
  */
 
 import type { Host } from '../canvas/host.js';

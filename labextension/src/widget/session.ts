@@ -1,4 +1,7 @@
-/** A widget's session with a flow in a kernel: the document, live state and presence. */
+/**
+ * A widget's session with a flow in a kernel: holds the document, palette, live state and presence,
+ * dispatches comm messages, and reports a lost kernel.
+ */
 
 import { AskError, RequestClient } from '../canvas/requestClient.js';
 import { PALETTE_CHANGED, type Host } from '../canvas/host.js';

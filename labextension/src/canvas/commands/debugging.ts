@@ -1,4 +1,7 @@
-/** Commands for partial runs, pins, breakpoints, recordings and test cases. */
+/**
+ * Commands for the data panel, partial runs, sending messages, pins, breakpoints, recordings and
+ * test cases.
+ */
 
 import type { DebugPlace } from '../../model/debugger.js';
 import { samePlace } from '../../model/debugger.js';

@@ -1,4 +1,4 @@
-/** Commands that add, switch, reorder, hide, disable and delete tabs. */
+/** Commands that add, duplicate, edit, switch, reorder, hide, disable and delete tabs. */
 
 import { isTab, labelOf, tabOf, type Entry } from '../../model/entry.js';
 import { addTab, removeTab } from '../../model/commands.js';

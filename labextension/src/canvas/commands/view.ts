@@ -1,4 +1,4 @@
-/** Commands for the view: zoom, palette, minimap, grid and search. */
+/** Commands for the view (zoom, palette, minimap, grid), node search and the command list. */
 
 import type { EditorCommand } from './command.js';
 

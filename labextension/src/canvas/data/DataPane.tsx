@@ -1,4 +1,4 @@
-/** One side of the data panel: the messages of a port, as a table, an image or a list. */
+/** A pane of the data panel: a port's messages as a table, image or list, or a node's errors. */
 
 import { useMemo, useRef, useState, type JSX } from 'react';
 import { isObject, textOf, type Entry, type JsonObject } from '../../model/entry.js';

@@ -1,4 +1,4 @@
-/** Reuses the retained data of a node: as a pin, or as the start of a message to send. */
+/** Pins a node's last output, and fetches its last input to prefill a message to send. */
 
 import { isObject, type Json, type JsonObject } from '../../model/entry.js';
 import { newestOf, type NodeData } from '../../model/nodeData.js';

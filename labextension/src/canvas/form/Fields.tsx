@@ -1,4 +1,7 @@
-/** Renders the fields of a form or list row, each with its label, hint and error. */
+/**
+ * Renders the fields of a form or list row, each with its label, hint and error. Picks the control
+ * for each kind of field, and implements the list editor.
+ */
 
 import {
   useContext,

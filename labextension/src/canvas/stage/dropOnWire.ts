@@ -1,4 +1,4 @@
-/** Inserts an unwired node into the wire that it is dropped on. */
+/** Finds the wire under the pointer, and inserts a dropped or newly chosen node into it. */
 
 import { isUnwired } from '../../model/rewire.js';
 import { insertIntoWire } from '../../model/insertIntoWire.js';

@@ -1,4 +1,7 @@
-/** Renders a message value as a collapsible tree, fetching truncated parts on demand. */
+/**
+ * Renders a message value as a collapsible tree, fetching truncated parts on demand. Also renders
+ * the MIME bundles (images and charts) that nodes display.
+ */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
 import {

@@ -1,4 +1,4 @@
-/** Writes a canvas's code into a notebook cell, as one undo step. */
+/** Writes a canvas's code into a notebook cell, as one undo step, or inserts a new cell. */
 
 import type { ISignal } from '@lumino/signaling';
 import type { CellSource } from '../../canvas/changes/cell.js';

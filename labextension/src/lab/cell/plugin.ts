@@ -1,4 +1,7 @@
-/** The JupyterLab plugin that saves canvas changes in a notebook's metadata or cell code. */
+/**
+ * The JupyterLab plugin that saves canvas changes in a notebook's metadata or cell code, and adds
+ * and runs the new cells that a canvas requests.
+ */
 
 import type { JupyterFrontEnd, JupyterFrontEndPlugin } from '@jupyterlab/application';
 import type { DocumentRegistry } from '@jupyterlab/docregistry';

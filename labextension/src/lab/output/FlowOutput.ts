@@ -1,5 +1,5 @@
 /**
- * The MIME renderer for a flow in a cell output.
+ * The MIME renderer for a flow in a cell output. It also stores edits back in that output.
  *
  * The output contains the flow's data and its widget id. The data is rendered read-only right away,
  * and the canvas switches to the live flow if the notebook's kernel has the widget.

@@ -1,4 +1,7 @@
-/** Accesses the notebook or console that contains an output, without importing their packages. */
+/**
+ * Finds the notebook or console that contains an output, updates the stored output and runs the
+ * cells up to it, without importing their packages.
+ */
 
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import type { ISessionContext } from '@jupyterlab/apputils';

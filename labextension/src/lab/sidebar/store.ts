@@ -1,4 +1,4 @@
-/** The base store of the panels: polls the server while the panel is visible. */
+/** The base store of the panels: polls the server while visible, and sends change requests. */
 
 import { createContext, useContext, useSyncExternalStore } from 'react';
 import { parsePermissions } from '../../model/spaces.js';

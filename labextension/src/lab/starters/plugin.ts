@@ -1,4 +1,4 @@
-/** The starter flows in the launcher and in the command palette. */
+/** The JupyterLab plugin that adds the starter flows to the launcher and the command palette. */
 
 import type { JupyterFrontEnd, JupyterFrontEndPlugin } from '@jupyterlab/application';
 import { ICommandPalette } from '@jupyterlab/apputils';

@@ -1,4 +1,4 @@
-/** The starter flows of the server (`services/starters`), and the files that they need. */
+/** Fetches the server's starter flows (`services/starters`), and writes their files to a folder. */
 
 import { PathExt } from '@jupyterlab/coreutils';
 import type { Contents } from '@jupyterlab/services';

@@ -1,4 +1,4 @@
-/** Edits an entry's fields as JSON when its type is not installed or its form is invalid. */
+/** Edits an entry's fields as JSON when its type is not installed or its schema is invalid. */
 
 import { useState, type JSX } from 'react';
 import { isObject, typedText, type Entry, type Json } from '../../../model/entry.js';

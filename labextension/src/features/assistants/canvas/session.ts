@@ -1,4 +1,7 @@
-/** The Assistant's state for one flow. It is loaded with the extras, and outlives its panel. */
+/**
+ * The Assistant's session for one flow: holds the conversation, runs model requests, applies or
+ * discards proposals, and answers MCP clients. It is loaded lazily, and outlives its panel.
+ */
 
 import type { Scope } from '../../../canvas/commands/command.js';
 import type { Json, JsonObject } from '../../../model/entry.js';

@@ -1,4 +1,7 @@
-/** Lets `vgd mcp` reach the canvases of this page, over a WebSocket to the server. */
+/**
+ * The JupyterLab plugin that lets MCP clients (`vgd mcp`) read this page's open flows and propose
+ * edits, over a WebSocket to the server.
+ */
 
 import type { JupyterFrontEndPlugin } from '@jupyterlab/application';
 import type { Contents } from '@jupyterlab/services';

@@ -1,4 +1,7 @@
-/** The palette manager dialog: missing packages, installed packages and an npm search. */
+/**
+ * The palette manager dialog: missing packages, installed packages and an npm search. Also has the
+ * button that opens it, and the banner that installs a flow's missing packages.
+ */
 
 import { useEffect, useMemo, useState, type JSX, type ReactNode } from 'react';
 import { neededPackages, parsePackages, type Package } from '../model/community.js';

@@ -1,3 +1,3 @@
-/** The public API of the community feature for other features. */
+/** Exports the event that opens a dashboard page, for other features. */
 
 export { OPENING_PAGE, type PageRequest } from './events.js';

@@ -1,4 +1,4 @@
-/** Community nodes: the palette manager, original forms and dashboards. */
+/** Registers the palette manager, original Node-RED forms and dashboards of community nodes. */
 
 import type { CanvasFeature } from '../../../canvas/features.js';
 import { COMMUNITY } from './commands.js';

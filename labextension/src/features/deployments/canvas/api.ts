@@ -1,3 +1,3 @@
-/** The public API of the deployments feature for other features' canvas code. */
+/** Exports the checks before a deploy, for other features' canvas code. */
 
 export { deployChecked } from './deployChecks.js';

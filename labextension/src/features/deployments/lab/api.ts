@@ -1,4 +1,4 @@
-/** The public API of the deployments feature for other features' JupyterLab code. */
+/** Exports the deployment host, store, views and helpers for other features' JupyterLab code. */
 
 export { DeploymentItem } from './DeploymentItem.js';
 export { LogLines } from './LogLines.js';

@@ -1,4 +1,7 @@
-/** Rollout strategies and the rollout form's values (`openapi.yaml`: RolloutPlan, Rollout). */
+/**
+ * Defines the rollout strategies, validates the rollout form and converts it to a plan, and formats
+ * a rollout's checks (`openapi.yaml`: RolloutPlan, Rollout).
+ */
 
 import type * as Rest from '../../../generated/rest.js';
 import type { JsonObject } from '../../../model/entry.js';

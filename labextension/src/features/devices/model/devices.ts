@@ -1,4 +1,4 @@
-/** Filters and sorts the list of devices, and reads edited labels. */
+/** Filters, sorts and formats the list of devices, and parses edited labels. */
 
 import type { Device } from '../../../generated/rest.js';
 

@@ -1,4 +1,4 @@
-/** The public API of the history feature for other features. */
+/** Exports the buttons that open stored runs, and the node comparison, for other features. */
 
 export { FailureButton, MessageHistory, RunHistoryButtons } from './Buttons.js';
 export { NodeComparison } from './NodeComparison.js';

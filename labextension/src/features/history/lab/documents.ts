@@ -1,4 +1,4 @@
-/** Opens the current flow of a stored run in JupyterLab. */
+/** Opens, saves and creates flow documents and pins outputs in them, to retry or debug a run. */
 
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import { Notification } from '@jupyterlab/apputils';

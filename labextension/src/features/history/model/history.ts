@@ -1,4 +1,4 @@
-/** Helpers for stored runs: their routes, and the node statuses to show on the canvas. */
+/** Helpers for stored runs: API routes, node statuses for the canvas and result summaries. */
 
 import type * as Rest from '../../../generated/rest.js';
 import type { Entry, JsonObject } from '../../../model/entry.js';

@@ -1,4 +1,4 @@
-/** A job run as a row that expands to its parameters, results, files and log. */
+/** The list of a job's runs. Each row has actions, parameters, results, files and a log. */
 
 import { useCallback, useRef, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';

@@ -1,4 +1,4 @@
-/** The public API of the jobs feature for other features. */
+/** Exports the Jobs panel's view, job row, form and store for other features. */
 
 export { JobItem } from './JobItem.js';
 export { JobsView } from './JobsView.js';

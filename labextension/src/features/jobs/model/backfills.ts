@@ -1,4 +1,6 @@
-/** Helpers for backfills, which run a job for a past range (`features/jobs/backfill.py`). */
+/**
+ * Tests whether a job has due times to backfill, and formats them (`features/jobs/backfill.py`).
+ */
 
 import { textOf, type JsonObject } from '../../../model/entry.js';
 import { fieldAt } from './plan.js';

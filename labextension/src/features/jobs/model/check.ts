@@ -1,4 +1,4 @@
-/** Types for the server's validation of an unsaved job. */
+/** Types for the server's validation of an unsaved job, and a parser for its field errors. */
 
 import type * as Rest from '../../../generated/rest.js';
 import { objectsOf, textOf } from '../../../model/entry.js';

@@ -1,4 +1,7 @@
-/** Options of a job that have no effect with its trigger (`features/jobs/validation.py`). */
+/**
+ * Finds the options that apply to a job's trigger, and resets those that have no effect
+ * (`features/jobs/validation.py`).
+ */
 
 import { hasSchedule } from './backfills.js';
 import { isObject, type JsonObject } from '../../../model/entry.js';

@@ -1,4 +1,4 @@
-/** The public API of the monitoring feature for other features. */
+/** Exports the Operations panel's extension list, hooks and components for other features. */
 
 export { forecastFigure } from '../model/charts.js';
 export type { OperationsEvent } from '../model/events.js';

@@ -1,4 +1,7 @@
-/** The store of the Operations panel. The number of requests does not grow with the flows. */
+/**
+ * The store of the Operations panel: polls metrics, alerts and other features' data for the
+ * selected flow and time range. The number of requests does not grow with the flows.
+ */
 
 import { createContext, useContext, type ComponentType, type ReactNode } from 'react';
 import {

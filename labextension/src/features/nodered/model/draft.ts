@@ -1,4 +1,7 @@
-/** The served editor's draft: its flows and credentials, compared with the deployed ones. */
+/**
+ * The draft of the `vgd serve` editor: tracks undeployed edits and credentials, merges other users'
+ * deployments into it, and deploys it.
+ */
 
 import { sameJson, tabOf, type Entry, type JsonObject } from '../../../model/entry.js';
 import { FlowDoc } from '../../../model/flow.js';

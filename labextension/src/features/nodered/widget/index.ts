@@ -1,3 +1,3 @@
-/** The editor of `vgd serve`; its backend is `vgd_kernel/features/nodered/editor`. */
+/** The entry point of the `vgd serve` editor. Backend: `vgd_kernel/features/nodered/editor`. */
 
 export { openEditor } from './editor/Page.js';

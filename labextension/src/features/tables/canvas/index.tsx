@@ -1,4 +1,4 @@
-/** The forms of table nodes: controls that know the columns, and a preview of the result. */
+/** Registers the column-aware form controls of table nodes, and the preview of their result. */
 
 import { createContext, useContext, type JSX, type ReactNode } from 'react';
 import type { CanvasFeature } from '../../../canvas/features.js';

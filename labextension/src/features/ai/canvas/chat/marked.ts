@@ -1,4 +1,4 @@
-/** The Markdown lexer of the chat; the canvas gets it only through `extras`. */
+/** The chat's Markdown lexer (marked). The canvas loads it only lazily, through `extras`. */
 
 import { Lexer } from 'marked';
 import type { ChatExtras } from './lexer.js';

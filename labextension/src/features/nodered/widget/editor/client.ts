@@ -1,4 +1,4 @@
-/** Requests to the admin API of `vgd serve`, with the user's token. */
+/** The client for the admin API of `vgd serve`: login, token, requests and the WebSocket. */
 
 import { AskError } from '../../../../canvas/requestClient.js';
 import { isObject, textOf, type Json, type JsonObject } from '../../../../model/entry.js';

@@ -1,4 +1,7 @@
-/** The editor's connection to `vgd serve`: login, live frames and deployment. */
+/**
+ * The editor's connection to `vgd serve`: handles login and live frames, loads, deploys, starts and
+ * stops the flows, and offers to merge other users' deployments.
+ */
 
 import { AskError } from '../../../../canvas/requestClient.js';
 import { afterForms, hasOpenForm } from '../../../../canvas/form/openForms.js';
