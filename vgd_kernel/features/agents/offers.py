@@ -1,4 +1,4 @@
-"""Offers: tools of a flow that others call by MCP, A2A or HTTP, at one address.
+"""The settings and interfaces of offers, which publish a flow's tools by MCP, A2A or HTTP.
 
 An *offer* node names the nodes that it offers. Each call becomes a message that leaves such a node
 and comes back to the offer by a *link out* node in return mode, also after a restart.
@@ -57,7 +57,7 @@ class OfferSettings:
 
 @runtime_checkable
 class Entrance(Protocol):
-    """A toolbox whose one tool is a part of the flow, so that a call of it is a message."""
+    """A toolbox with one tool that is part of the flow, and is called by sending a message."""
 
     @property
     def timeout_s(self) -> float:

@@ -1,4 +1,4 @@
-"""Documents that are attached to a chat. The documents feature reads and searches them."""
+"""Chat attachments: their type, the interface that reads them, and their prompt format."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Finds chat models that have no API key, and wires that enter a graph from the side."""
+"""Flow checks for chat models without an API key, and wires that bypass a graph's start."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Finds the nodes that form a drawn ``langgraph`` graph, and turns their wires into edges.
+"""The ``langgraph`` node's settings and service interface, and detection of drawn graphs.
 
 The steps are the nodes that it leads to inside its group, or else its subflow or tab. They stay
 nodes of the run, with their counters, statuses and breakpoints, but the wires between them become

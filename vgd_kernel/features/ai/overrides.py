@@ -1,4 +1,4 @@
-"""Model parameters that one message sets in place of the chat model's."""
+"""Parses and validates the model parameters that a message overrides."""
 
 from __future__ import annotations
 

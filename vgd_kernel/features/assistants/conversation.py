@@ -1,4 +1,4 @@
-"""One request to the Assistant: an *agent* node edits a draft, and repairs what the check finds.
+"""Runs one Assistant request: an *agent* node edits a draft and fixes its problems.
 
 The agent runs in a flow of its own, with only its model and its tools. A model without tool calling
 writes the arguments of the editing tool as its answer instead.

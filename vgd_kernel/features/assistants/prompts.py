@@ -74,7 +74,7 @@ def question(draft: Draft, request: str) -> str:
 
 
 def repair(draft: Draft, problems: Sequence[str], *, is_kept: bool) -> str:
-    """Return the request to fix an edit, which the draft has kept or will drop."""
+    """Return the prompt that asks the model to fix an accepted edit or redo a rejected one."""
     if is_kept:
         return _question(draft.open_flow() | {"problems": problems}, "Fix these problems.")
     return "\n".join([*problems, "Reply with the whole edit again, corrected."])

@@ -1,4 +1,4 @@
-"""The table ``[assistant]`` of the settings."""
+"""Settings of the Assistant (the ``[assistant]`` table), which select its chat model."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The archive format and its manifest.
+"""The backup archive's format and manifest, and the result and error types of backups.
 
 An archive is a standard gzipped tar file. Its first member is the manifest, its last member marks
 the end, and each *part* in between is a folder named after the part.

@@ -1,4 +1,4 @@
-"""Scheduled backups.
+"""Backup schedules: the job's flow for a folder or space, and the plan file for a hub.
 
 A folder or space uses an ordinary job with a *backup* node. A hub backup needs the service's
 privileges, which no job has, so the service follows a plan file in its folder.

@@ -188,7 +188,7 @@ _AUTHORITIES = ("security/authority", "*/state/security/authority")
 
 
 def keep_revocations(targets: list[Target], staged: Callable[[Path], Path]) -> Iterator[str]:
-    """Update each unpacked authority from the one in its place, or yield a warning.
+    """Carry current revocations over to each restored certificate authority, or warn.
 
     Args:
         targets: Where the parts of the archive go.

@@ -1,4 +1,4 @@
-"""Gets context values back from one Node.js process: on demand, and after a crash."""
+"""Lends context values to Node.js, and gets them back on demand and after a crash."""
 
 from __future__ import annotations
 

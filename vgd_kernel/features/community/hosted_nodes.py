@@ -1,4 +1,4 @@
-"""Tracks the nodes that Node.js runs and their pending messages, across crashes."""
+"""Tracks the nodes and pending messages in Node.js, and finds the cause of its crashes."""
 
 from __future__ import annotations
 

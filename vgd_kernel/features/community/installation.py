@@ -1,4 +1,4 @@
-"""Locates Node.js, Node-RED's runtime and the community packages on this machine.
+"""Locates Node.js and the community packages, and installs Node-RED's runtime.
 
 The runtime is not in the wheel, which saves 60 MB for users without community nodes, such as edge
 devices. It is installed once through the user's npm proxy or mirror, exactly as

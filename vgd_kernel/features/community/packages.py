@@ -91,7 +91,7 @@ def modified_ns(path: Path) -> int:
 def read_only(
     installation: Installation, arguments: Sequence[str | Path], readable: Sequence[Path]
 ) -> bytes:
-    """Run Node.js without the right to write or to start processes; return its last line.
+    """Run Node.js with no permission to write or spawn; return its last line of output.
 
     Raises:
         PlatformError: There is no Node.js.

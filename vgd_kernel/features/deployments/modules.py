@@ -1,4 +1,4 @@
-"""Lists the Python modules that a flow needs and that a worker has, for placement."""
+"""Lists the Python modules of flows and workers, and adapts node type names to a worker."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ def needs_overrides(entries: Iterable[Entry]) -> bool:
 
 
 def named_for(card: WorkerCard, entries: Iterable[Entry]) -> list[Entry]:
-    """Return a flow whose type names mean the same on a worker as they do here."""
+    """Return a flow with its types renamed so that a worker resolves them as the server does."""
     rename = _with_builtin_sandbox if card.can(QUALIFIED_TYPES) else _without_prefix
     return [rename(entry) for entry in installed().pinned(entries)]
 

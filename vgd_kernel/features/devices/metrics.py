@@ -1,4 +1,4 @@
-"""The metrics of devices. Unlike those of workers, they remain while a device is offline."""
+"""Declares the Prometheus metrics of devices, which remain while a device is offline."""
 
 from vgd_kernel.model.telemetry.metric import Metric
 

@@ -1,4 +1,4 @@
-"""A vector store in Python: the file that the nodes *vector store* and *retrieve* use, and SQL."""
+"""`VectorStore`: the notebook API to fill, search and query a vector store file with SQL."""
 
 from __future__ import annotations
 

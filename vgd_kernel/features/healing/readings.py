@@ -1,4 +1,4 @@
-"""The measurements of deployments and workers in one round. None means not measured."""
+"""Data classes for one round's measurements of deployments and workers; None is unmeasured."""
 
 from __future__ import annotations
 

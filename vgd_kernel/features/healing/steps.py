@@ -40,7 +40,7 @@ def restart_node(copy: ReplicaReading, node: str, *, is_safe: bool = False) -> S
 
 
 def reset_node(copy: ReplicaReading, node: str) -> Step | None:
-    """Restart a node without its context and state, as a deployment does that changes it."""
+    """Restart a node without its context and state, as redeploying a changed node does."""
     restart = restart_node(copy, node)
     return restart and replace(restart, remedy="reset_node")
 

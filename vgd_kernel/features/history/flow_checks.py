@@ -1,4 +1,4 @@
-"""Finds invalid history settings."""
+"""The flow check that warns about invalid history settings."""
 
 from __future__ import annotations
 

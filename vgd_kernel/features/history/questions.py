@@ -1,4 +1,4 @@
-"""Records, on a worker, the path of each failed message and of a sample of the others.
+"""Traces failed and sampled messages on a worker, and serves the ``history.*`` queries.
 
 A message may fail at any node, so all messages are copied while that is cheap. A flow that is
 busier than `BUDGET` allows runs without taps, and only the message at the failed node is recorded.

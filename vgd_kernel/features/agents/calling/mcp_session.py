@@ -275,7 +275,7 @@ class _WatchedStream(httpx2.AsyncByteStream):
 
 
 def sse_transport(url: str, http: httpx2.AsyncClient, on_end: Callable[[], None]) -> Any:
-    """Return the transport over an open client, which it uses alone.
+    """Return the SSE transport over an open HTTP client, which must not be shared.
 
     ``on_end`` is called when the stream ends or a message cannot be posted. The SDK only logs
     these, and would leave every later call waiting.

@@ -55,7 +55,7 @@ def encode(payload: Any) -> tuple[bytes, str]:
 
 
 def decode(data: bytes, content_type: str) -> Any:
-    """Return JSON parsed and text decoded, by the media type; without one, whichever it is.
+    """Parse JSON or decode text by the media type; without a type, detect the format.
 
     Raises:
         CallFailedError: It is said to be JSON, and is not.

@@ -123,7 +123,7 @@ def fixed_arguments(
 
 
 def with_payload(fixed: dict[str, Any], payload: Any, schema: Mapping[str, Any]) -> dict[str, Any]:
-    """Return all arguments: an object supplies the others, any other value the one still needed.
+    """Merge the form's arguments with a payload: an object, or the one missing argument.
 
     That is the only required argument that the form leaves open, or the only one there is.
     """

@@ -1,4 +1,4 @@
-"""``a2a agent``: an agent that speaks the Agent2Agent protocol, by its card."""
+"""The ``a2a agent`` config node: connects to a remote A2A agent, and offers it as tools."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``a2a send``: hands a message to an A2A agent and waits for its task, for days if need be."""
+"""The ``a2a send`` node: sends a message to an A2A agent, and tracks its task to the end."""
 
 from __future__ import annotations
 

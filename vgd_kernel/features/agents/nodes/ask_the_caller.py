@@ -1,4 +1,4 @@
-"""``ask the caller``: pauses a call to an offer until the caller provides input."""
+"""The ``ask the caller`` node: pauses a call to an offer until the caller provides input."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``call``: calls any address through the router."""
+"""The ``call`` node: calls an HTTP, MQTT, MCP or A2A address through the router."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``endpoint``: the address, credentials and retry settings of a service for *call* nodes."""
+"""The ``endpoint`` config node: a service's address, credentials and retry settings."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``mcp prompt``: fills in a prompt of an MCP server."""
+"""The ``mcp prompt`` node: fills in a prompt of an MCP server."""
 
 from __future__ import annotations
 

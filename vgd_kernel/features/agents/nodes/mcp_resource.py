@@ -1,4 +1,4 @@
-"""``mcp resource``: reads a resource of an MCP server."""
+"""The ``mcp resource`` node: reads a resource of an MCP server."""
 
 from __future__ import annotations
 

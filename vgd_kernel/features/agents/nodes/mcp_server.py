@@ -1,4 +1,4 @@
-"""``mcp server``: a server of the Model Context Protocol, by its URL or its command."""
+"""The ``mcp server`` config node: connects to an MCP server by its URL or its command."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``mcp tool``: calls one tool of an MCP server."""
+"""The ``mcp tool`` node: calls one tool of an MCP server."""
 
 from __future__ import annotations
 

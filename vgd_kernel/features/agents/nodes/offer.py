@@ -1,4 +1,4 @@
-"""``offer``: lets others call tools of the flow by MCP, A2A and HTTP."""
+"""The ``offer`` node: publishes a flow's tools over MCP, A2A and HTTP."""
 
 from __future__ import annotations
 

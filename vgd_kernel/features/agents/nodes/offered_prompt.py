@@ -1,4 +1,4 @@
-"""``offered prompt``: publishes an MCP prompt that the downstream nodes render."""
+"""The ``offered prompt`` node: publishes an MCP prompt that the downstream nodes render."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``offered resource``: publishes an MCP resource that the downstream nodes produce."""
+"""The ``offered resource`` node: publishes an MCP resource that downstream nodes produce."""
 
 from __future__ import annotations
 

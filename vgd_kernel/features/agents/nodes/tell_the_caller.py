@@ -1,4 +1,4 @@
-"""``tell the caller``: sends progress, logs or partial responses to the caller of an offer."""
+"""The ``tell the caller`` node: sends progress, logs or partial results to a caller."""
 
 from __future__ import annotations
 

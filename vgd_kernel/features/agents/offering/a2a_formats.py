@@ -21,7 +21,7 @@ from vgd_kernel.model.errors import FlowError
 
 
 def request_of(message: types.Message) -> dict[str, Any]:
-    """Return ``msg.request``: all that a message has, for flows that want more than arguments."""
+    """Convert an A2A message, with its files and data parts, to ``msg.request``."""
     files = [
         {"filename": part.filename, "mimeType": part.media_type}
         | ({"content": part.raw} if part.HasField("raw") else {"url": part.url})

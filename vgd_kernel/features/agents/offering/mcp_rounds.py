@@ -1,4 +1,4 @@
-"""One call over MCP: its progress and logs, and its questions in either form of the protocol.
+"""Serves one incoming MCP call: relays its progress, logs and questions to the client.
 
 Up to 2025-11-25 the server sends requests of its own while the call is open. Since 2026-07-28 it
 answers "input required", and the client calls again with the responses and ``requestState``. That

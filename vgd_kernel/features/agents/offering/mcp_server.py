@@ -382,7 +382,7 @@ def resource_result(answer: Answer, uri: str, media_type: str) -> types.ReadReso
 
 
 def prompt_result(answer: Answer, description: str) -> types.GetPromptResult:
-    """Return a prompt: the turns that the flow has listed, or the answer as the user's."""
+    """Return an MCP prompt from the flow's list of turns, or from its answer as user turns."""
     turns = answer.value if isinstance(answer.value, list) else []
     if not turns or not all(isinstance(turn, dict) and "content" in turn for turn in turns):
         turns = [{"content": block} for block in _blocks(answer)]

@@ -51,7 +51,7 @@ def needs_of(question: Question) -> dict[str, Need]:
 
 
 def answer_from(question: Question, value: Any) -> Any:
-    """Return the answer that a caller means by one value: a text, or data.
+    """Convert a caller's text or data to the answer to a question.
 
     Raises:
         FlowError: It does not fit.
@@ -73,7 +73,7 @@ def answer_from(question: Question, value: Any) -> Any:
 
 
 def arguments_from(text: str, schema: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the object that a text stands for: itself as JSON, or the one property that it is.
+    """Parse text as arguments: a JSON object, or the value of the schema's one property.
 
     >>> arguments_from("7", {"properties": {"n": {"type": "integer"}}})
     {'n': 7}

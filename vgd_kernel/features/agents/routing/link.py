@@ -1,4 +1,4 @@
-"""Runs outgoing calls: loads the protocol and applies timeouts, retries and the breaker."""
+"""The router's `Link`: runs calls with timeouts, retries, a breaker and user questions."""
 
 from __future__ import annotations
 

@@ -36,7 +36,7 @@ def as_approval(question: Question, response_schema: Any) -> Question:
 
 
 def resume_value(question: Question, answer: Any) -> Any:
-    """Return an answer as the interrupt expects it; only words for an approval are translated."""
+    """Return an interrupt's resume value; a text answer to an approval becomes a decision."""
     if question.schema is None or not isinstance(answer, str):
         return answer
     if question.choices:

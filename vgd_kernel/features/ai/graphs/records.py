@@ -54,7 +54,7 @@ class Thread:
 
 
 class Records:
-    """The threads of one node, the one that changed last at the end.
+    """The threads of one node, ordered from least to most recently changed.
 
     Attributes:
         counts: How many have each status.

@@ -27,7 +27,7 @@ def last_question(turns: Sequence[Turn]) -> int:
 def outgoing(
     settings: ModelSettings, turns: Sequence[Turn], *, earlier_reasoning: bool
 ) -> list[Turn]:
-    """Return turns as LangChain messages; the model's own are as it sent them.
+    """Convert turns to LangChain messages, restoring this model's own in their native form.
 
     Raises:
         ModelError: The provider cannot take one of the images.

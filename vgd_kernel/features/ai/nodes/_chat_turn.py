@@ -32,7 +32,7 @@ HIDDEN_ERROR = "The flow could not respond. Try again later."
 
 @dataclass(slots=True)
 class ChatTurn:
-    """A turn. Its fields are the stored record, and (but for `steps`) what chats are sent.
+    """One chat turn. All fields are stored, and all except `steps` are sent to chat clients.
 
     Attributes:
         id: Also the ``_msgid`` of its message.

@@ -1,4 +1,4 @@
-"""Open questions over HTTP: ``GET URL`` lists them, ``POST URL/ID`` answers one."""
+"""HTTP routes for open questions: ``GET URL`` lists them, ``POST URL/ID`` answers one."""
 
 from __future__ import annotations
 

@@ -58,7 +58,7 @@ def session_of(msg: Message) -> str:
 
 
 class Sessions:
-    """The conversations of one node. The empty id stands for one that is never remembered."""
+    """The conversations of one node by session ID. A session with an empty ID is not stored."""
 
     def __init__(self, ctx: Context, max_exchanges: int) -> None:
         """Take how many exchanges a session remembers, and offer ``sessions`` and ``forget``."""

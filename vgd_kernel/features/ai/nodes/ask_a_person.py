@@ -1,4 +1,4 @@
-"""``ask a person``: holds a message until a user answers a question about it."""
+"""The ``ask a person`` node: holds a message until a user answers a question about it."""
 
 from __future__ import annotations
 

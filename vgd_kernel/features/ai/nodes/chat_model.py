@@ -1,4 +1,4 @@
-"""The chat model node: a language model that other nodes share."""
+"""The chat model config node: a language model that other nodes share."""
 
 from __future__ import annotations
 

@@ -38,7 +38,7 @@ class ChatOut(Node):
 
     def start(self, ctx: Context) -> Receive:
         def origin(msg: Message) -> tuple[str, str] | None:
-            """Return the chat in node and the turn; a message that was made anew has its id."""
+            """Return the chat in node and turn IDs, from ``msg.chat`` or else ``_msgid``."""
             mark, id = msg.get("chat"), str(msg.get("_msgid", ""))
             if isinstance(mark, Mapping) and mark.keys() == {"node", "turn"}:
                 return str(mark["node"]), str(mark["turn"])

@@ -1,4 +1,4 @@
-"""``langgraph``: runs a group, a subflow or a Python object as a graph with checkpoints."""
+"""The ``langgraph`` node: runs a group, subflow or Python object as a checkpointed graph."""
 
 from __future__ import annotations
 

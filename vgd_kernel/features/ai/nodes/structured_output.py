@@ -1,4 +1,4 @@
-"""The structured output node: a model's answer as an object of a given shape."""
+"""The structured output node: asks a model for an object that matches a schema."""
 
 from __future__ import annotations
 

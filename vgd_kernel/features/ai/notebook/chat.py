@@ -1,4 +1,4 @@
-"""`Chat`: a conversation with a flow, under a cell and in code."""
+"""`Chat`: the notebook object for conversing with a flow, in a cell's widget or in code."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The ``assistant.*`` requests of a canvas. None of them changes the flow: the canvas does that."""
+"""The backend of the Assistant panel: ``assistant.*`` requests, which never edit the flow."""
 
 from __future__ import annotations
 

@@ -1,3 +1,3 @@
-"""The commands of this feature."""
+"""The ``vgd audit`` command, which shows and verifies the audit log."""
 
 TASKS = {"admin": ("audit",)}

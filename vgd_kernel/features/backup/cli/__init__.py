@@ -1,3 +1,3 @@
-"""The commands of this feature."""
+"""The ``vgd backup`` and ``vgd restore`` commands."""
 
 TASKS = {"admin": ("backup", "restore")}

@@ -1,1 +1,1 @@
-"""The node types of this feature."""
+"""The backup node."""

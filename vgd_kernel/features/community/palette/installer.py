@@ -1,4 +1,4 @@
-"""Installs npm packages into a folder, each one atomically.
+"""Installs and removes npm packages in a folder, each one atomically.
 
 npm works in a staging folder and puts a package's dependencies below the package itself. One rename
 then moves it into ``node_modules``. So a cancelled or failed installation changes nothing, no

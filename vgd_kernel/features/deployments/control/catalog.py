@@ -1,4 +1,4 @@
-"""The in-memory catalog of stored deployments, with their flows split into partitions."""
+"""The in-memory catalog of partitioned deployments, with placement and MQTT ID checks."""
 
 from __future__ import annotations
 
@@ -261,7 +261,7 @@ class Catalog:
 
 
 def shape(row: Deployment, revision: Revision, types: Registry | None = None) -> DeploymentSpec:
-    """Return a deployment with the parts of a revision."""
+    """Build a `DeploymentSpec` by splitting a revision into its partitions."""
     return _shape(row, revision.placement, cut(revision.flow, revision.placement), types)
 
 

@@ -1,4 +1,4 @@
-"""Discovers workers in the embedded cluster, an external Dask cluster, or the mesh."""
+"""The `Cluster` interface and its Dask implementation, and worker discovery in the mesh."""
 
 from __future__ import annotations
 

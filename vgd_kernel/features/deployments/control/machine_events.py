@@ -167,7 +167,7 @@ class Busy:
 
 @dataclass(frozen=True, slots=True)
 class Release:
-    """A group of isolated replicas has waited long enough; with ``clears``, it is not suspected."""
+    """An isolation group's wait is over; with ``clears``, it is no longer suspected."""
 
     group: int
     clears: bool = False

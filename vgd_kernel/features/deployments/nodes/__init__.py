@@ -1,1 +1,1 @@
-"""The node types of this feature."""
+"""The fitness node, which defines the metrics that evaluate a deployment."""

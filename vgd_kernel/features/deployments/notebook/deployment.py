@@ -1,4 +1,4 @@
-"""`Deployment`, with the methods that features add in ``notebook/deployment_methods.py``."""
+"""The notebook's `Deployment` class, composed from features' mixins, and `deployments`."""
 
 from __future__ import annotations
 

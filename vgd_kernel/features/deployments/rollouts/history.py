@@ -1,4 +1,4 @@
-"""Tracks the outcome and uptime of every revision in memory, and persists them."""
+"""Tracks and persists each revision's outcome and uptime, and serves them as a history."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Proxies the embedded cluster's Dask dashboard for users who may see the workers."""
+"""The route that proxies the embedded Dask dashboard for users who may see the workers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Proxies the published tools (*offers*) of deployments from the server to their workers.
+"""The route that proxies the published tools (*offers*) of deployments to their workers.
 
 The caller authenticates here as for any other route. The flow gets a pass that names the user,
 never their token or cookies. Responses are streamed.

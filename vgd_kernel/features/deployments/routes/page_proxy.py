@@ -1,4 +1,4 @@
-"""Proxies the dashboards and other pages of flows, with their WebSockets.
+"""The route that proxies flows' dashboards, pages and WebSockets, and its access tickets.
 
 A page is code from a flow and its packages, so it must not act as the user who views it. It is
 served in a sandbox (``Content-Security-Policy``), where it has no origin and no Jupyter cookies.

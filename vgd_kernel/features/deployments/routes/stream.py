@@ -1,4 +1,4 @@
-"""A deployment's WebSocket, which sends state and live frames and takes commands and queries."""
+"""The WebSocket route that streams a deployment's frames and takes commands and queries."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Faults of nodes that have started, but fail on every message.
+"""Detects nodes that have started but fail on every message, and reports them as faults.
 
 A successful message costs nothing here: counters are compared at each heartbeat, in windows of at
 least `MIN_MESSAGES`. A window stays open until further messages arrive, since errors may be late.

@@ -117,7 +117,7 @@ def name_of(options: WorkerOptions) -> str:
 
 
 def used_identity(scheduler: str, identity: Identity | None) -> Identity | None:
-    """Return the identity where it is needed; the mesh, which finds a scheduler, always does.
+    """Return the identity if the scheduler needs one; joining through the mesh always does.
 
     Raises:
         PlatformError: It is needed and there is none.

@@ -1,3 +1,3 @@
-"""The commands of this feature."""
+"""The ``vgd device`` command, which lists and manages devices."""
 
 TASKS = {"cluster": ("device",)}

@@ -52,12 +52,12 @@ def model_location(folder: FlowFolder, model: str) -> str:
 
 
 def model_reach(model: str) -> Reach:
-    """Return what a model's name reaches, before it is known whether that is a folder."""
+    """Return the sandbox access that a model needs: its path, unless it is a Hub name."""
     return Reach() if _HUB_NAME.fullmatch(model) else Reach(read=[model])
 
 
 def check_model(service: FindService, model: str, default: str) -> None:
-    """Ask the guard about the files of a model, or about its download; any flow has the default.
+    """Check that the sandbox allows a model's files or download; the default is exempt.
 
     Raises:
         SandboxError: The guard refuses.

@@ -1,4 +1,4 @@
-"""The answer node: an answer from retrieved passages, with its sources."""
+"""The answer node: answers a question from retrieved passages, and cites its sources."""
 
 from __future__ import annotations
 

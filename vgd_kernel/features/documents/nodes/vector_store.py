@@ -235,7 +235,7 @@ def _warning(folder: str, reason: str) -> str:
 
 
 def earlier_uploads(store: Store, collection: str, sources: Iterable[str]) -> dict[str, str]:
-    """Return a warning for each upload without a folder, as 0.2 stored all, that may be stale."""
+    """Warn of possibly stale uploads that were stored without a folder, as in release 0.2."""
     return {
         other: f"{other} may be an earlier version of {source}. It stays in the collection; to "
         f'remove it, send "{other}" in msg.remove.'

@@ -59,7 +59,7 @@ _CHARSET = re.compile(rb"""<meta[^>]{0,200}charset\s*=\s*["']?([\w-]+)""", re.I)
 
 
 def declared_encoding(data: bytes) -> str:
-    """Return the encoding that a page names for itself, unless it is UTF-8, which is seen."""
+    """Return a page's declared encoding; empty if it is UTF or the data is valid UTF-8."""
     declared = _CHARSET.search(data, 0, 2048)
     name = declared[1].decode().lower() if declared else ""
     try:

@@ -34,7 +34,7 @@ def text_hash(text: str) -> bytes:
 
 
 def chunk_of(document: Document) -> Chunk:
-    """Return the row of a document; one without a source is its own, named by its hash.
+    """Convert a document to a row; without a source, its hash serves as the source.
 
     Raises:
         FlowError: Its vector or its metadata cannot be stored.

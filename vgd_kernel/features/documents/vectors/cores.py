@@ -19,7 +19,7 @@ _users: set[object] = set()
 
 @contextlib.contextmanager
 def one_core() -> Iterator[None]:
-    """Limit OpenMP for this thread, and BLAS, whose limit is the process's, until all have left."""
+    """Limit OpenMP in this thread, and BLAS in the process until the last caller exits."""
     user = object()
     with _lock:
         if not _users:

@@ -1,4 +1,4 @@
-"""The SQLite file of a vector store: connections, tables, and what is said when it is damaged.
+"""A vector store's SQLite file: connections, schema, transactions and error messages.
 
 ``vgd_chunks`` is the truth. Triggers keep the word index, the index of metadata and the counters of
 a collection in step with it, whoever writes. The indexes of vectors catch up by these counters.

@@ -96,7 +96,7 @@ class SideIndex:
         return cls(index, np.sort(np.concatenate(ids)), trained_until) if ids else None
 
     def save(self, path: Path) -> int:
-        """Write the file and return its checksum; one that a crash tears is rebuilt.
+        """Write the index without fsync, and return the checksum that `load` verifies.
 
         Raises:
             OSError: It cannot be written.

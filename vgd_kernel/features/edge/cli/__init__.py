@@ -1,3 +1,3 @@
-"""The commands of this feature."""
+"""The ``vgd table`` command, which shows this machine's replicated tables."""
 
 TASKS = {"monitor": ("table",)}

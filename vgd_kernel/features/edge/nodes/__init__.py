@@ -1,1 +1,1 @@
-"""The node types of this feature."""
+"""The cache, outbox and table nodes, which store data on the local disk."""

@@ -1,4 +1,4 @@
-"""The outbox node: store and forward."""
+"""The outbox node: stores messages on disk, and forwards them until they are delivered."""
 
 from __future__ import annotations
 

@@ -1,3 +1,3 @@
-"""The commands of this feature."""
+"""The ``vgd packages`` command, which lists and cleans up Python environments."""
 
 TASKS = {"flows": ("packages",)}

@@ -1,4 +1,4 @@
-"""``python environment``: the packages and files that a flow needs."""
+"""The ``python environment`` node: declares the packages and files that a flow needs."""
 
 from __future__ import annotations
 

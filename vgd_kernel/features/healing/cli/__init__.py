@@ -1,3 +1,3 @@
-"""The commands of this feature."""
+"""The ``vgd heal`` command, which lists incidents and controls remedies."""
 
 TASKS = {"monitor": ("heal",)}

@@ -1,1 +1,1 @@
-"""The objects of this feature in a notebook."""
+"""The notebook API for self-healing: ``deployment.healing``."""

@@ -1,4 +1,4 @@
-"""Healing as a Python object: the incidents of a deployment, its remedies and failed messages."""
+"""`Deployment.healing`: the notebook API for incidents, remedies and dead letters."""
 
 from __future__ import annotations
 

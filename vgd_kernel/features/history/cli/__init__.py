@@ -1,3 +1,3 @@
-"""Run history on the command line."""
+"""The ``vgd history`` command, which shows and retries recorded runs."""
 
 TASKS = {"monitor": ("history",)}

@@ -1,1 +1,1 @@
-"""Run history in Python."""
+"""The notebook API for the history of jobs' runs and deployments' messages."""

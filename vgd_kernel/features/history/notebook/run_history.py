@@ -1,4 +1,4 @@
-"""A stored run as a Python object."""
+"""`RunHistory`: the notebook object that inspects, compares and debugs a stored run."""
 
 from __future__ import annotations
 
