@@ -1,4 +1,4 @@
-"""The composition root: starts runs with their services, and a server with its features."""
+"""The composition root: checks and starts flows, and assembles a server's `Platform`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Reads the settings of all services and features from ``vgd.toml`` and ``VGD_*``.
+"""Settings from ``vgd.toml`` and ``VGD_*``, state folder paths, and the process environment.
 
 A setting ``NAME`` of any service is the variable ``VGD_NAME`` and, in the table of its service,
 the key ``name`` of ``vgd.toml`` in the server's folder; the environment wins. A job reads the

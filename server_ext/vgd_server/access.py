@@ -1,4 +1,4 @@
-"""Authorization decorators for handlers: Jupyter's login, its Authorizer, then the roles."""
+"""Permission checks and decorators for handlers: Jupyter's login, Authorizer, then roles."""
 
 from __future__ import annotations
 

@@ -40,7 +40,7 @@ class Body(BaseModel):
 
 @runtime_checkable
 class NamesFields(Protocol):
-    """An error that says which fields of a request are wrong."""
+    """An error that lists the invalid fields of a request."""
 
     def field_problems(self) -> list[dict[str, str]]:
         """Return one object per wrong field: ``field`` and ``text``."""

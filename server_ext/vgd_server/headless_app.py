@@ -93,7 +93,7 @@ def log_refusal(handler: Any) -> None:
 
 
 def configure(order: HeadlessConfig, state: str) -> Config:
-    """Return the configuration for an order, with a folder for the state."""
+    """Return the server's configuration for a `HeadlessConfig`, with a folder for the state."""
     config = Config()
     config.ServerApp.ip = order.host
     config.ServerApp.port = order.port or free_port()

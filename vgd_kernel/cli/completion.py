@@ -1,4 +1,4 @@
-"""``vgd completion SHELL``: a script that completes commands, options and their choices.
+"""``vgd completion SHELL``: print a tab completion script for a shell.
 
 The script includes every command and option, so pressing Tab does not start Python.
 """

@@ -1,4 +1,4 @@
-"""The process in which ``vgd publish`` imports a package: ``… UNPACKED_WHEEL REPORT``.
+"""The subprocess in which ``vgd publish`` checks a package: ``… UNPACKED_WHEEL REPORT``.
 
 It runs in the package's folder, with the wheel first on Python's path.
 """

@@ -1,4 +1,4 @@
-"""``vgd secret list|set|rm``: the secrets of nodes, by name."""
+"""``vgd secret list|set|rm``: list, set and remove the secrets of nodes, by name."""
 
 from __future__ import annotations
 

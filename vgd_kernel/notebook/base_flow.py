@@ -1,4 +1,4 @@
-"""The flow document as a Python object: build, load, draw and run it."""
+"""`BaseFlow`, the core of `Flow`: builds, loads, saves, displays, revises and runs a flow."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Stop a flow's run when a rerun of its cell has replaced the flow.
+"""Stops a flow's run when a rerun of its cell has replaced the flow.
 
 Otherwise the old run would keep its routes, timers and subscriptions, with no variable to stop it.
 """

@@ -1,4 +1,4 @@
-"""Breakpoints and stepping of a live run, from a notebook cell."""
+"""`LiveDebugger`: the notebook API for the breakpoints and stepping of a live run."""
 
 from __future__ import annotations
 

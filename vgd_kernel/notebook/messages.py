@@ -1,4 +1,4 @@
-"""Messages in a notebook: shown as a tree or a table, followed as they arrive, as a DataFrame."""
+"""Notebook types that show messages as a tree or table, stream them, or make a DataFrame."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A node of a flow as a Python object: read and change its fields, draw its wires."""
+"""`NodeRef`, the Python handle for editing and wiring a node, with its argument checks."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Node types that are defined in a notebook: ``@vgd.node`` and ``@flow.node``."""
+"""The decorator that defines node types in a notebook: ``@vgd.node`` and ``@flow.node``."""
 
 from __future__ import annotations
 

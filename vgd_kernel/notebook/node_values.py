@@ -1,4 +1,4 @@
-"""The retained inputs and outputs of nodes as Python values: ``run.output`` and ``run.input``.
+"""Implements ``run.output`` and ``run.input``, and generates cell code that calls them.
 
 Call these on the engine's thread. They return exactly what was sent, or raise an error.
 """

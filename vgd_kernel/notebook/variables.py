@@ -1,4 +1,4 @@
-"""The variables that a flow in a notebook or script reads; see `runtime.notebook_variables`."""
+"""Gives a flow access to notebook or script variables; see `runtime.notebook_variables`."""
 
 from __future__ import annotations
 

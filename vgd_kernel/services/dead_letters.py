@@ -1,4 +1,4 @@
-"""Failed messages in the form in which a deployment's dead-letter queue stores them."""
+"""Serializes a failed message for a deployment's dead-letter queue, with secrets redacted."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Applies the local time zone to schedules and times that specify none."""
+"""Detects the local time zone, and applies it to schedules and times that specify none."""
 
 from __future__ import annotations
 

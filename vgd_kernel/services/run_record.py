@@ -1,4 +1,4 @@
-"""Locates a job run's folder, and reads and writes its ``run.json``."""
+"""A job run's folder and ``run.json``, and the protocols that record node history there."""
 
 from __future__ import annotations
 

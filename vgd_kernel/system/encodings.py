@@ -1,4 +1,4 @@
-"""Detection of a text file's encoding."""
+"""Detects a text file's encoding from its byte order mark or its content."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Atomic file replacement and advisory file locks.
+"""Portable file operations: atomic writes, syncing, links, temporary files and file locks.
 
 Windows neither replaces, renames nor deletes a file that is open.
 """

@@ -1,4 +1,4 @@
-"""Shared HTTP guards: host and origin checks, size limits and rate limits.
+"""HTTP helpers: host and origin checks, size-limited downloads and bodies, and rate limits.
 
 A server without authentication has to keep other sites' web pages out, because a browser sends the
 requests of any page to this machine. Such a page is recognized by its ``Origin`` header, and a page

@@ -1,4 +1,4 @@
-"""Child processes: starting them, ending them with their descendants, and reporting their exit.
+"""Starts, inspects, signals and kills processes, with restart backoff and exit reports.
 
 `run` is for a short command, `spawn` for a process that a thread watches, and `start` for one that
 the event loop watches. All three take the options of `subprocess.Popen`. psutil is imported only

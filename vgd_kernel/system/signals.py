@@ -1,4 +1,4 @@
-"""Portable signals between VisualGridDev's processes.
+"""Portable sending and handling of signals, including stop requests and CPU time ticks.
 
 On Windows, `os.kill` ends a process without running its handlers, so a worker could not save its
 state. There, a process that handles a signal waits for a named event, which `send_signal` sets.

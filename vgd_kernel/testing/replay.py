@@ -1,4 +1,4 @@
-"""Replays the inputs of a recording against a flow, in virtual time."""
+"""Replays a recording's inputs against a flow in virtual time, and compares two recordings."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""The routes of the core, one file per resource; see `vgd_server.routes`."""
+"""The core's REST handlers, one file per resource; see `vgd_server.routes`."""

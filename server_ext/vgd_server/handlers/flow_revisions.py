@@ -1,4 +1,4 @@
-"""REST routes for the manually committed revisions of flow files, numbered from 1 per file."""
+"""REST routes that commit, list, read and move a flow file's revisions, numbered from 1."""
 
 from __future__ import annotations
 

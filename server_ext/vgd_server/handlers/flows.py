@@ -1,4 +1,4 @@
-"""REST routes that list, check, read and write flow files through the contents manager."""
+"""REST routes that list, check, read, write and delete flow files via the contents manager."""
 
 from __future__ import annotations
 

@@ -19,7 +19,7 @@ _PATH = r"^[^\x00]+$"
 
 
 class MoveBody(Body):
-    """Where a file or folder was, and where it is now; ``to`` is null after a deletion."""
+    """The old and new path of a file or folder; ``to`` is null after a deletion."""
 
     path: str = Field(pattern=_PATH, max_length=4096)
     to: str | None = Field(pattern=_PATH, max_length=4096)

@@ -1,4 +1,4 @@
-"""Memory-bounded buffers that evict their oldest items."""
+"""A cache of previewed values and a message buffer, both of which evict their oldest items."""
 
 from __future__ import annotations
 

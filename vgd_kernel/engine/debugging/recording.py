@@ -1,4 +1,4 @@
-"""The data of a recording: every message delivery of a run, in order.
+"""`Recording`: the data model of a run's recorded message deliveries and context changes.
 
 A recording can be saved, loaded, stepped through in both directions, and turned into a test case.
 `vgd_kernel.testing.replay` replays its inputs.

@@ -1,4 +1,4 @@
-"""A running node: its plan, compiled input and outputs, and counters."""
+"""`RunningNode`: a node in a run, with its plan, compiled input and outputs, and counters."""
 
 from __future__ import annotations
 

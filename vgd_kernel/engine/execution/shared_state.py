@@ -1,4 +1,4 @@
-"""State that a run's nodes share: objects, endpoints, streams, cancellation and approvals."""
+"""A run's shared objects, endpoints, streams, cancellation, concurrency and approvals."""
 
 from __future__ import annotations
 

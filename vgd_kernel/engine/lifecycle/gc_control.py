@@ -1,4 +1,4 @@
-"""Tunes the garbage collector for processes that run flows.
+"""Tunes the garbage collector and releases freed memory in processes that run flows.
 
 Reference counting frees a stopped flow immediately, because stopping a node breaks its cycles,
 except those created by user code and some libraries. A process that only runs flows can therefore

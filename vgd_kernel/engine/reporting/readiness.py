@@ -1,4 +1,4 @@
-"""Node readiness: tracks whether started nodes are actually connected, listening or loaded.
+"""Tracks whether started nodes are ready or have a fault, such as a missing module.
 
 A node can report this with ``ctx.report_starting``, ``report_ready`` and ``report_fault``. For a
 node that never does, such as one from another package, it is inferred:

@@ -1,4 +1,4 @@
-"""Routes errors, statuses and completions to catch, status and complete nodes.
+"""Routes errors, statuses, completions and receipts to the nodes that listen for them.
 
 Such a node listens to its own tab or subflow instance: to all nodes, to those that it lists, or to
 its group and nested groups. The nearest group comes first. An ``uncaught`` catch node gets only

@@ -1,4 +1,4 @@
-"""The engine's clock: the event loop's time, or virtual time in tests."""
+"""The engine's `Clock` protocol, and its implementation on the asyncio event loop."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Samples handler durations and message sizes from the queue.
+"""Samples handler durations and message sizes from the queue, with a duration histogram.
 
 Reading the clock twice costs as much as a hop, so not every delivery is timed. About every
 `INTERVAL_S`, the scheduler passes one chunk to `Sampler.timed`, which times at most `MAX_TIMED`

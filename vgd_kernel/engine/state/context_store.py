@@ -1,4 +1,4 @@
-"""Context stores: node, flow and global values that persist between messages.
+"""In-memory context stores for the node, flow and global values kept between messages.
 
 A `NamedStore` holds all scopes of one store. A `ScopeStore` is a node's view of one scope across
 all named stores. Values are passed by reference, as in Node-RED. Source: Node-RED,

@@ -1,4 +1,4 @@
-"""The context stores and node states of a run.
+"""`Contexts`: the container of a run's context stores, node states and held messages.
 
 They follow Node-RED when the flow changes: `clean` removes the data of deleted nodes and flows from
 every store, and `forget_node` removes a stopped node's in-memory data.

@@ -1,4 +1,4 @@
-"""The snapshot of a run: its node states and contexts as plain data.
+"""Takes a snapshot of a run: its node states and contexts as plain data.
 
     {"version": 2, "states": {NODE: {...}}, "entries": {NODE: FINGERPRINT},
      "contexts": {STORE: {SCOPE: {...}}}}

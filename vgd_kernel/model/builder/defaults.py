@@ -1,4 +1,4 @@
-"""The default ID, tab and position of a node that is added in code."""
+"""Chooses the default ID, tab and position of a node that is added in code."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The names of a node type: on the canvas, in a flow file, and as a method."""
+"""Maps node types to palette and method names, and suggests matches for misspelled names."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The rules of *switch*, *change* and *inject* nodes as ``msg`` expressions, in both directions."""
+"""Converts the rules of *switch*, *change* and *inject* nodes to and from ``msg`` syntax."""
 
 from __future__ import annotations
 

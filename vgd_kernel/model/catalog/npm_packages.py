@@ -1,4 +1,4 @@
-"""The npm packages of well-known Node-RED community node types, for installation advice.
+"""A table from well-known community node types to npm packages, for installation advice.
 
 A type that is not listed may be in any package. A test keeps this table equal to
 ``labextension/src/model/packages.ts``.

@@ -1,4 +1,4 @@
-"""A flow as one line of text that can be sent in a chat and pasted on a canvas.
+"""Encodes and decodes a flow as one line of text, to send in a chat and paste on a canvas.
 
 ``vgd1:`` and base64url of the deflated JSON (raw deflate, RFC 1951; no padding). The browser's twin
 is ``labextension/src/model/snippet.ts``.

@@ -1,4 +1,4 @@
-"""Placement: the constraints on the workers that run a flow or a part of it.
+"""Parses and checks placements: constraints on the workers that run a flow or a part of it.
 
 A tab, a group or a node sets it under its ``vgd`` key, which Node-RED ignores:
 

@@ -1,4 +1,4 @@
-"""Test cases of a flow, and the comparison of their expected and actual messages.
+"""Parses, checks and adds a flow's test cases, and compares expected and actual messages.
 
 Cases are stored under the ``vgd`` key of a tab, which Node-RED ignores:
 

@@ -1,4 +1,4 @@
-"""The run history settings of a flow.
+"""Parses the run history settings of a flow.
 
 A tab sets this under its ``vgd`` key, which Node-RED ignores:
 

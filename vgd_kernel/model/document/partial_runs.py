@@ -1,4 +1,4 @@
-"""Partial runs: the flow for running one node, everything after it, or everything up to it."""
+"""Derives the flow for a partial run: one node, everything after it, or everything up to it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-r"""Pins: a node sends a saved output instead of doing its work, while a flow is developed.
+r"""Replaces pinned nodes with stand-ins that send a saved output while a flow is developed.
 
 A pin is stored under the ``vgd`` key of its node. `vgd_kernel.services.pins` writes and reads it:
 

@@ -1,4 +1,4 @@
-"""The queue limit of a flow, and its overflow policy.
+"""Parses and checks the queue limit of a flow, and its overflow policy.
 
 A tab sets it under its ``vgd`` key, which Node-RED ignores:
 

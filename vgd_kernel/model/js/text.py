@@ -1,4 +1,4 @@
-"""JavaScript's string handling: UTF-16 code units, URI decoding and Base64.
+"""JavaScript's strings: UTF-16 code units, URI decoding, Base64 and binary detection.
 
 A character beyond U+FFFF is two code units, so cutting a string at a fixed length can split it into
 two lone surrogates.

@@ -1,4 +1,4 @@
-"""Human-in-the-loop questions, which can stay pending for days, across restarts and moves.
+"""The type and protocol of human-in-the-loop questions, which outlast restarts and moves.
 
 Nothing runs while a question is pending. The node passes the message and the data that it needs to
 continue, and returns. The process that runs the flow when the answer arrives gets both back::

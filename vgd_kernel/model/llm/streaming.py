@@ -1,4 +1,4 @@
-"""Streamed answers, which are sent in chunks (*pieces* in the API) as they are produced.
+"""The protocol and message format of answers that are streamed in chunks (*pieces*).
 
 Each chunk is a separate message with the ``_msgid`` and other properties of the input message, and
 with ``msg.piece``::

@@ -1,4 +1,4 @@
-"""Plain Python functions as tools: they get the arguments of a call instead of its message."""
+"""Adapts Python functions to tool calls: they get the call's arguments, not its message."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tools that agents and protocol clients can call, and the properties passed to them.
+"""Types and helpers for the tools that agents and protocol clients call.
 
 A node provides tools by sharing a `Toolbox` (``ctx.share``), and callers refer to that node::
 

@@ -1,4 +1,4 @@
-"""Static analysis of the paths and imports in code and command lines."""
+"""Finds the paths and imports in code and command lines, and explains missing modules."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A flow's own Python packages and modules, as the engine and nodes see them."""
+"""Protocols and lookups for the Python environment (packages, modules) that a flow declares."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ class PythonEnvironments(Protocol):
 
 
 def declarations(entries: Iterable[Mapping[str, Any]]) -> Entries:
-    """Return the enabled nodes that declare the environment; they add up."""
+    """Return the enabled nodes that declare the environment; their declarations are combined."""
     named = (entry for entry in entries if entry["type"].endswith(ENVIRONMENT_TYPE))
     return [entry for entry in named if has_type(entry, ENVIRONMENT_TYPE) and not entry.get("d")]
 

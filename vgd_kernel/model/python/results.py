@@ -1,4 +1,4 @@
-"""Sends what Python code returns, and reports what Node-RED's return shape would drop silently."""
+"""Sends the return value of Python code as messages, and warns of any without an output."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Helpers for nodes that buffer messages which must survive a restart."""
+"""The at-least-once delivery protocol, and helpers for nodes that persist buffered messages."""
 
 from __future__ import annotations
 

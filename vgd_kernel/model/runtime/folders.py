@@ -1,4 +1,4 @@
-"""The folder of a flow, where its relative paths start.
+"""The `FlowFolder` protocol, and helpers that resolve a node's paths from its flow's folder.
 
 Several flows share one process, so a node cannot rely on the process's working directory. It passes
 each path through `file_locator`, and gives child processes `FlowFolder.directory`. Code that opens

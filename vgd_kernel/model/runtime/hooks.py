@@ -1,4 +1,4 @@
-"""Message hooks: functions that observe each message in transit, and may change or stop it.
+"""The API and events of message hooks, which observe, change or stop messages in transit.
 
 A hook is added as ``NAME`` or as ``NAME.LABEL``, which can be removed again. `HOOKS` lists the
 names. For each message that a node sends, they are called in this order:

@@ -1,4 +1,4 @@
-"""Variables of a notebook as the sources of a flow.
+"""The protocol through which nodes read notebook variables, and helpers for their snapshots.
 
 A node names its variable, and the flow in the notebook holds no data. Whatever leaves the notebook
 (a file, a deployment, a job) gets a snapshot of the value in the node's field ``snapshot``. The

@@ -1,4 +1,4 @@
-"""Receipts: how a node learns that a message which it sent has left the flow, or has failed.
+"""Receipts, which report that a sent message has left the flow or failed, and their routes.
 
 A node with ``hears="receipt"`` gets a `Receipt` in its handler whenever an *end* of its `Route` has
 finished with a message, and whenever a node of the route reports an error with one.

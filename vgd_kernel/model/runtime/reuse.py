@@ -1,4 +1,4 @@
-"""Lets a node skip work whose result is known from an earlier run on the canvas.
+"""The protocols through which a node reuses a result from an earlier run on the canvas.
 
 Every node still starts, receives and sends as in a full run. A node whose work is a pure function
 declares that by handing it to `reuse_of`, with all that the result depends on besides its config:

@@ -1,4 +1,4 @@
-"""Node credentials, which Node-RED stores next to a node's config.
+"""`Credentials`, stored next to a node's config, and the base class of nodes that have them.
 
 They are read from the entry's ``credentials`` and are not part of the config, so forms, the palette
 and ``to_raw`` never show them.

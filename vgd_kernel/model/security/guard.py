@@ -1,4 +1,4 @@
-"""The guard, which a node consults before it opens a file or a connection.
+"""The `Guard` interface, which a node consults before it opens a file or a connection.
 
 A node gets it from `guard_of`, and `vgd_kernel.model.runtime.folders.file_locator` checks every
 path with it. The base `Guard` allows everything. A sandboxed flow has

@@ -1,4 +1,4 @@
-"""Finds the secrets that are written out in an entry, and the references that replace them.
+"""Finds and replaces the literal secrets in a flow entry, and resolves secret references.
 
 A literal secret is a credential, the value of a ``cred`` environment variable, a field, header,
 variable or message property that is named like a password, or the password or key in a field that

@@ -1,4 +1,4 @@
-"""Strips secrets from flow entries before they are saved in files that may be shared.
+"""Strips secrets from flow entries for files that may be shared, and restores them.
 
 Notebooks, their canvas changes and the flow files that they write get emailed and committed. They
 omit a node's credentials, even those typed into an ordinary field, and all other `literal_secrets`.

@@ -1,4 +1,4 @@
-"""Faults: the nodes of a running flow that do not work, and why."""
+"""`Fault`, the record of why a running node does not work, and summaries of faults."""
 
 from __future__ import annotations
 

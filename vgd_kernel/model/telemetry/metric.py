@@ -1,4 +1,4 @@
-"""The declaration of a Prometheus metric."""
+"""`Metric`, the data type that declares a Prometheus metric."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Parses and formats durations, such as ``1h30m``, for commands, settings and REST fields.
+"""Parses and formats durations, such as ``1h30m``, and formats local times and zone names.
 
 This belongs to `model` rather than `system` because jobs, rollouts and periods are parsed here.
 """

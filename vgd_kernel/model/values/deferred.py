@@ -1,4 +1,4 @@
-"""A table in ``msg.payload`` that has not been computed yet.
+"""`Deferred`, the base class of lazily computed tables in ``msg.payload``.
 
 A node sends one only while `PlatformContext.may_defer` holds, so it reaches only nodes whose
 ``takes_deferred`` agrees. The data panel and the run history keep it as it is, and ask it for rows.

@@ -1,4 +1,4 @@
-"""Node-RED's typed inputs: a value and its type, resolved once into a closure.
+"""Compiles Node-RED's typed inputs (a value and its type) into getters and setters.
 
     evaluate = compile_input("payload.value", "msg", ctx)
     evaluate(msg)

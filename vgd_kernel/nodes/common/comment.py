@@ -1,4 +1,4 @@
-"""The comment: text on the canvas."""
+"""The comment node: shows a note on the canvas."""
 
 from __future__ import annotations
 

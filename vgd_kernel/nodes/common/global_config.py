@@ -1,4 +1,4 @@
-"""The global configuration: environment values of the whole document."""
+"""The global-config node: defines environment variables for the entire flow document."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The junction: a point where wires meet."""
+"""The junction node: joins and splits wires, and passes messages on unchanged."""
 
 from __future__ import annotations
 

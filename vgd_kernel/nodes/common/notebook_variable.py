@@ -1,4 +1,4 @@
-"""``notebook variable``: a DataFrame or another value of the notebook as a source."""
+"""The notebook variable node: sends a DataFrame or another value from the notebook."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Timers for the delay node that keep the run busy only while messages are waiting."""
+"""Helpers for the delay node: timers, control messages and the queue length status."""
 
 from __future__ import annotations
 

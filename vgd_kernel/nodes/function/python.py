@@ -1,4 +1,4 @@
-"""The Python function node."""
+"""The python node: runs the user's Python code on every message."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Digest authentication (RFC 7616)."""
+"""Builds the header for HTTP Digest authentication (RFC 7616) in the http request node."""
 
 from __future__ import annotations
 

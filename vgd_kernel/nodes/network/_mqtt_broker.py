@@ -1,4 +1,4 @@
-"""The connection that the MQTT nodes of one broker share."""
+"""The MQTT nodes' shared broker connection, with its options, actions and delivery IDs."""
 
 from __future__ import annotations
 
@@ -466,7 +466,7 @@ def is_persistent(values: Mapping[str, Any]) -> bool:
 
 
 def version_of(values: Mapping[str, Any]) -> Version:
-    """Return the protocol level."""
+    """Return the MQTT protocol version in a broker's settings."""
     level = to_number(values.get("protocolVersion") or 4)
     if _is_true(values.get("compatmode")) or level == 3:
         return 3

@@ -1,4 +1,4 @@
-"""Values of TCP and UDP nodes: ports, delimiters, payloads as bytes."""
+"""Parses ports and delimiters, and converts payloads to bytes, for the TCP and UDP nodes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The http response node: responds to a request from an http in node."""
+"""The http response node: answers an http in node's request, also with server-sent events."""
 
 from __future__ import annotations
 
@@ -194,7 +194,7 @@ class EventStreams:
 
 
 def event(kind: str, payload: Any) -> bytes:
-    r"""Return one event.
+    r"""Encode one server-sent event.
 
     >>> event("text", "a\nb"), event("end", {"n": 1})
     (b'data: "a\\nb"\n\n', b'event: end\ndata: {"n":1}\n\n')

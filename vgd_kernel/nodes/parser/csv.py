@@ -1,4 +1,4 @@
-"""The csv node: reads and writes lines of separated values."""
+"""The csv node: converts between CSV text and objects or arrays."""
 
 from __future__ import annotations
 

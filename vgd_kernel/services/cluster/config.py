@@ -1,4 +1,4 @@
-"""Settings of the cluster service."""
+"""Settings of the Dask cluster that runs deployments: its workers and their timeouts."""
 
 from __future__ import annotations
 

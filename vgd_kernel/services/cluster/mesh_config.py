@@ -1,4 +1,4 @@
-"""Settings of the mesh."""
+"""Settings for discovery and failure detection in the mesh, and helpers for its addresses."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The message handler of a sandboxed Python node, and the calls that its code may make."""
+"""Handlers for Python nodes that run in a sandbox or in their flow's own environment."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Non-blocking reader and writer for the platform's side of a worker's sockets."""
+"""The platform's non-blocking I/O with a sandbox worker, and the connections opened for it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Derives a worker's sandbox level from its active isolation layers."""
+"""Derives a worker's sandbox level from its isolation layers, and checks the minimum."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ WITHOUT_FORK: Layers = dict.fromkeys(
 
 
 def level_of(layers: Layers) -> Level:
-    """Return the level.
+    """Return the sandbox level that the isolation layers provide.
 
     >>> level_of({"limits": "", "Landlock": "old kernel", "seccomp": "", "bubblewrap": ""})
     'process'

@@ -1,4 +1,4 @@
-"""Lets any Python object pass between the nodes of a flow's environment, if none is sandboxed.
+"""Codecs that pass any Python object between the unsandboxed nodes of a flow's environment.
 
 The platform may lack the object's class or have another version of it, so it never unpickles one.
 Common types that a wire would refuse or simplify are rebuilt on both sides instead.

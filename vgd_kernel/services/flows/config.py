@@ -1,4 +1,4 @@
-"""Settings of all flows."""
+"""Settings for all flows: buffer limits, file locations and code permissions."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The user's breakpoints, which outlive a run and are restored in the next one."""
+"""Keeps a flow's breakpoints across runs, and answers the canvas's debugger requests."""
 
 from __future__ import annotations
 

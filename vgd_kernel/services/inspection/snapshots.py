@@ -1,4 +1,4 @@
-"""Copies of messages that later nodes cannot change, within a limit of memory.
+"""Makes memory-limited copies of messages that later nodes cannot change.
 
 Unlike a clone, a snapshot also copies lists and dicts in the cells of a table, and does not copy
 large objects of unknown types, such as trained models. The data panel and run history both copy

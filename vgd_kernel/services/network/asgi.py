@@ -1,4 +1,4 @@
-"""The ASGI application for flows, which routes a request and awaits the flow's response."""
+"""The ASGI application that routes HTTP requests and WebSockets to flows and mounted apps."""
 
 from __future__ import annotations
 

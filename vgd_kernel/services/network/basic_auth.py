@@ -1,4 +1,4 @@
-"""A password for routes: HTTP Basic authentication (RFC 7617), as Node-RED's ``httpNodeAuth``."""
+"""HTTP Basic authentication middleware (RFC 7617), like Node-RED's ``httpNodeAuth``."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``vgd serve`` as the front of its deployments: one port for admin API, flows file and webhooks.
+"""Proxies deployments' webhooks on the port of ``vgd serve``'s admin API and flows file.
 
 Deployments belong to another process, whose gateway cannot listen on the same port. So the gateway
 connects to a control port of the front, and each side reports its routes. The front forwards the

@@ -1,4 +1,4 @@
-"""Middleware of the flows' port: a layer answers a request itself, or passes it on."""
+"""Helpers that build and chain the middleware (*layers*) of the flows' HTTP port."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-r"""Express's paths: ``/a/:name``, ``:name?``, ``:name(\d+)``, ``*``, ``(group)``; no I/O.
+r"""Compiles Express route patterns, such as ``/a/:name``, ``*`` and ``(group)``; no I/O.
 
 Source: path-to-regexp 0.1, which Express 4 and so Node-RED use.
 """

@@ -1,4 +1,4 @@
-"""Settings for local users and their roles."""
+"""Settings for local users, and for the roles of users and groups."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Settings of the store."""
+"""Settings for the location, retention and replication of the server's state."""
 
 from __future__ import annotations
 

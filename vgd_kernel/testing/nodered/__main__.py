@@ -1,4 +1,4 @@
-"""The command ``python -m vgd_kernel.testing.nodered``."""
+"""Runs a folder of Node-RED conformance cases: ``python -m vgd_kernel.testing.nodered``."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""JavaScript's operators and built-in functions, for values where Python matches V8 exactly.
+"""Python versions of JavaScript's operators and built-ins, for values where they match V8.
 
 Integers are exact below 2^53, and integral results are ints, as they are from the isolate. Negative
 zero is observable only through division by zero, which is left to V8.

@@ -1,4 +1,4 @@
-"""Parts of context values that Python code has received, and may change without setting them."""
+"""Detects in-place changes to the parts of context values that Python code has received."""
 
 from __future__ import annotations
 

@@ -35,7 +35,7 @@ _RULES: dict[Violation, str] = {
 
 
 def texts_of(error: BaseException) -> dict[str, Any]:
-    """Return ``error`` and ``stack``."""
+    """Return an exception's message and traceback, as ``error`` and ``stack``."""
     failure = {"error": error_text(error)[:MAX_CHARACTERS], "stack": ""}
     if not isinstance(error, FlowError):
         lines = traceback.format_exception(error, limit=-STACK_FRAMES)

@@ -1,4 +1,4 @@
-"""Keys and signatures for the ``crypto`` module of JavaScript functions, as PEM or JWK."""
+"""Keys (PEM, JWK), signatures and RSA encryption for the JavaScript ``crypto`` module."""
 
 from __future__ import annotations
 
