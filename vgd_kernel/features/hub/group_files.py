@@ -1,4 +1,4 @@
-"""File access in a group's space, for the REST API. All calls block."""
+"""Lists, reads, writes and deletes a group space's files for the API. All calls block."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Starts, stops and restarts a hub's background process.
+"""Starts, stops and restarts a hub's background process, and loads its configuration.
 
 During a restart, the service stops its spaces but not their workers, which keep running the flows
 until the new spaces adopt them. Users' servers and kernels also keep running.

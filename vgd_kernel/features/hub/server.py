@@ -1,4 +1,4 @@
-"""Usage and limits in a server; each space of a hub enforces its own."""
+"""Sets up usage metering and limits in a server; each space of a hub enforces its own."""
 
 from __future__ import annotations
 

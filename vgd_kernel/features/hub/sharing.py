@@ -1,4 +1,4 @@
-"""Shares, which give a hub user or group access to one item in a space.
+"""The data model of shares, which give a hub user or group access to one item in a space.
 
 A share never grants more than the recipient's role allows. A recipient cannot delete the item or
 share it further.

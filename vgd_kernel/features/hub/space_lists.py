@@ -1,4 +1,4 @@
-"""The lists of running and known spaces that the hub's service stores."""
+"""Reads and writes the hub service's lists of running and known spaces."""
 
 from __future__ import annotations
 

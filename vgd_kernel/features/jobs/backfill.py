@@ -1,4 +1,4 @@
-"""Backfills: one run for each due time of a past range.
+"""Plans, starts and cancels backfills, which run a job for each due time of a past range.
 
 A backfill is nothing but its runs, which share a ``backfill`` id and are stored in one transaction.
 So it survives a restart as any queued run does, and its progress is the states of its runs.

@@ -1,4 +1,4 @@
-"""Cell tags that keep parts of a notebook out of a report.
+"""Removes the cells, inputs and outputs that cell tags exclude from a notebook's report.
 
 Jupyter Book writes ``remove-output`` and ``hide-output``, nbconvert's documentation
 ``remove_output``. A report may be printed or mailed, so what is hidden is removed too.

@@ -1,4 +1,4 @@
-"""Previews an unsaved job for the form, and lists upcoming runs for the calendar."""
+"""Describes jobs for the UI: the form's preview, a job's status, and the calendar of runs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Provides the services that the notebook, job, notify and send email nodes use."""
+"""Provides run history and the services of the notebook, job, notify and email nodes."""
 
 from __future__ import annotations
 

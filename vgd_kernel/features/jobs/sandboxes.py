@@ -1,4 +1,4 @@
-"""The sandbox of each job of a flow: its stored choice, and the variables that bind its process."""
+"""Stores each flow job's sandbox settings, and builds the variables that confine its runs."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from vgd_kernel.services.store import Store
 
 
 class JobSandboxes:
-    """Joins the server's `Access` with the store. Every method blocks."""
+    """Applies the server's `Access` rules to jobs' sandbox choices. Every method blocks."""
 
     def __init__(self, store: Store, access: Access, root: Path) -> None:
         self._store, self._access, self._root = store, access, root

@@ -1,4 +1,4 @@
-"""Settings of the schedule service."""
+"""Job scheduler settings: concurrency, catch-up, the MQTT broker and the mail server."""
 
 from __future__ import annotations
 

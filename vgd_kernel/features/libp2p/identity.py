@@ -1,4 +1,4 @@
-"""A libp2p peer's persistent identity: its private key and its WebRTC certificate."""
+"""Creates, loads and locks a libp2p peer's private key and WebRTC certificate."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A Grafana dashboard, made from the table of metrics; for Prometheus or VictoriaMetrics.
+"""Generates a Grafana dashboard of all metrics, for Prometheus or VictoriaMetrics.
 
 Each metric is a panel: counters as rates, histograms as percentiles, gauges as they are.
 """

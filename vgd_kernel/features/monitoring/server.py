@@ -1,4 +1,4 @@
-"""Monitoring in a server: snapshots of all metrics go to the alerts and to the time series."""
+"""Sets up the metrics collector, alerts and time series recorder in a server."""
 
 from __future__ import annotations
 

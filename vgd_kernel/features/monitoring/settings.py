@@ -1,4 +1,4 @@
-"""Settings of the time series."""
+"""Monitoring settings: metric retention, and export to a time series database."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Settings of ``vgd serve``."""
+"""Settings of ``vgd serve``: the admin API, its users, credential storage and processes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A server's stored group membership, and the addresses of its ports."""
+"""Stores a server's group membership, and chooses a new member's name, address and ports."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The metrics of a model service, at its own ``/metrics``."""
+"""Defines the Prometheus metrics that a model service exposes at ``/metrics``."""
 
 from vgd_kernel.model.telemetry.metric import Metric
 

@@ -60,7 +60,7 @@ class Recipe(msgspec.Struct, frozen=True):
 
     @property
     def is_code(self) -> bool:
-        """Whether loading it can do more than compute, so that a policy for code applies."""
+        """Whether loading the model can run arbitrary code, so that the code policy applies."""
         return self.kind == "python" or bool(self.trusted)
 
 

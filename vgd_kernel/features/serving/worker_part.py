@@ -1,4 +1,4 @@
-"""A worker's side of `shipping`: it receives model files."""
+"""Registers the worker operation that receives model files from the server (`shipping`)."""
 
 from __future__ import annotations
 

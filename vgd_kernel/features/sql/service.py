@@ -1,4 +1,4 @@
-"""The service `Databases`. Importing it is cheap: an engine's library loads where it runs."""
+"""`SqlDatabases`, which opens the sql node's connections and imports drivers lazily."""
 
 from __future__ import annotations
 

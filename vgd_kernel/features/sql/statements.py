@@ -1,4 +1,4 @@
-"""Splits a node's SQL into statements, and binds values to its placeholders.
+"""Splits a node's SQL into statements, binds its placeholders, and analyzes column use.
 
 Placeholders are the same for all engines: ``:name``, ``:"a name"`` or ``?``. A value never becomes
 part of the SQL. A statement's keywords only decide how it is run; the engine enforces what it may

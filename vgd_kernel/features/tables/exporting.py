@@ -1,4 +1,4 @@
-"""Tables and charts as standalone files, for other features. Imports pandas."""
+"""Writes tables and charts as standalone files, for other features. Imports pandas."""
 
 from __future__ import annotations
 

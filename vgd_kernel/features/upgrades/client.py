@@ -1,4 +1,4 @@
-"""Worker upgrades in the Python client."""
+"""`Client` methods that start, list, await and cancel worker upgrades."""
 
 from __future__ import annotations
 

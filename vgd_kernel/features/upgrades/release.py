@@ -1,4 +1,4 @@
-"""The version that devices are upgraded to: an uploaded wheel, or one from the package index."""
+"""Stores an upgrade's wheel (uploaded or from the index), and locks its dependencies."""
 
 from __future__ import annotations
 
@@ -113,7 +113,10 @@ async def lock_for(release: Release, needs: Mapping[str, Sequence[str]], cache: 
 
 
 def _plain(line: str) -> str:
-    """A device must not make the server's resolver read a URL, a file or an option."""
+    """Allow only a name and version, so a device cannot make the resolver read a URL or file.
+
+    Options and markers are refused too.
+    """
     with suppress(ValueError):
         need = Requirement(line)
         is_file = need.name.endswith((".whl", ".zip", ".gz")) and not need.specifier

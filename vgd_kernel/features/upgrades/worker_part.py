@@ -1,4 +1,4 @@
-"""Lets a server upgrade this worker, unless the device refuses that."""
+"""Registers the worker operation for upgrades, unless the device refuses them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``vgd files list|get|put|rm``: the files of a group's space."""
+"""``vgd files list|get|put|rm``: manage the files in a group's space."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``vgd hub``: create and run a JupyterHub with VisualGridDev."""
+"""``vgd hub``: create, start, stop and administer a JupyterHub with VisualGridDev."""
 
 from __future__ import annotations
 

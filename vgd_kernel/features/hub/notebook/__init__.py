@@ -1,1 +1,1 @@
-"""The objects of this feature in a notebook."""
+"""The notebook API for a hub: sharing, resource usage, and the canvas's list of spaces."""

@@ -1,4 +1,4 @@
-"""Settings of spaces."""
+"""`SpaceSettings`: the storage locations and system accounts of a hub's spaces."""
 
 from __future__ import annotations
 

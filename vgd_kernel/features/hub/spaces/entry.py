@@ -1,4 +1,4 @@
-"""A user's permissions in a space."""
+"""Computes a user's permissions in a space, and names group spaces and role groups."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The daily usage ledger, a separate SQLite file that outlives the flows that it covers."""
+"""The daily usage ledger, a SQLite file that outlives flows, and the ``/usage`` report."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Authorizes requests to the service, and proxies them to spaces."""
+"""The hub service's gateway: lists a user's spaces, and authorizes and proxies requests."""
 
 from __future__ import annotations
 

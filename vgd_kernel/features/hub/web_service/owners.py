@@ -1,4 +1,4 @@
-"""Queries JupyterHub for the owners of spaces, their roles and their dask-gateway tokens."""
+"""A JupyterHub API client for space owners: reads roles, and issues dask-gateway tokens."""
 
 from __future__ import annotations
 

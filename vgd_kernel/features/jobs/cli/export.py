@@ -1,4 +1,4 @@
-"""``vgd export airflow|argo FILE``: a workflow of notebooks as code for another engine."""
+"""``vgd export airflow|argo FILE``: export a notebook workflow as code for that engine."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``vgd import NOTEBOOK``: a notebook as a flow."""  # noqa: N999 - the command is called so
+"""``vgd import NOTEBOOK``: convert a notebook to a flow file."""  # noqa: N999 - the command is called so
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``vgd job``: notebooks and flows that run on a schedule, after each other, or on demand."""
+"""``vgd job``: add, list, run and manage jobs, and show their runs, logs and reports."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The templates of the send email and notify nodes."""
+"""Validates and renders the text templates of the send email and notify nodes."""
 
 from __future__ import annotations
 

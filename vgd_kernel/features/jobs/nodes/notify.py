@@ -1,4 +1,4 @@
-"""The notify node."""
+"""The notify node: sends a notification to Slack, Teams or another service with Apprise."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The send email node."""
+"""The send email node: emails each message, with its table, chart or report attached."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""The objects of this feature in a notebook."""
+"""The notebook API for jobs: scheduling, runs, results, and export to Airflow and Argo."""

@@ -1,4 +1,4 @@
-"""A job as a Python object: its runs, results and log."""
+"""`BaseJob` and `Backfill`: the notebook API to run, inspect, pause and remove a job."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Canvas requests for scheduling a notebook's flow."""
+"""Handles the notebook canvas's requests to schedule its flow."""
 
 from __future__ import annotations
 

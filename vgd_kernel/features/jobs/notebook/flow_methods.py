@@ -1,4 +1,4 @@
-"""`Flow` methods for scheduling, and for export to Apache Airflow and Argo Workflows."""
+"""`Flow` methods for scheduling, importing a notebook, and exporting to Airflow and Argo."""
 
 from __future__ import annotations
 

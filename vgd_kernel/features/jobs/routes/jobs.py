@@ -1,4 +1,4 @@
-"""REST routes that create, change, pause, approve and delete jobs."""
+"""REST routes to list, create, check, change, pause, approve, sandbox and delete jobs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Email that flows send through the platform's mail server."""
+"""The ``POST /mail`` route, which sends a flow's email through the platform's mail server."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The due time of a run as the value of a parameter. Pure.
+"""Converts a run's due time to the value of a parameter. Pure.
 
 A due time is ISO 8601 text with the UTC offset of the job's zone: ``2026-03-29T06:00:00+02:00``.
 """

@@ -1,4 +1,4 @@
-"""The Python environment of a flow's run: locked by the server, and built where the run is.
+"""Locks the Python environment of a job's flow on the server, and builds it where it runs.
 
 A worker that lacks files answers with their hashes, and gets the order again with those files.
 """

@@ -1,4 +1,4 @@
-"""The folder of a run: its executed copy, log, record, results and files."""
+"""Creates and reads the folder of a run: its executed copy, log, record, results and files."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Named results of a run, stored in a notebook's outputs or in a flow's results file."""
+"""Writes and reads a run's named results, in a notebook's outputs or a flow's results file."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The targets of jobs (notebooks and flows): their kind and their parameters."""
+"""Reads the kind and parameters of a job's target (a notebook or flow), and checks values."""
 
 from __future__ import annotations
 

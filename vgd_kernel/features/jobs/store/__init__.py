@@ -1,1 +1,1 @@
-"""This feature's tables in the server's store."""
+"""Database tables for jobs, runs, approvals, trigger state and pending notifications."""

@@ -1,4 +1,4 @@
-"""The approved revisions of jobs."""
+"""The database table of the approved revisions of jobs."""
 
 from __future__ import annotations
 

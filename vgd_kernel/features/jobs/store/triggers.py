@@ -1,4 +1,4 @@
-"""The state of job triggers: the files that a job has seen, and handled MQTT messages."""
+"""Database tables of trigger state: the files that a job has seen, and handled messages."""
 
 from __future__ import annotations
 

@@ -1,3 +1,3 @@
-"""The commands of this feature."""
+"""The ``vgd operator`` command, which runs the Kubernetes operator."""
 
 TASKS = {"cluster": ("operator",)}

@@ -1,4 +1,4 @@
-"""Moves the data directory of a pod: ``python -c SOURCE STEP ARGUMENT``.
+"""A script that copies a pod's data directory: ``python -c SOURCE STEP ARGUMENT``.
 
 The operator runs this file in pods whose image may be of an earlier release, so it imports nothing
 of the package.

@@ -1,3 +1,3 @@
-"""The commands of this feature."""
+"""The ``vgd libp2p`` command, which installs js-libp2p."""
 
 TASKS = {"extend": ("libp2p",)}

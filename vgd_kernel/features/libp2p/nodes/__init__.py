@@ -1,1 +1,1 @@
-"""The node types of this feature."""
+"""The libp2p nodes: peer, in, out, publish, subscribe and dht."""

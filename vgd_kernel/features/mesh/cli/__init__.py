@@ -1,3 +1,3 @@
-"""The commands of this feature."""
+"""The ``vgd mesh`` command, which shows the machines and their links."""
 
 TASKS = {"cluster": ("mesh",)}

@@ -1,3 +1,3 @@
-"""The commands of this feature."""
+"""The monitoring commands: ``vgd top``, ``vgd alerts`` and ``vgd grafana``."""
 
 TASKS = {"monitor": ("top", "alerts", "grafana")}

@@ -1,4 +1,4 @@
-"""``vgd grafana``: the dashboard file for Grafana."""
+"""``vgd grafana``: print a Grafana dashboard for the platform's metrics."""
 
 from __future__ import annotations
 

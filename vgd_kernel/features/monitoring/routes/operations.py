@@ -1,4 +1,4 @@
-"""REST routes for the Operations panel and ``vgd top``: flow health and time series."""
+"""REST routes for the Operations panel and ``vgd top``: health, time series and plotly.js."""
 
 from __future__ import annotations
 

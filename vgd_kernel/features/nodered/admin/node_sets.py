@@ -1,7 +1,8 @@
-"""Groups node types into modules and sets, as Node-RED's API lists them.
+"""Groups node types into Node-RED's modules and sets, and renders each set's editor HTML.
 
-Node-RED's core types form the module ``node-red``, with a set for each of its source files. Every
-other type is a separate set in the module of the package that defines it.
+Node-RED's core types form the module ``node-red``, with a set for each of its source files.
+Community types are grouped by ``origin.set``. Any other type is a separate set in the module of the
+package that defines it.
 """
 
 from __future__ import annotations
@@ -90,7 +91,7 @@ class NodeSet:
 
 
 def node_sets(registry: Registry, core_version: str) -> list[NodeSet]:
-    """Return all sets: those of Node-RED first, then each further type."""
+    """Return Node-RED's core sets, then one for each Python type, then the community sets."""
     core = {type_name for types in _CORE_SETS.values() for type_name in types}
     sets = [NodeSet(CORE, core_version, name, types) for name, types in _CORE_SETS.items()]
     packages = _packages()

@@ -1,4 +1,4 @@
-"""``/nodes`` and ``/credentials``: node types, npm packages and masked credentials.
+"""``/nodes`` and ``/credentials``: list node types, manage npm packages, mask credentials.
 
 Source: Node-RED, ``editor-api/lib/admin/nodes.js`` and ``runtime/lib/api/nodes.js``.
 """

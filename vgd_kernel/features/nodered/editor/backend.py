@@ -1,4 +1,8 @@
-"""Handles the editor's requests: the general canvas ones, and ``flows.*`` for the draft."""
+"""The backend of the ``vgd serve`` editor: checks permissions and answers its requests.
+
+It handles the general canvas requests, ``flows.*`` for the draft and ``packages.*``, and routes a
+request to the process that owns its node.
+"""
 
 from __future__ import annotations
 

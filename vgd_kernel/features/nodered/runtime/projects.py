@@ -1,4 +1,4 @@
-"""Node-RED's projects mode: which flows file, credentials file and secret a project has.
+"""Finds the flows file, credentials file and secret of a Node-RED project.
 
 Source: Node-RED, ``storage/localfilesystem/projects``. Version control is left to git itself.
 """

@@ -1,3 +1,3 @@
-"""The commands of this feature."""
+"""The ``vgd servers`` command, which manages the servers that share state."""
 
 TASKS = {"cluster": ("servers",)}

@@ -1,4 +1,4 @@
-"""``vgd model``: the registry of trained models, and services for them."""
+"""``vgd model``: add, list, switch, import, export and serve trained models."""
 
 from __future__ import annotations
 

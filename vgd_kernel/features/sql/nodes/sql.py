@@ -1,4 +1,7 @@
-"""The sql node: SQLite, DuckDB, or a database server."""
+"""The sql node: runs SQL in SQLite, DuckDB or on a database server.
+
+This module also has its form preview, transaction batching, database check and model calls.
+"""
 
 from __future__ import annotations
 

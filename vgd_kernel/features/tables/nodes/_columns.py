@@ -1,4 +1,4 @@
-"""Generates pandas code that converts a column to numbers, strings or dates.
+"""Generates pandas code that converts column types, and parses values typed in forms.
 
 One ``n/a`` turns a column of prices into text. A step that needs numbers converts the column,
 reports the invalid cells by row and column, and treats them as missing.

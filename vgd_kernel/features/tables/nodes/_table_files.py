@@ -1,4 +1,7 @@
-"""File locations for the nodes that read and write tables: S3 settings, paths, ``{date}``."""
+"""Shared code of *read table* and *write table*: file options, S3 settings and paths.
+
+The options are formats, encodings and separators. A path may contain ``{date}``.
+"""
 
 from __future__ import annotations
 

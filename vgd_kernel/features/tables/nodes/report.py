@@ -1,4 +1,4 @@
-"""The report node: figures, tables, texts and numbers on one page."""
+"""The report node: collects charts, tables, text and numbers, and writes them as one page."""
 
 from __future__ import annotations
 

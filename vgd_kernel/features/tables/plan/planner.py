@@ -1,4 +1,4 @@
-"""The `Planner` of a run. It imports polars only when it meets a large source."""
+"""`LazyPlanner`, which turns table nodes into a query; imports polars only for large files."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Plans the scan of large files."""
+"""Plans the lazy scan of large Parquet or CSV files, as a deferred table."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""The verb that this feature adds to ``vgd device``."""
+"""The ``vgd device upgrade`` command."""

@@ -1,4 +1,4 @@
-"""Reading in plain pandas. Exported scripts get a copy of what they use, so VGD is not imported.
+"""Plain pandas functions that read table files, copied into exported scripts.
 
 A script does not guess. It expects the layout and the types of the day of its export, and raises
 for a file that *read table* would read in another way.

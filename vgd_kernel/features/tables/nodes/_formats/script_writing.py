@@ -1,4 +1,4 @@
-"""Writing in plain pandas. Exported scripts get a copy of what they use, so VGD is not imported."""
+"""Plain pandas functions that write table files, copied into exported scripts."""
 
 from __future__ import annotations
 

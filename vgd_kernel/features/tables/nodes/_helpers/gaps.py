@@ -1,4 +1,4 @@
-"""Preserves integer and boolean types when a column gains a missing value."""
+"""Builds, appends and reshapes tables, preserving integers and booleans beside empty cells."""
 
 from __future__ import annotations
 

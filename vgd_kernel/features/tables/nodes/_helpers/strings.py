@@ -1,4 +1,4 @@
-"""Text columns, which have the dtype ``str`` in pandas 3 and ``object`` in pandas 2."""
+"""Detects and converts text columns: dtype ``str`` in pandas 3, ``object`` in pandas 2."""
 
 from __future__ import annotations
 

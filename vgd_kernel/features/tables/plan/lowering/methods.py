@@ -1,4 +1,4 @@
-"""The pandas methods that steps write, as polars expressions.
+"""Translates the pandas methods that table steps call into polars expressions.
 
 Each entry takes a `Term` for the receiver and for each argument. A call that does not fit its
 signature, or for which it returns None, is not translated.
