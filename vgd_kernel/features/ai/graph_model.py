@@ -1,4 +1,4 @@
-"""The ``langgraph`` node's settings and service interface, and detection of drawn graphs.
+"""Settings and service of the ``langgraph`` node; turns its drawn wires into graph edges.
 
 The steps are the nodes that it leads to inside its group, or else its subflow or tab. They stay
 nodes of the run, with their counters, statuses and breakpoints, but the wires between them become

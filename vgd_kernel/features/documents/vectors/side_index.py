@@ -96,7 +96,7 @@ class SideIndex:
         return cls(index, np.sort(np.concatenate(ids)), trained_until) if ids else None
 
     def save(self, path: Path) -> int:
-        """Write the index without fsync, and return the checksum that `load` verifies.
+        """Write the index and return its checksum. A file that a crash corrupts is rebuilt.
 
         Raises:
             OSError: It cannot be written.

@@ -1,3 +1,3 @@
-"""The ``vgd packages`` command, which lists and cleans up Python environments."""
+"""The ``vgd packages`` command, which installs a flow's packages or deletes unused ones."""
 
 TASKS = {"flows": ("packages",)}

@@ -1,4 +1,4 @@
-"""``vgd packages``: the Python environments on this machine."""
+"""``vgd packages``: install a flow's Python packages, or delete unused environments."""
 
 from __future__ import annotations
 
