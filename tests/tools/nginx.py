@@ -10,6 +10,8 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import programs
+from processes import listens
+from waiting import wait_until
 
 GUIDE = Path(__file__).parents[2] / "notebooks/18_for_administrators.ipynb"
 
@@ -47,6 +49,8 @@ def nginx(
     (folder / "nginx.conf").write_text(CONFIG.format(port=port, location=location))
     with subprocess.Popen(["nginx", "-p", folder, "-c", "nginx.conf", "-e", "stderr"]) as process:
         try:
+            wait_until(lambda: process.poll() is not None or listens(port), "nginx to listen")
+            assert process.poll() is None, "nginx did not start"
             yield
         finally:
             process.terminate()
