@@ -89,9 +89,10 @@ clean: ## remove what was built and installed
 # JupyterLab refuses to run as root unless told; containers and CI are root.
 ROOT_FLAG := $(shell [ "$$(id -u)" = 0 ] && echo --allow-root)
 
-# The installation keeps its downloads in the checkout, and writes nothing to the home folder.
+# Downloads and npm's logs stay in the checkout, not in the home folder.
 $(STAMPS)/%: export XDG_CACHE_HOME := $(CURDIR)/.venv/cache
 $(STAMPS)/%: export npm_config_cache := $(CURDIR)/.venv/cache/npm
+test check: export npm_config_cache := $(CURDIR)/.venv/cache/npm
 
 $(STAMPS)/python: requirements.lock
 	@$(PYTHON) tests/tools/require.py

@@ -127,6 +127,7 @@ CODE = {
 
 @pytest.mark.starts("python", "sh")
 @per_thread
+@pytest.mark.integration
 @pytest.mark.parametrize("node", CODE.values(), ids=CODE)
 async def test_each_run_of_a_process_has_its_own_files_and_modules(launch, root, node):
     flows = [await launch(name, node) for name in ("a", "b[1]", ".")]
@@ -137,6 +138,7 @@ async def test_each_run_of_a_process_has_its_own_files_and_modules(launch, root,
 
 
 @per_thread
+@pytest.mark.integration
 async def test_a_node_type_of_a_package_is_in_the_folder_without_doing_anything(launch):
     @function_node(category="function")
     def reader(payload: str) -> str:
@@ -150,6 +152,7 @@ async def test_a_node_type_of_a_package_is_in_the_folder_without_doing_anything(
 
 
 @per_thread
+@pytest.mark.integration
 async def test_a_query_finds_the_files_and_the_database_of_its_folder(launch, root):
     query = {"type": "sql", "engine": "duckdb", "query": "SELECT place FROM 't.csv'"}
     flows = [await launch(name, query) for name in ("a", ".")]
@@ -210,6 +213,7 @@ OLD_PLACE = {
 
 @pytest.mark.starts("sh")
 @per_thread
+@pytest.mark.integration
 @pytest.mark.parametrize("node", OLD_PLACE.values(), ids=OLD_PLACE)
 async def test_what_exists_only_in_the_old_place_is_used_with_one_warning(launch, root, node):
     (root / "old.txt").write_text("old")
@@ -294,6 +298,7 @@ async def test_only_a_flow_that_ran_in_the_old_place_writes_the_database_there(
 
 
 @per_thread
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", ["open", "file in", "import"])
 async def test_a_run_follows_its_folder_and_never_falls_into_another_one(launch, root, kind):
     flow = await launch("a", CODE[kind])
@@ -303,6 +308,7 @@ async def test_a_run_follows_its_folder_and_never_falls_into_another_one(launch,
 
 
 @per_thread
+@pytest.mark.integration
 async def test_code_in_a_deleted_folder_writes_nowhere_else(launch, root):
     flow = await launch("gone", python("os.mkdir('made')", "import os"))
     assert "made" in await flow.ask()

@@ -18,7 +18,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "tools"))
 
-from releases import ROOT, SNAPSHOTS, unpack  # noqa: E402
+from releases import ROOT, SNAPSHOTS, extract, unpack  # noqa: E402
 from stored_formats import VERSIONS, WRITTEN_IN  # noqa: E402
 
 NEUTRAL_HOST = 'import socket\nsocket.gethostname = lambda: "plant-server"\n'
@@ -34,7 +34,7 @@ def write(number: int, base: Path, steps: list[str]) -> None:
     (base / "work").mkdir()
     if steps:
         with tarfile.open(HERE / f"fixtures/format-{number}.tar.xz") as archive:
-            archive.extractall(base, filter="data")
+            extract(archive, base)
     environment = {
         "PATH": os.environ["PATH"],
         "PYTHONPATH": path,

@@ -1,35 +1,40 @@
 """Private authorities that Node.js and older Pythons take are taken by every Python."""
 
 import ssl
-import subprocess
+from datetime import UTC, datetime, timedelta
 
 import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
 
 from vgd_kernel.model.net.tls import relax_x509_checks
-
-PLAIN = "basicConstraints = CA:TRUE"
-"""All that the certificate of an authority needs for Node.js, browsers and older Pythons."""
+from vgd_kernel.services.security.certificates import key_to_pem, new_key
 
 
 @pytest.fixture
 def plant(tmp_path):
-    """An authority, and the certificate and key of a machine, as `openssl` makes them."""
+    """Write an authority that only says it is one, and a machine's certificate and key."""
+    authority_key, key, now = new_key(), new_key(), datetime.now(UTC)
 
-    def openssl(command: str) -> None:
-        subprocess.run(["openssl", *command.split()], check=True, capture_output=True, cwd=tmp_path)
+    def write(file, name, public_key, extension):
+        certificate = (
+            x509.CertificateBuilder()
+            .subject_name(x509.Name.from_rfc4514_string(f"CN={name}"))
+            .issuer_name(x509.Name.from_rfc4514_string("CN=ca"))
+            .public_key(public_key)
+            .serial_number(x509.random_serial_number())
+            .not_valid_before(now - timedelta(days=1))
+            .not_valid_after(now + timedelta(days=1))
+            .add_extension(extension, critical=False)
+            .sign(authority_key, hashes.SHA256())
+        )
+        (tmp_path / file).write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
 
-    (tmp_path / "ca.cnf").write_text(
-        f"[req]\ndistinguished_name=n\nx509_extensions=x\n[n]\n[x]\n{PLAIN}"
+    write("ca.pem", "ca", authority_key.public_key(), x509.BasicConstraints(True, None))
+    write(
+        "own.pem", "plant", key.public_key(), x509.SubjectAlternativeName([x509.DNSName("plant")])
     )
-    (tmp_path / "name.cnf").write_text("subjectAltName = DNS:plant")
-    openssl(
-        "req -x509 -newkey rsa:2048 -nodes -subj /CN=ca -config ca.cnf -keyout ca.key -out ca.pem"
-    )
-    openssl("req -newkey rsa:2048 -nodes -subj /CN=plant -keyout own.key -out own.csr")
-    openssl(
-        "x509 -req -in own.csr -CA ca.pem -CAkey ca.key -CAcreateserial "
-        "-extfile name.cnf -out own.pem"
-    )
+    (tmp_path / "own.key").write_bytes(key_to_pem(key))
     return tmp_path
 
 
@@ -49,7 +54,6 @@ def shake_hands(client: ssl.SSLContext, server: ssl.SSLContext) -> None:
                 continue
 
 
-@pytest.mark.needs("openssl")
 def test_a_plain_private_authority_is_trusted_also_where_python_is_strict(plant):
     server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     server.load_cert_chain(plant / "own.pem", plant / "own.key")

@@ -109,6 +109,8 @@ def require(*names: str) -> None:
 
 def _provide(names: Iterable[str]) -> list[str]:
     """Install what conda-forge has, and return the programs that are still missing."""
+    if unknown := set(names) - PACKAGES.keys():
+        raise ValueError(f"Unknown program {', '.join(unknown)}; use one of {', '.join(PACKAGES)}.")
     add_to_path()
     for name in names:
         if _can_use_conda(name):
@@ -154,12 +156,12 @@ def install(*names: str) -> None:
     Programs that only conda-forge has may stay missing; the tests that need them say so.
     """
     names = tuple(program for name in names for program in GROUPS.get(name, (name,)))
-    missing = [name for name in _provide(names) if PACKAGES[name].debian]
-    if not missing:
+    missing = _provide(names)
+    packages = [package for name in missing for package in PACKAGES[name].debian.split()]
+    if not packages:
         return
     if os.geteuid() != 0 or not shutil.which("apt-get"):
         raise MissingProgramError(missing)
-    packages = [package for name in missing for package in PACKAGES[name].debian.split()]
     print(f"Installing {' '.join(packages)} from Debian…", file=sys.stderr, flush=True)
     variables = os.environ | {"DEBIAN_FRONTEND": "noninteractive"}
     for verb in (["update"], ["install", "--yes", "--no-install-recommends", *packages]):

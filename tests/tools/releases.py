@@ -17,6 +17,12 @@ SNAPSHOTS = {"0.3.0.dev0": "9f3c9dd7"}
 """Commits between releases whose stored files have to stay readable."""
 
 
+def extract(archive: tarfile.TarFile, folder: Path) -> None:
+    """Extract an archive of this project; Python has extraction filters only since 3.11.4."""
+    archive.extraction_filter = getattr(tarfile, "data_filter", None)
+    archive.extractall(folder)
+
+
 def unpack(release: str, folder: Path) -> str:
     """Unpack a release or snapshot; return the PYTHONPATH under which it replaces today's code."""
     parts = ("vgd_kernel", "server_ext/vgd_server", "pyproject.toml")
@@ -26,7 +32,7 @@ def unpack(release: str, folder: Path) -> str:
     )
     assert done.returncode == 0, f"Run `git fetch --unshallow` first: {done.stderr.decode()}"
     with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
-        archive.extractall(folder, filter="data")
+        extract(archive, folder)
     groups = tomllib.loads((folder / "pyproject.toml").read_text())["project"]["entry-points"]
     metadata = folder / f"visualgriddev-{release}.dist-info"
     metadata.mkdir()

@@ -182,6 +182,8 @@ def run(part: Part) -> bool:
     with tempfile.TemporaryFile("a+", encoding="utf-8", errors="replace") as output:
         streams = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": output}
         code = subprocess.call(part.command, start_new_session=True, **streams)
+        if ending.is_set():
+            return False
         has_passed = code in (0, NO_TESTS)
         output.seek(0)
         verdict = "ok" if has_passed else f"{output.read()}\nFAILED with exit code {code}"
@@ -246,7 +248,12 @@ def main(tier: str, *arguments: str) -> int:
     if arguments or tier == "long":
         names_tests = any(Path(each.partition("::")[0]).exists() for each in arguments)
         selection = [] if names_tests and tier == "unit" else [f"--tier={tier}"]
-        return subprocess.call([*PYTEST, "--durations=10", *selection, *arguments])
+        signal.signal(signal.SIGINT, lambda *_: None)  # pytest gets Ctrl+C too, and cleans up
+        code = subprocess.call([*PYTEST, "--durations=10", *selection, *arguments])
+        if code == NO_TESTS:
+            print("No test was selected. `make test ARGS=FILE` runs a file's unit and integration")
+            print("tests, and `make test-long ARGS=FILE` its long tests.")
+        return code
     for number in (signal.SIGINT, signal.SIGHUP):  # a terminal does not reach other sessions
         signal.signal(number, end)
     with tempfile.TemporaryDirectory() as folder:

@@ -122,15 +122,14 @@ def pytest_runtest_setup(item):
         guard.allowed = _arguments(item, "starts")
         if others := guard.allowed - EVERYWHERE:
             pytest.fail(f"Not every machine has {', '.join(others)}: use `needs`.", pytrace=False)
-    try:
-        programs.require(*sorted(_arguments(item, "needs")))
-    except programs.MissingProgramError as error:
-        raise pytest.fail.Exception(str(error), pytrace=False) from None
+    programs.require(*sorted(_arguments(item, "needs")))
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_runtest_makereport(item, call):
     report = yield
+    if call.excinfo and call.excinfo.errisinstance(programs.MissingProgramError):
+        report.longrepr = str(call.excinfo.value)
     if call.when == "teardown":
         guard.allowed = None
     if names := ", ".join(sorted(set(guard.unexpected))):

@@ -354,6 +354,7 @@ def test_a_hub_moves_with_all_spaces_when_told_where_the_homes_go(hub, tmp_path,
     assert read_note(tmp_path / "new").files == str(tmp_path / "people/{name}")
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(not is_root() or not find_account("nobody"), reason="needs root and nobody")
 def test_the_home_of_an_account_comes_back_as_its_own(hub, tmp_path, vgd, monkeypatch):
     account = replace(find_account("nobody"), home=tmp_path / "home/nobody")
