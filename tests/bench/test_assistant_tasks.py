@@ -7,6 +7,8 @@ from model_server import Call, ModelServer
 
 from vgd_kernel.features.assistants.notebook.assistant import draft_of
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.mark.parametrize("number", range(30))
 def test_a_task_fails_as_given_and_passes_with_its_solution(number, tmp_path):
@@ -19,7 +21,6 @@ def test_a_task_fails_as_given_and_passes_with_its_solution(number, tmp_path):
     assert mistake(flow, task) == ""
 
 
-@pytest.mark.integration
 def test_what_a_model_writes_runs_in_the_sandbox(tmp_path):
     writing = code(f"open({str(tmp_path / 'written')!r}, 'w') and x.upper()") | {"after": "source"}
     with ModelServer() as server:

@@ -16,6 +16,8 @@ from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.model.telemetry.events import DebugMessage, Event
 from vgd_kernel.services.javascript import MiniRacerFactory
 
+pytestmark = pytest.mark.integration
+
 
 async def _played(flow: Flow, payload: Any, one_by_one: bool) -> str:
     """Return what arrives at the ends, in order, and the contexts afterwards."""

@@ -16,6 +16,8 @@ from vgd_kernel.model.registry import installed
 from vgd_kernel.model.telemetry.events import Event, LogRecord
 from vgd_kernel.testing import VirtualClock
 
+pytestmark = pytest.mark.integration
+
 TYPES = (
     "inject", "debug", "complete", "catch", "status", "link in", "link out", "link call",
     "junction", "comment", "switch", "change", "range", "template", "delay", "trigger", "rbe",

@@ -1,10 +1,13 @@
 """Which node is which: edits follow their nodes through changes of the program that builds them."""
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from vgd_kernel import Flow
 from vgd_kernel.notebook.drawn.identity import Fingerprint, follow
+
+pytestmark = pytest.mark.integration
 
 TYPES = ("debug", "delay", "function", "comment")
 

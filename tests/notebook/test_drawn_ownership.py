@@ -19,6 +19,8 @@ from vgd_kernel.notebook.drawn import ownership, store
 from vgd_kernel.notebook.drawn.notebook import Cell, Notebook
 from vgd_kernel.papermill_engine import _excerpt
 
+pytestmark = pytest.mark.integration
+
 RELEASED = Path(__file__).parent / "saved_by_0_2_0"
 FIRST_CELL = json.loads((RELEASED / "a.ipynb.json").read_text())["cells"][0]
 CELL, SOURCE = FIRST_CELL["id"], "".join(FIRST_CELL["source"])

@@ -8,6 +8,8 @@ from vgd_kernel.notebook.server_software import check_server
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.software import INSTALLATION_ID, software
 
+pytestmark = pytest.mark.integration
+
 
 async def test_a_server_in_this_environment_has_the_same_id(call):
     assert (await call("GET", "/software"))["id"] == INSTALLATION_ID

@@ -28,7 +28,7 @@ from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.identity import Identity
 from vgd_kernel.settings import identity_folder, security_folder
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 
 
 class Fleet:

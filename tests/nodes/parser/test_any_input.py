@@ -17,6 +17,8 @@ from vgd_kernel.nodes.parser.xml import Xml
 from vgd_kernel.nodes.parser.yaml import Yaml
 from vgd_kernel.testing import run_node
 
+pytestmark = pytest.mark.integration
+
 NODES = (
     Csv.parse({"spec": "rfc", "hdrin": True, "hdrout": "all"}),
     Csv.parse({"spec": "", "multi": "mult", "hdrout": "once"}),

@@ -15,6 +15,8 @@ from releases import unpack
 from vgd_kernel import Flow
 from vgd_kernel.model.errors import CallError, FlowError, NodeConfigError
 
+pytestmark = pytest.mark.integration
+
 ORDER = """
 from typing import TypedDict
 from langgraph.graph import START, StateGraph
@@ -188,7 +190,6 @@ def answer_one(run, answer):
     assert run.wait(60)
 
 
-@pytest.mark.integration
 def test_a_thread_of_the_last_release_resumes_in_edited_code(tmp_path):
     script = f"""
 from vgd_kernel import Flow, __file__ as file

@@ -9,6 +9,8 @@ from waiting import until
 from vgd_kernel.features.deployments.mesh.startup import open_mesh
 from vgd_kernel.services.cluster.mesh_config import MeshSettings
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.mark.asyncio
 async def test_members_join_by_address_relay_and_notice_a_death(tmp_path, monkeypatch):

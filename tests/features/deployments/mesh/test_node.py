@@ -14,7 +14,7 @@ from vgd_kernel.features.deployments.mesh.kinship_gossip import KinshipGossip
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.security.authority import Authority
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 
 
 async def echo(sender, body):

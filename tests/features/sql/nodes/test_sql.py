@@ -30,6 +30,8 @@ from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.inspection import choice_questions
 from vgd_kernel.services.tables.arrow import from_arrow, to_arrow
 
+pytestmark = pytest.mark.integration
+
 EMBEDDED = ("sqlite", "duckdb")
 SERVER = pytest.param("server", marks=pytest.mark.needs("postgresql"))
 NUMBERS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {}) "
@@ -229,13 +231,11 @@ def test_the_statements_for_vec0_run_as_they_are(memory):
     assert [table["name"] for table in memory.shown("tables")["tables"]] == ["embeddings"]
 
 
-@pytest.mark.integration
 def test_sql_asks_models(memory, embedder):
     ask_models(memory)
     assert "No model is selected" in memory.ask("SELECT complete('a')")["error"]["message"]
 
 
-@pytest.mark.integration
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="confined workers are forked")
 def test_confined_sql_works_alike_in_a_file_that_is_allowed(memory, embedder):
     sandbox = [("sandbox", {"cpu_s": 60, "time_s": 120, "nodes": "chat model, sql"})]
@@ -418,7 +418,6 @@ def test_typed_results_can_travel_between_workers():
     pd.testing.assert_frame_equal(from_arrow(*parts), frame)
 
 
-@pytest.mark.integration
 def test_tables_pass_into_a_sandbox(memory):
     check_round_trips(memory, file="plant.db", beside=SANDBOX)
 
@@ -642,7 +641,6 @@ def test_date_functions_use_the_zone_of_the_table(desk):
     check_local_days(desk)
 
 
-@pytest.mark.integration
 def test_date_functions_use_the_zone_of_the_table_in_a_sandbox_too(memory):
     check_local_days(memory, SANDBOX)
 

@@ -14,6 +14,8 @@ from vgd_kernel import Flow
 from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 
+pytestmark = pytest.mark.integration
+
 TODAY = "city;zip;amount\nBonn;10115;1,5\nUlm;80331;2,5\n"
 
 

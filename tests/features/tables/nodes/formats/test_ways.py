@@ -26,6 +26,8 @@ from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.publishing import LocalPublishing
 
+pytestmark = pytest.mark.integration
+
 NAMES = ["city", "postcode", "day", "price", "count", "note"]
 ROWS = [
     ["Köln", "50667", datetime.date(2024, 3, 31), 1234.5, 12000, 'says "hi", twice; or | not'],
