@@ -18,6 +18,7 @@ GUIDE = Path(__file__).parents[2] / "notebooks/18_for_administrators.ipynb"
 CONFIG = """
 daemon off;
 master_process off;
+user root;  # ignored for other users; conda-forge's default group does not exist on Debian
 pid nginx.pid;
 events {{}}
 http {{
