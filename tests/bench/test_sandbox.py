@@ -10,6 +10,8 @@ from sandbox.suite import all_programs, summary, try_all
 from vgd_kernel.services.confinement.layers import level_of
 from vgd_kernel.services.confinement.service import ForkedSandboxes
 
+pytestmark = pytest.mark.long("services/confinement")
+
 
 @pytest.mark.integration
 @pytest.mark.timeout(600)

@@ -37,6 +37,7 @@ flow"""
 STEP = {"id": "step", "type": "python", "after": "start", "code": "int('x' * 3)\nreturn msg"}
 
 
+@pytest.mark.long("features/assistants/test_assist.py")
 def test_a_person_builds_fixes_and_undoes_below_a_cell(lab: Lab, page: Page) -> None:
     with ModelServer() as server:
         cells = FLOW.format(url=server.url), 'p = flow.assist("Remove the step.")\np'

@@ -92,6 +92,7 @@ class Editor:
         self.page.keyboard.press("Enter")
 
 
+@pytest.mark.long("web/canvas/groups.test.tsx")
 def test_groups_are_made_moved_and_filled_with_the_mouse(lab: Lab, page: Page) -> None:
     editor = Editor(page, lab, "groups.flow.json")
 

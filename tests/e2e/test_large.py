@@ -26,6 +26,7 @@ def large_flow() -> list[dict[str, object]]:
     ]
 
 
+@pytest.mark.long("web/canvas/scale.test.ts", "web/canvas/nearby.test.ts")
 def test_a_large_tab_is_seen_moved_and_edited_everywhere(lab: Lab, page: Page) -> None:
     editor = Editor(page, lab, "large.flow.json", large_flow())
     expect(editor.node("z")).to_be_in_viewport()  # it opens fitted

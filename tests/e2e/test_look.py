@@ -59,6 +59,7 @@ def is_in_sight(editor: Locator, node: str) -> bool:
     return bool(stage["x"] <= box["x"] and box["x"] + box["width"] <= stage["x"] + stage["width"])
 
 
+@pytest.mark.long("web/canvas/look.test.tsx", "e2e/test_accessibility.py")
 def test_the_canvas_is_readable_and_complete_at_any_width(lab: Lab, page: Page) -> None:
     (lab.root / "look.flow.json").write_text(json.dumps(FLOW), "utf-8")
     open_lab(page, lab, "look.flow.json")

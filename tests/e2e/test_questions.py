@@ -33,6 +33,7 @@ flow.canvas.widget.height = 720
 flow"""
 
 
+@pytest.mark.long("e2e/test_chat.py", "integration/test_graphs.py")
 def test_people_answer_retry_and_go_back(lab: Lab, page: Page) -> None:
     editor = open_canvas(page, lab, write_notebook(lab, "letters.ipynb", FLOW), "review")
     editor.scroll_into_view_if_needed()

@@ -71,6 +71,7 @@ def expect_live(page: Page) -> None:
     expect(page.get_by_test_id("saved-bar")).to_have_count(0)
 
 
+@pytest.mark.long("web/lab/cell.test.ts", "web/lab/widgetState.test.ts")
 def test_a_flow_is_there_without_its_kernel_and_one_button_brings_it_to_life(
     lab: Lab, page: Page
 ) -> None:

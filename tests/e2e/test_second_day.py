@@ -94,7 +94,7 @@ def bring_to_life(editor: Locator) -> None:
 
 
 @pytest.mark.long(
-    "e2e/test_reopening.py", "e2e/test_one_result.py", "notebook/test_drawn_kernels.py"
+    "e2e/test_reopening.py", "e2e/test_cell_hosting.py", "notebook/test_drawn_kernels.py"
 )
 def test_what_was_drawn_is_there_the_next_day_and_a_job_uses_it(lab: Lab, page: Page) -> None:
     name = write_notebook(lab, "orders.ipynb", DRAWN, USED)

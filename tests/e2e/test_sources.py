@@ -37,6 +37,7 @@ def drag_from_file_browser(page: Page, name: str, editor: Locator) -> None:
     page.mouse.up()
 
 
+@pytest.mark.long("web/canvas/sources.test.tsx")
 def test_a_variable_and_a_dropped_file_are_sources_below_a_cell(lab: Lab, page: Page) -> None:
     (lab.root / "cell/in").mkdir(parents=True)
     (lab.root / "cell/in/other.csv").write_text("n\n5\n")

@@ -43,6 +43,7 @@ def open_flow(page: Page, lab: Lab, name: str, *cells: str) -> Locator:
     return editor
 
 
+@pytest.mark.long("web/canvas/watch.test.tsx")
 def test_values_are_explored_and_contexts_changed_while_the_flow_runs(lab: Lab, page: Page) -> None:
     editor = open_flow(page, lab, "watch.ipynb", "flow.live.values('out')[-1]['double']")
     editor.get_by_test_id("tool-run").click()

@@ -74,6 +74,7 @@ def test_runs_from_another_folder_use_the_files_of_the_flow(project, monkeypatch
         assert [msg["payload"] for msg in run.messages("out")] == [["stock"] * 3]
 
 
+@pytest.mark.long("engine/test_folder.py")
 def test_deployments_on_one_worker_keep_their_folders_through_moves_and_restarts(project):
     (project / "vgd.toml").write_text("flows = {code_files = false, heavy_workers = 3}")
     with always_up(project) as server, Client(server.api.removesuffix("vgd/api"), TOKEN) as client:

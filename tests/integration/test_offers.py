@@ -32,6 +32,7 @@ def desk() -> Flow:
     return flow
 
 
+@pytest.mark.long("integration/test_calls_deployment.py")
 def test_tasks_and_questions_outlive_the_worker_that_holds_them(tmp_path, monkeypatch):
     for name, value in {"WORKERS": 2, "HTTP_PORT": 0, "STATE_DIR": tmp_path / "state"}.items():
         monkeypatch.setenv(f"VGD_{name}", str(value))

@@ -102,6 +102,7 @@ def test_random_chains_equal_the_reference(cluster, monkeypatch):
     assert refused < 12
 
 
+@pytest.mark.long
 def test_cancelling_a_killed_worker_and_missing_files(cluster, monkeypatch):
     monkeypatch.setattr(partitions, "PARTITION_ROWS", 6000)
     query, client = query_of(SALES, REPORT, cluster.scan), cluster.client

@@ -26,6 +26,7 @@ from vgd_kernel.services.store import StateInUseError, Store
 from vgd_kernel.system.sqlite import Database, UnwritableError
 
 pytestmark = [
+    pytest.mark.long("features/servers/test_platform_manager.py"),
     pytest.mark.asyncio,
     pytest.mark.needs("etcd"),
 ]
