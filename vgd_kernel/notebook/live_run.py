@@ -89,7 +89,7 @@ class LiveRun(ExtendedRun):
     inspection: Inspection
 
     def __init__(
-        self, document: FlowDocument, run: Run, events: BoundedBuffer[Event], inspection: Inspection
+        self, document: FlowDocument, run: Run, kept: BoundedBuffer[Event], inspection: Inspection
     ) -> None:
         """Wrap a run that was started on the engine's loop; see `LiveRun.start`."""
         self.document = document
@@ -98,7 +98,7 @@ class LiveRun(ExtendedRun):
         self.part: tuple[Part, str] | None = None
         self._registry = Registry()
         self._pins = True
-        self._events = events
+        self._events = kept
         self._running = True
         self._pump: asyncio.Task[None] | None = None
         self._on_stop: Callable[[], None] | None = None
