@@ -34,7 +34,8 @@ PACKAGES = {
     "actionlint": Package("actionlint", conda="actionlint=1.7.12"),
     "buildah": Package("buildah", "buildah"),
     "chromium": Package("chromium-headless-shell", "chromium-headless-shell"),
-    "etcd": Package("etcd etcdctl", "etcd-server etcd-client", "etcd=3.4.16"),
+    # conda-forge's 3.4.16 cannot return more than 4 MB over HTTP
+    "etcd": Package("etcd etcdctl", "etcd-server etcd-client"),
     "fish": Package("fish", "fish", "fish=4.6.0"),
     "helm": Package("helm", conda="kubernetes-helm=4.2.0"),
     "influxdb": Package("influxd", "influxdb"),
