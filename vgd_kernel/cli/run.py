@@ -227,6 +227,8 @@ async def _run(
                 )
             else:
                 flow_run.inject(node, msg)
+        if not arguments.inject:
+            flow_run.start_first_steps()
         await _wait(flow_run, stopped, arguments)
         printer.conclude(flow_run.start_failures())
     finally:

@@ -6,7 +6,16 @@ import asyncio
 import random
 import time
 import uuid
-from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
+from collections.abc import (
+    Awaitable,
+    Callable,
+    Collection,
+    Coroutine,
+    Iterable,
+    Iterator,
+    Mapping,
+    Sequence,
+)
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 from functools import cached_property, partial
@@ -58,6 +67,7 @@ from vgd_kernel.engine.state.custody import Custody
 from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.document.expand import Container
 from vgd_kernel.model.document.queue_limits import QueueLimit, QueuePolicy
+from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import (
     FlowInvalidError,
     PlatformError,
@@ -66,7 +76,7 @@ from vgd_kernel.model.errors import (
     UnknownNodeError,
 )
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.message import GIVEN_KEY, Message
+from vgd_kernel.model.message import GIVEN_KEY, Message, clone
 from vgd_kernel.model.python.environment import Installation
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.runtime.context_stores import ContextBackend
@@ -116,7 +126,7 @@ class Run:
         self.options = options
         self._folder = FolderUse(options.folder, self._warn)
         self.document, self.registry = document, registry
-        self._has_started = False
+        self._has_started = self._has_started_steps = False
         self.on_deployed: list[Callable[[FlowDocument], None]] = []
         self.on_halt: list[Callable[[], None]] = []
         self._stopping = False
@@ -470,6 +480,32 @@ class Run:
         if msg and config is not None and config.merges_sent_properties:
             msg = {"_msgid": msg.get("_msgid"), GIVEN_KEY: msg}
         self.send(node_id, msg)
+
+    def first_steps(self) -> list[str]:
+        """Return the IDs of the steps to which no wire leads; see `Node.can_be_first_step`."""
+        plan = self._world.plan
+        steps = [id for id, n in plan.nodes.items() if n.config and n.config.can_be_first_step()]
+        if not steps:
+            return []
+        wired = {target for entry in plan.flow.nodes.values() for _, target in wires_of(entry)}
+        wired.update(id for graph in plan.flow.graphs.values() for id in graph.edges)
+        return [id for id in steps if id not in wired]
+
+    def start_first_steps(
+        self, msg: Message | None = None, *, only: Collection[str] | None = None
+    ) -> None:
+        """Send each of the `first_steps` a message, all with one ID. Later calls do nothing.
+
+        Args:
+            msg: The message to copy, which is empty by default.
+            only: Limits the steps to those with these IDs.
+        """
+        if not self._has_started_steps:
+            self._has_started_steps = True
+            first = {"_msgid": self.id[:16], **(msg or {})}
+            for id in self.first_steps():
+                if only is None or id in only:
+                    self.send(id, clone(first))
 
     def uncount(self, node_id: str) -> None:
         """Decrement a node's received count for a message that a hook blocked.

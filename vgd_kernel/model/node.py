@@ -351,6 +351,23 @@ class Node(BaseModel):
         """Return whether the node can send messages without receiving any."""
         return not self.spec.inputs
 
+    def listens_or_repeats(self) -> bool:
+        """Return whether the node is a source that can still send when its flow is idle.
+
+        It listens for events from outside, or repeats. A flow without such a node is a batch.
+        """
+        spec = self.spec
+        is_passive = spec.config or spec.hears or not spec.outputs
+        return self.is_source() and not is_passive and self.fires_on() != "start"
+
+    def can_be_first_step(self) -> bool:
+        """Return whether the node starts a pipeline if no wire leads to it.
+
+        It then gets one empty message when the user or a job runs the flow, but none when a
+        program starts the flow to send its own messages.
+        """
+        return False
+
     def fires_on(self) -> FiresOn:
         """Return the node's triggers, other than a message or a click on its button.
 

@@ -184,7 +184,7 @@ class CanvasBackend:
                 results of unchanged nodes, unless ``full`` is true.
         """
         actions: dict[str, Callable[[], object]] = {
-            "run": lambda: self.flow._start(self.flow, reuses=not command.get("full")),
+            "run": lambda: self._run(command),
             "stop": self.flow.stop,
             "press": lambda: self._send(command),
             "send": lambda: self._send(command),
@@ -211,6 +211,9 @@ class CanvasBackend:
 
         asyncio.run_coroutine_threadsafe(answer(), engine_loop().loop)
 
+    def _run(self, command: dict[str, Any]) -> None:
+        self.flow._start(self.flow, reuses=not command.get("full"))._start_first_steps()
+
     def _send(self, command: dict[str, Any]) -> None:
         run = self.flow.live or self.flow.run()
         engine_loop().call(self.flow.inspection.retention.renew)
@@ -229,7 +232,9 @@ class CanvasBackend:
             return
         engine = live.engine
         message = dict(msg or {}) if isinstance(msg, dict) or msg is None else {"payload": msg}
-        starts = starts_of(self.flow, nodes_of(self.flow, node, "to"))
+        upstream = nodes_of(self.flow, node, "to")
+        steps = upstream.intersection(engine_loop().call(engine.first_steps))
+        starts = sorted(steps.union(starts_of(self.flow, upstream)))
 
         # one ID, so that notebook nodes wait for all its messages
         begin = {"_msgid": uuid4().hex[:16]}

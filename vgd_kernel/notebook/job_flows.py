@@ -55,6 +55,8 @@ class JobFlow:
         """Wait for the flow, and return why it fails the job, if it does."""
         if (run := self._run) is not None:
             must_finish = not (self._is_supervised or self._repeats)
+            if not self._is_supervised:
+                run.start_first_steps()
             if must_finish:
                 await run.wait_started()
             if not await run.idle(FINISH_S if must_finish else GRACE_S) and must_finish:

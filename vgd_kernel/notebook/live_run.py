@@ -98,6 +98,7 @@ class LiveRun(ExtendedRun):
         self.part: tuple[Part, str] | None = None
         self._registry = Registry()
         self._pins = True
+        self._was_sent_to = False
         self._events = kept
         self._running = True
         self._pump: asyncio.Task[None] | None = None
@@ -175,7 +176,7 @@ class LiveRun(ExtendedRun):
         if path is not None:
             _BY_STATE_FILE[path] = run
         run.part, run._registry, run._pins = part, types, pins
-        run._outcome, run._calls.on_call = outcome, outcome.supervise
+        run._outcome, run._calls.on_call = outcome, run._note_call
         if history is not None and part is None:
             outcome.register(run.engine, frozen)
         try:
@@ -184,6 +185,15 @@ class LiveRun(ExtendedRun):
             run.stop()
             raise
         return run
+
+    def _note_call(self) -> None:
+        self._was_sent_to = True
+        self._outcome.supervise()
+
+    def _start_first_steps(self) -> None:
+        """Start the steps to which no wire leads, once, unless the caller has sent a message."""
+        if self._running and not self._was_sent_to:
+            engine_loop().call(self._run.start_first_steps)
 
     @property
     def engine(self) -> Run:
@@ -211,6 +221,7 @@ class LiveRun(ExtendedRun):
         if not self._running:
             raise MessageError(STOPPED)
         self._outcome.supervise()
+        self._was_sent_to = True
         id = self.document.find(node)["id"]
         if msg is not None and not isinstance(msg, dict):
             msg = {"payload": msg}
@@ -357,10 +368,12 @@ class LiveRun(ExtendedRun):
         return bool(engine_loop().wait(request))
 
     def press_starts(self, node: str) -> None:
-        """Trigger the inject nodes and pinned nodes that are upstream of a node (by ID)."""
+        """Trigger the inject nodes, first steps and pinned nodes that lead to a node (by ID)."""
         # one ID, so that notebook nodes wait for all its messages
         begin = {"_msgid": uuid4().hex[:16]}
-        for id in starts_of(self.document, nodes_of(self.document, node, "to")):
+        upstream = nodes_of(self.document, node, "to")
+        steps = upstream.intersection(engine_loop().call(self._run.first_steps))
+        for id in sorted(steps.union(starts_of(self.document, upstream))):
             entry = self.document.entry(id)
             if pins_of(entry) is None or fires_on(entry, self.document, self._registry) != "start":
                 self.send(id, begin)
@@ -368,6 +381,7 @@ class LiveRun(ExtendedRun):
     def wait(self, timeout_s: Duration | None = 10.0) -> bool:
         """Wait until the flow is idle. Returns False if the timeout expires first.
 
+        If nothing was sent to the flow, this first starts the notebooks to which no wire leads.
         A long wait shows a progress bar with the number of messages that nodes have received.
 
         This waits for messages that are held by a timer (delay, trigger, rate limit), but not for
@@ -377,6 +391,7 @@ class LiveRun(ExtendedRun):
             timeout_s: The timeout in seconds. None waits indefinitely.
         """
         timeout_s = to_seconds(timeout_s)
+        self._start_first_steps()
         with Progress(self._run.options.name or "flow", unit="messages") as show:
             return engine_loop().watch(self._run.idle(timeout_s), lambda: show(self._received()))
 
@@ -520,6 +535,7 @@ class LiveRun(ExtendedRun):
             retention.renew()
             return node_values.data_of(retention, id, node)
 
+        self._start_first_steps()
         if not (self._running and to_seconds(timeout_s)) or self.wait(timeout_s):
             return engine_loop().call(read)
         deadline_s = time.monotonic() + _FIRST_VALUE_WAIT_S * (timeout_s == _IDLE_WAIT_S)

@@ -276,6 +276,9 @@ class FakeContext(CooperationMixin):
     def watch_backlog(self, backlog: Callable[[], Iterable[Message]]) -> None:
         """Do nothing: the node is never restarted."""
 
+    def watch_inputs(self, missing: Callable[[], str]) -> None:
+        """Do nothing: no run asks for a verdict."""
+
     def press(self) -> Callable[[], None]:
         """Apply backpressure until the returned function is called."""
         self.set_room(False)

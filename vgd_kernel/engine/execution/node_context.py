@@ -294,6 +294,12 @@ class NodeContext(CooperationMixin):
         """Call at stop, in reverse order of registration."""
         self._world.closers.append((self._node, call))
 
+    def watch_inputs(self, missing: Callable[[], str]) -> None:
+        """Register a function that names the input that the node still waits for."""
+        watched = self._world.commons.missing_inputs
+        watched[self.id] = missing
+        self.on_close(lambda: watched.__delitem__(self.id))
+
     @property
     def has_room(self) -> bool:
         """Whether the flow can take more messages."""

@@ -51,6 +51,7 @@ class SharedRunState:
         left_out: The problems of each node that did not start; maintained by `Starter`.
         readiness: The health of the nodes that did start.
         people: Each node's pending questions to users, by node ID.
+        missing_inputs: The function that names the input that a node waits for, by node ID.
         persister: Persists the run's state; None if it is not persisted.
     """
 
@@ -60,6 +61,7 @@ class SharedRunState:
         self.left_out: Mapping[str, tuple[Problem, ...]] = {}
         self.readiness = Readiness()
         self.people: dict[str, OpenQuestions] = {}
+        self.missing_inputs: dict[str, Callable[[], str]] = {}
         self.persister: Persister | None = None
         self._followers: dict[str, list[Follower]] = {}
         self._working: dict[str, set[asyncio.Task[Any]]] = {}

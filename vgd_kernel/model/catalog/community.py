@@ -234,6 +234,10 @@ class Guest(NodeWithCredentials):
         """Always true: a dashboard button has an input, but also sends on its own."""
         return True
 
+    def listens_or_repeats(self) -> bool:
+        """Return true except for a config node, because nothing says when the node will send."""
+        return not self.spec.config
+
 
 class GuestTypes(Protocol):
     """Community node types, whose packages can be installed and removed at run time."""

@@ -1,8 +1,9 @@
 """Checks for unreachable nodes, which no source can send a message to.
 
 A source is a node without an input, one that listens for errors or statuses, one that declares it
-(`Node.is_source`), a node of an unknown type, or the input of a test case. Reachability follows
-wires, links and subflows. A dynamic link call is assumed to reach every link in node.
+(`Node.is_source`), a first step, a node of an unknown type, or the input of a test case.
+Reachability follows wires, links and subflows. A dynamic link call is assumed to reach every link
+in node.
 """
 
 from __future__ import annotations
@@ -48,6 +49,7 @@ def _reached(view: View) -> set[str]:
 def _sources(view: View) -> Iterator[str]:
     by_name = view.calls_links_by_name()
     used = {entry["type"].removeprefix(SUBFLOW_PREFIX) for entry in view.running()}
+    wired = {target for entry in view.document for _, target in wires_of(entry)}
     for entry in view.document:
         if entry["type"] == "subflow" and entry["id"] not in used:
             yield from _inner(entry.get("in"))
@@ -59,8 +61,11 @@ def _sources(view: View) -> Iterator[str]:
             is_source = entry["type"].removeprefix(SUBFLOW_PREFIX) not in view.document
         elif cls is None:
             is_source = True
+        elif config is None:
+            is_source = not cls.spec.inputs
         else:
-            is_source = config.is_source() if config is not None else not cls.spec.inputs
+            is_first_step = config.can_be_first_step() and entry["id"] not in wired
+            is_source = is_first_step or config.is_source()
         if is_source:
             yield str(entry["id"])
 

@@ -73,10 +73,14 @@ class Pinned(Node):
     pin: str = "[]"  # JSON text, so that no variable or subflow id is substituted in it
     outputs: int = 1
     at_start: bool = False
+    is_step: bool = False
 
     def is_source(self) -> bool:
         """Return whether it may fire at the start."""
         return self.at_start
+
+    def can_be_first_step(self) -> bool:
+        return self.is_step
 
     def start(self, ctx: Context) -> Receive:
         """Decode the pin and return the handler."""
@@ -171,10 +175,19 @@ def with_pins(document: FlowDocument, registry: Registry | None = None) -> FlowD
             {key: entry[key] for key in _KEPT if key in entry}
             | {"type": Pinned.spec.type, "pin": json.dumps(pin), "outputs": max(1, outputs)}
             | {"at_start": fires == "start"}
+            | ({"is_step": True} if registry and _can_be_first_step(entry, registry) else {})
         )
         if fires == "events":
             entries.append(_trigger(entry))
     return FlowDocument(entries)
+
+
+def _can_be_first_step(entry: Entry, registry: Registry) -> bool:
+    node_type = registry.get(entry["type"])
+    try:
+        return node_type is not None and node_type.load(entry).can_be_first_step()
+    except NodeConfigError:
+        return False
 
 
 def _trigger(entry: Entry) -> Entry:

@@ -106,6 +106,13 @@ class PlatformContext(Context, Protocol):
     def watch_backlog(self, backlog: Callable[[], Collection[Message]]) -> None:
         """Register the node's queue of unhandled input, which a restart redelivers."""
 
+    def watch_inputs(self, missing: Callable[[], str]) -> None:
+        """Register a function that names the input that the node still waits for, if any.
+
+        It is called when the flow is idle. Text such as ``'"usage"'`` completes "still waits for
+        ...", and fails the run. It is empty if the node has nothing incomplete.
+        """
+
     def at_run_end(self, call: Callable[[], Awaitable[None] | None]) -> None:
         """Call something when the run has stopped, even if this node is closed earlier."""
 

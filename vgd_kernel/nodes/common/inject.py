@@ -193,6 +193,9 @@ class Inject(Node):
     def fires_on(self) -> FiresOn:
         return "events" if self.once or self.repeat or self.crontab else "input"
 
+    def listens_or_repeats(self) -> bool:
+        return bool(self.repeat or self.crontab)
+
     def starts_late(self) -> bool:
         return is_plain(self) and not (self.once or self.repeat or self.crontab)
 

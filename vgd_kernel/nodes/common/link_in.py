@@ -29,5 +29,8 @@ class LinkIn(Node):
 
     links: list[str] = Field(default=[], title="Links", description="IDs of link out nodes.")
 
+    def listens_or_repeats(self) -> bool:
+        return False
+
     def start(self, ctx: Context) -> Receive:
         return ctx.send

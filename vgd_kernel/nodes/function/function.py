@@ -143,6 +143,10 @@ class Function(Node):
         lines = map(str.strip, self.initialize.splitlines())
         return any(line and not line.startswith(("//", "#")) for line in lines)
 
+    def listens_or_repeats(self) -> bool:
+        """Return whether the code may repeat, or On Start may subscribe to a module's events."""
+        return "setInterval" in self.initialize + self.func or bool(self.is_source() and self.libs)
+
     def timeout_s(self) -> float:
         """Return the time limit in seconds, 0 when none is set."""
         return max(0.0, number(self.timeout))

@@ -115,6 +115,10 @@ class Python(Node):
         """Return whether the code may send messages from timers or background tasks."""
         return any(name in self.code for name in ("node.every(", "node.after(", "node.spawn("))
 
+    def listens_or_repeats(self) -> bool:
+        """Return whether the code may repeat, or wait for events in a background task."""
+        return "node.every(" in self.code or "node.spawn(" in self.code
+
     def input_files(self) -> Iterable[Input]:
         """Return the files and modules that the code names."""
         return python_paths(self.code).inputs

@@ -104,6 +104,9 @@ class Offer(NodeWithCredentials):
             raise ValueError("a public URL that starts with http:// or https://")
         return self
 
+    def listens_or_repeats(self) -> bool:
+        return True
+
     def start(self, ctx: Context) -> None:
         """Serve the offer."""
         terms = OfferSettings(

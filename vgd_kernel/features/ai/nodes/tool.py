@@ -102,6 +102,9 @@ class Tool(Node):
             parse_schema(self.json_schema)
         return self
 
+    def listens_or_repeats(self) -> bool:
+        return False
+
     def start(self, ctx: Context) -> None:
         """Offer the tool to the nodes that name this one."""
         ctx.share(WiredTool(ctx, self))

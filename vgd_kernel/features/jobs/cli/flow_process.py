@@ -237,13 +237,14 @@ async def _run(
 def _trigger_injects(
     run: Run, document: FlowDocument, payload: Any, only: Collection[str] | None
 ) -> None:
-    """Trigger all inject nodes with the same message id, so that steps can join them.
+    """Trigger all inject nodes and first steps with one message id, so that steps can join them.
 
     A payload also goes to the other nodes with a button that nothing else would start. A retry
     presses ``only`` those at which it starts.
     """
     properties = {} if payload is None else {"payload": payload}
     wired = {target for entry in document for _, target in wires_of(entry)}
+    first_steps = run.first_steps()
     for entry in document:
         plan = run.plan_of(entry["id"])
         if plan is None or plan.config is None or (only is not None and plan.id not in only):
@@ -253,8 +254,9 @@ def _trigger_injects(
         else:
             waits = plan.id not in wired and plan.config.fires_on() == "input"
             is_pressed = bool(properties) and waits and plan.config.spec.button == "press"
-        if is_pressed:
+        if is_pressed and plan.id not in first_steps:
             run.inject(plan.id, {"_msgid": run.id[:16], **properties})
+    run.start_first_steps(properties, only=only)
 
 
 async def _report_progress(run: Run, watcher: _Watcher, reports: ParentChannel) -> None:

@@ -210,6 +210,9 @@ class ReadTable(TableFileNode):
         """Return whether it may read without an input message."""
         return self.at_start
 
+    def listens_or_repeats(self) -> bool:
+        return False
+
     def fires_on(self) -> FiresOn:
         """Return whether it has a file to read at the start."""
         return "start" if self.at_start and self.path else "input"
