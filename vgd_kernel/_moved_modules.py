@@ -44,6 +44,14 @@ def renamed(module: str) -> dict[str, str]:
     return dict(word.split("=") for word in _rows().get(module, ()) if "=" in word)
 
 
+@cache
+def former_paths(module: str) -> tuple[str, ...]:
+    """Return the old modules whose names a current module has, first those with its file name."""
+    paths = [old for old, homes in moved().items() if module in homes]
+    suffix = "." + module.rpartition(".")[2]
+    return tuple(sorted(paths, key=lambda old: not old.endswith(suffix)))
+
+
 def keep_moved_names(module: str) -> None:
     """Make the names that a module has lost available again, as the table lists them."""
 

@@ -84,16 +84,15 @@ def _packed(work: Work) -> bytes:
     Raises:
         ExpressionError: It refers to something that cannot be pickled.
     """
-    import cloudpickle  # type: ignore[import-untyped]  # it has no types
+    from vgd_kernel.services.heavy.pickling import dump_function
 
     try:
-        packed: bytes = cloudpickle.dumps(work)
+        return dump_function(work)
     except Exception as error:  # noqa: BLE001 - whatever a value raises that cannot
         raise ExpressionError(
             f"The function cannot be pickled for another process: {error}. Open files and "
             "connections inside the function, or run it in a thread."
         ) from None
-    return packed
 
 
 def _away(call: Call) -> Call:

@@ -11,16 +11,22 @@ import pickle
 import struct
 import sys
 from collections.abc import Callable, Sequence
+from functools import cache
+from types import CodeType, FunctionType, ModuleType
 from typing import IO, Any, SupportsIndex
 
 import cloudpickle  # type: ignore[import-untyped]  # it has no types
 
+from vgd_kernel._moved_modules import former_paths, moved, renamed
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.services.tables.arrow import from_arrow, knows_arrow, to_arrow
 from vgd_kernel.services.tables.columns import put_together, take_apart
 
 Parts = Sequence[Any]
 """Bytes, or buffers of bytes."""
+
+_NAMED: tuple[type[Any], ...] = (type, FunctionType, type(cache(len)))
+"""The types of the values that are pickled as a module and a name."""
 
 
 def pack(value: Any, *, arrow: bool | None = None) -> Parts:
@@ -96,6 +102,68 @@ def _of_arrow(parts: Any, index: Any, names: Any, attrs: Any, *stream: Any) -> A
     frame = from_arrow(parts, stream, lambda series: series)
     frame.index, frame.columns, frame.attrs = index, names, attrs
     return frame
+
+
+def dump_function(function: Callable[..., Any]) -> bytes:
+    """Pickle a node's function for another process, which may run an earlier release.
+
+    Raises:
+        Exception: The function cannot be pickled.
+    """
+    file = io.BytesIO()
+    _FunctionPickler(file).dump(function)
+    return file.getvalue()
+
+
+class _FunctionPickler(cloudpickle.Pickler):  # type: ignore[misc]  # it has no types
+    """Gives the reader every path of the moved modules and names that a user's code refers to.
+
+    The lookup travels as bytecode, because earlier releases do not have it. So it is used only in a
+    pickle that already has bytecode, and therefore needs the same version of Python anyway.
+    """
+
+    def __init__(self, file: IO[bytes]) -> None:
+        super().__init__(file)
+        self._has_bytecode = False
+
+        def find(paths: list[str], names: list[str]) -> Any:
+            import contextlib
+            import importlib
+
+            modules = []
+            for path in paths:
+                with contextlib.suppress(ModuleNotFoundError):
+                    modules.append(importlib.import_module(path))
+                    for name in names:
+                        if hasattr(modules[-1], name):
+                            return getattr(modules[-1], name)
+            if modules and not names:  # all are imported, since code may spell out any of them
+                if len(set(modules)) == 1:
+                    return modules[0]
+                merged = ModuleType(paths[0])  # the reader still has them as separate modules
+                for module in reversed(modules):
+                    vars(merged).update(vars(module))
+                return merged
+            missing = ".".join([paths[0], *names[:1]])
+            raise ImportError(f"This worker cannot import {missing}. Upgrade VisualGridDev on it.")
+
+        self._find = find
+
+    def reducer_override(self, value: Any) -> Any:
+        self._has_bytecode |= isinstance(value, CodeType)
+        reduced = super().reducer_override(value)
+        if reduced is not NotImplemented or not self._has_bytecode:
+            return reduced
+        if isinstance(value, ModuleType):
+            module = value.__name__
+            if aliases := [old for old in former_paths(module) if moved()[old] == (module,)]:
+                return self._find, ([module, *aliases], [])
+        elif isinstance(value, _NAMED):
+            module, name = value.__module__, getattr(value, "__qualname__", ".")
+            old_names = [old for old, new in renamed(module).items() if new == name]
+            if "." not in name and (former_paths(module) or old_names):
+                return self._find, ([module, *former_paths(module)], [name, *old_names])
+        return NotImplemented
 
 
 class Packed:
