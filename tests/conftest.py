@@ -17,7 +17,7 @@ import programs
 import pytest
 from hypothesis import HealthCheck, settings
 
-from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
+from vgd_kernel.system.patches import defer_iri_grammar
 
 pytest_plugins = ["tiers"]
 

@@ -12,9 +12,9 @@ import json
 import sys
 import tempfile
 
-from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
 from vgd_kernel.services.headless import HeadlessConfig
 from vgd_kernel.system.host import use_utf8_streams
+from vgd_kernel.system.patches import defer_iri_grammar
 
 
 def main() -> None:

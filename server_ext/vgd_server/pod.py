@@ -12,9 +12,9 @@ import sys
 from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
 from vgd_kernel.services.headless import HeadlessConfig
 from vgd_kernel.settings import identity_folder, read_settings, security_folder, whole_environment
+from vgd_kernel.system.patches import defer_iri_grammar
 
 PORT = 1881
 

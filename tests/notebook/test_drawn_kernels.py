@@ -28,7 +28,7 @@ flow"""
 SAY = 'print("code:", flow["one"].entry["func"])'
 
 NO_GRAMMAR = "import sys; sys.modules['rfc3987_syntax'] = None"
-"""Saves each process 2 s; see `vgd_kernel.model.python.iri_grammar`."""
+"""Saves each process 2 s; see `vgd_kernel.system.patches`."""
 
 API = "import papermill, sys; papermill.execute_notebook(*sys.argv[1:], cwd='notes')"
 

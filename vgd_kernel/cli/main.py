@@ -29,8 +29,8 @@ from vgd_kernel.cli.shutdown import exit_with
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.feature import FeatureError, parts, unique
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
-from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
 from vgd_kernel.system.host import use_utf8_streams
+from vgd_kernel.system.patches import defer_iri_grammar
 
 # An upgrade imports this module to check that the settings of all features load.
 with suppress(FeatureError):  # `main` gets it again, and reports it

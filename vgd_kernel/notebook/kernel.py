@@ -10,7 +10,7 @@ from ipykernel.kernelapp import IPKernelApp
 from ipykernel.kernelspec import get_kernel_dict
 
 import vgd_kernel
-from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
+from vgd_kernel.system.patches import defer_iri_grammar
 
 
 class VgdKernel(IPythonKernel):

@@ -7,6 +7,7 @@ ordinary alternative, and list it in ``notebooks/reference/process-changes.md``.
 from __future__ import annotations
 
 import builtins
+import importlib
 import io
 import os
 import sys
@@ -16,10 +17,13 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
 from contextvars import ContextVar, copy_context
 from functools import cache, partial, update_wrapper, wraps
+from importlib.util import find_spec
+from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     import apsw
+
 
 _SLEEP_SLICE_S = 0.1
 _VFS_NAME = "vgd-shared-locks"
@@ -326,3 +330,28 @@ def connect_apsw(path: str, flags: int) -> apsw.Connection:
         connection = Connection(path, flags, _VFS_NAME if _VFS_NAME in apsw.vfs_names() else None)
         held = undo.pop_all()
     return connection
+
+
+_IRI_GRAMMAR = "rfc3987_syntax"
+
+
+class _LazyIriGrammar(ModuleType):
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("__"):  # the import system looks these up
+            raise AttributeError(name)
+        if sys.modules.get(_IRI_GRAMMAR) is self:
+            del sys.modules[_IRI_GRAMMAR]
+        if name == "is_valid_syntax":
+            return lambda term, value: importlib.import_module(_IRI_GRAMMAR).is_valid_syntax(
+                term, value
+            )
+        return getattr(importlib.import_module(_IRI_GRAMMAR), name)
+
+
+def defer_iri_grammar() -> None:
+    """Install the stub if jsonschema will use it; call this before jsonschema is imported."""
+    is_imported = "jsonschema" in sys.modules or _IRI_GRAMMAR in sys.modules
+    if (
+        not is_imported and find_spec(_IRI_GRAMMAR) and not find_spec("rfc3987")
+    ):  # it prefers the latter
+        sys.modules[_IRI_GRAMMAR] = _LazyIriGrammar(_IRI_GRAMMAR)

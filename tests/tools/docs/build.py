@@ -17,7 +17,7 @@ from pathlib import Path
 ROOT = Path(__file__).parents[3]
 sys.path.insert(0, str(ROOT / "tests/tools"))
 
-from vgd_kernel.model.python.iri_grammar import defer_iri_grammar  # noqa: E402
+from vgd_kernel.system.patches import defer_iri_grammar  # noqa: E402
 
 defer_iri_grammar()  # nbformat would have it compiled at once
 

@@ -41,7 +41,7 @@ LOG_LINES = 12
 
 def jupyter_command(module: str) -> list[str]:
     """Return a command that runs a module's ``main``, 2 s faster than its own script."""
-    later = "from vgd_kernel.model.python.iri_grammar import defer_iri_grammar as d; d()"
+    later = "from vgd_kernel.system.patches import defer_iri_grammar as d; d()"
     return [sys.executable, "-P", "-c", f"{later}; from {module} import main; main()"]
 
 

@@ -10,7 +10,7 @@ from typing import Any
 
 from vgd_kernel.features.jobs.cell_tags import apply_tags
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
+from vgd_kernel.system.patches import defer_iri_grammar
 
 PLOTLY = "application/vnd.plotly.v1+json"
 

@@ -10,7 +10,7 @@ from itertools import islice
 from operator import getitem
 from typing import Any
 
-from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
+from vgd_kernel.system.patches import defer_iri_grammar
 
 MAX_MISMATCHES = 3
 """The number of mismatches that one error message lists."""

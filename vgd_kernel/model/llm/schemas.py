@@ -12,7 +12,7 @@ from pydantic import Field
 from vgd_kernel.model.fields import Item
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.llm.schema_validator import Validator as Validator
-from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
+from vgd_kernel.system.patches import defer_iri_grammar
 
 _KINDS: Mapping[str, tuple[str, Mapping[str, Any]]] = {
     "string": ("text", {"type": "string"}),

@@ -8,7 +8,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.values import to_json_text, to_text
-from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
+from vgd_kernel.system.patches import defer_iri_grammar
 
 Finding = dict[str, Any]
 """``instancePath``, ``schemaPath``, ``keyword``, ``params`` and ``message``."""

@@ -17,7 +17,7 @@ from vgd_kernel.features.jobs.exporting import ExportError
 
 POD = """
 import functools, runpy, sys
-from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
+from vgd_kernel.system.patches import defer_iri_grammar
 defer_iri_grammar()
 from jupyter_client.manager import AsyncKernelManager as Manager
 Manager.__init__ = functools.partialmethod(Manager.__init__, transport="ipc")

@@ -28,7 +28,7 @@ from vgd_kernel.features.agents.calling.sdk_http import Exchange, causes, exchan
 from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Site, Target, too_large
 from vgd_kernel.features.agents.routing.link import RouterLink
 from vgd_kernel.model.llm.schemas import Validator
-from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
+from vgd_kernel.system.patches import defer_iri_grammar
 
 FRESH_S = 60.0
 """How long the tool list is cached; not every server reports changes."""

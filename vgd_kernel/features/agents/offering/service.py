@@ -19,8 +19,8 @@ from vgd_kernel.features.agents.offers import OfferSettings, address_of_entry
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.net.http import AsgiApp, HttpServer
-from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
 from vgd_kernel.system.http import TooLargeError, read_all
+from vgd_kernel.system.patches import defer_iri_grammar
 
 MAX_REQUEST_BYTES = 4 * 1024 * 1024
 """The limit of MCP's SDKs."""

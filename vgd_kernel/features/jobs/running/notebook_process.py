@@ -22,7 +22,7 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
 )
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import notebook_results
-from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
+from vgd_kernel.system.patches import defer_iri_grammar
 
 _COLOURS = re.compile(r"\x1b\[[\d;]*m")
 _ARROW = re.compile(r"^-+> (\d+) (.*)$", re.MULTILINE)

@@ -6,7 +6,7 @@ from typing import Any
 
 from traitlets.config import Config
 
-from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
+from vgd_kernel.system.patches import defer_iri_grammar
 
 defer_iri_grammar()  # the process of each job imports this package, then nbformat
 
