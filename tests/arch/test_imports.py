@@ -54,13 +54,13 @@ def test_the_routes_of_the_server_load_no_library_for_tables() -> None:
     ("module", "call"),
     [
         ("nodes.parser._schema", "compile_schema({'type': 'string'})('x')"),
-        ("model.llm.schemas", "Validator({'type': 'string'}).mismatch('x')"),
-        ("model.llm.schemas", """parse_schema('{"type": "object"}')"""),
+        ("system.json_schema", "schema_validator({'type': 'string'}).mismatch('x')"),
+        ("system.json_schema", """parse_schema('{"type": "object"}')"""),
     ],
 )
 def test_a_json_schema_loads_no_grammar_of_addresses(module: str, call: str) -> None:
-    code = f"import sys, vgd_kernel.{module} as m; m.{call}; print('lark' in sys.modules)"
-    assert python(code) == "False"
+    loaded = "{'lark', 'rfc3987_syntax'} & set(sys.modules)"
+    assert python(f"import sys, vgd_kernel.{module} as m; m.{call}; print({loaded})") == "set()"
 
 
 def test_a_flow_runs_where_jupyter_is_not_installed() -> None:

@@ -1,5 +1,5 @@
 """Shared low-level mechanisms: files, processes, sockets, SQLite, retries and library patches.
 
 Code that differs between Linux, macOS and Windows belongs here. These modules import only each
-other and the model's errors and host names.
+other and the model.
 """

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
 
 _SLEEP_SLICE_S = 0.1
+_IRI_GRAMMAR = "rfc3987_syntax"
 _VFS_NAME = "vgd-shared-locks"
 
 
@@ -183,6 +184,45 @@ def isolate_tls_errors() -> None:
     process.apply(tls_error_isolation)
 
 
+class _LazyIriGrammar(ModuleType):
+    """Stands in for the module until its first use, and imports it only when it has to."""
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("__"):  # the import system looks these up
+            raise AttributeError(name)
+        self.remove()
+        load = partial(importlib.import_module, _IRI_GRAMMAR)
+        if name == "is_valid_syntax":
+            return lambda term, value: load().is_valid_syntax(term, value)
+        return getattr(load(), name)
+
+    def remove(self) -> None:
+        if sys.modules.get(_IRI_GRAMMAR) is self:
+            sys.modules.pop(_IRI_GRAMMAR, None)
+
+
+@contextmanager
+def lazy_iri_grammar() -> Iterator[None]:
+    """Put a stub of ``rfc3987_syntax`` in `sys.modules` until jsonschema has imported from it.
+
+    Condition: neither is imported yet, and jsonschema would use it. Reason: that module takes 2 s
+    to compile a grammar for a format check that is rarely used, and no option skips the import.
+    """
+    stub = _LazyIriGrammar(_IRI_GRAMMAR)
+    is_imported = "jsonschema" in sys.modules or _IRI_GRAMMAR in sys.modules
+    if not is_imported and find_spec(_IRI_GRAMMAR) and not find_spec("rfc3987"):  # it is preferred
+        sys.modules.setdefault(_IRI_GRAMMAR, stub)
+    try:
+        yield
+    finally:
+        stub.remove()
+
+
+def defer_iri_grammar() -> None:
+    """Apply `lazy_iri_grammar` in a process of ours, in which a library will import jsonschema."""
+    process.apply(lazy_iri_grammar)
+
+
 def interruptible_sleep(thread_prefix: str) -> AbstractContextManager[None]:
     """Make `time.sleep` sleep in slices in the threads whose names have a prefix.
 
@@ -330,28 +370,3 @@ def connect_apsw(path: str, flags: int) -> apsw.Connection:
         connection = Connection(path, flags, _VFS_NAME if _VFS_NAME in apsw.vfs_names() else None)
         held = undo.pop_all()
     return connection
-
-
-_IRI_GRAMMAR = "rfc3987_syntax"
-
-
-class _LazyIriGrammar(ModuleType):
-    def __getattr__(self, name: str) -> Any:
-        if name.startswith("__"):  # the import system looks these up
-            raise AttributeError(name)
-        if sys.modules.get(_IRI_GRAMMAR) is self:
-            del sys.modules[_IRI_GRAMMAR]
-        if name == "is_valid_syntax":
-            return lambda term, value: importlib.import_module(_IRI_GRAMMAR).is_valid_syntax(
-                term, value
-            )
-        return getattr(importlib.import_module(_IRI_GRAMMAR), name)
-
-
-def defer_iri_grammar() -> None:
-    """Install the stub if jsonschema will use it; call this before jsonschema is imported."""
-    is_imported = "jsonschema" in sys.modules or _IRI_GRAMMAR in sys.modules
-    if (
-        not is_imported and find_spec(_IRI_GRAMMAR) and not find_spec("rfc3987")
-    ):  # it prefers the latter
-        sys.modules[_IRI_GRAMMAR] = _LazyIriGrammar(_IRI_GRAMMAR)

@@ -22,8 +22,8 @@ from vgd_kernel.features.assistants.flow_tools import TOOLS, edit_open_flow
 from vgd_kernel.model import Context, Message, Node, NodeSpec
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.llm.schemas import Validator
 from vgd_kernel.model.llm.tools import Tool, ToolResult
+from vgd_kernel.system.json_schema import schema_validator
 
 AGENT, ANSWER = "assistant:agent", "assistant:answer"
 _TAB, _TOOLBOX = "assistant:tab", "assistant:tools"
@@ -143,7 +143,7 @@ class Conversation:
     async def _apply(self, text: str) -> None:
         tool, self._refusal = self._tools[edit_open_flow], ""
         try:
-            await tool.call(Validator(tool.schema).read(text))
+            await tool.call(schema_validator(tool.schema).read(text))
         except (FlowError, ValueError) as error:
             self._refusal = f"The edit was refused: {error}"
 

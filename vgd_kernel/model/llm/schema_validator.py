@@ -10,18 +10,18 @@ from itertools import islice
 from operator import getitem
 from typing import Any
 
-from vgd_kernel.system.patches import defer_iri_grammar
-
 MAX_MISMATCHES = 3
 """The number of mismatches that one error message lists."""
 
 
 class Validator:
-    """Checks values against one schema. References are never fetched from the network."""
+    """Checks values against one schema. References are never fetched from the network.
+
+    Outside the model, use `vgd_kernel.system.json_schema.schema_validator`, which imports faster.
+    """
 
     def __init__(self, schema: Mapping[str, Any]) -> None:
         """Take a JSON Schema of any draft; the newest is assumed."""
-        defer_iri_grammar()
         from jsonschema import validators  # type: ignore[import-untyped]  # has no types
         from referencing import Registry
 

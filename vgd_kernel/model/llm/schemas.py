@@ -1,8 +1,7 @@
-"""Builds and parses the JSON Schemas of tool arguments and structured answers."""
+"""Builds the JSON Schemas of tool arguments and structured answers."""
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal
@@ -12,7 +11,6 @@ from pydantic import Field
 from vgd_kernel.model.fields import Item
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.llm.schema_validator import Validator as Validator
-from vgd_kernel.system.patches import defer_iri_grammar
 
 _KINDS: Mapping[str, tuple[str, Mapping[str, Any]]] = {
     "string": ("text", {"type": "string"}),
@@ -79,23 +77,3 @@ def object_schema(rows: Sequence[Property]) -> dict[str, Any]:
         "required": [row.name.strip() for row in rows if row.required],
         "additionalProperties": False,
     }
-
-
-def parse_schema(text: str) -> dict[str, Any]:
-    """Parse a user's JSON Schema of an object.
-
-    Raises:
-        ValueError: It is invalid. The message says what was expected.
-    """
-    defer_iri_grammar()
-    from jsonschema import SchemaError, validators  # type: ignore[import-untyped]  # has no types
-
-    try:
-        schema = json.loads(text)
-        if not isinstance(schema, dict) or schema.get("type") != "object":
-            raise ValueError('it is missing "type": "object"')
-        validators.validator_for(schema).check_schema(schema)
-    except (ValueError, SchemaError, RecursionError) as error:
-        reason = getattr(error, "message", error)
-        raise ValueError(f"the JSON Schema of an object, but {reason}") from None
-    return schema

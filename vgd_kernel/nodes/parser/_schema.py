@@ -8,7 +8,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.values import to_json_text, to_text
-from vgd_kernel.system.patches import defer_iri_grammar
+from vgd_kernel.system.json_schema import import_jsonschema
 
 Finding = dict[str, Any]
 """``instancePath``, ``schemaPath``, ``keyword``, ``params`` and ``message``."""
@@ -41,7 +41,7 @@ def compile_schema(schema: Any) -> Callable[[Any], list[Finding]]:
     Raises:
         ExpressionError: The schema is invalid or refers to an external one.
     """
-    defer_iri_grammar()
+    import_jsonschema()
     import jsonschema  # type: ignore[import-untyped]  # heavy, so only here; it has no stubs
     import referencing
     from referencing.exceptions import Unresolvable

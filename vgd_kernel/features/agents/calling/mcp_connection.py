@@ -28,7 +28,7 @@ from vgd_kernel.features.agents.calling.sdk_http import Exchange, causes, exchan
 from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Site, Target, too_large
 from vgd_kernel.features.agents.routing.link import RouterLink
 from vgd_kernel.model.llm.schemas import Validator
-from vgd_kernel.system.patches import defer_iri_grammar
+from vgd_kernel.system.json_schema import import_jsonschema
 
 FRESH_S = 60.0
 """How long the tool list is cached; not every server reports changes."""
@@ -102,7 +102,7 @@ class ToolList:
             raise error
 
     def _mismatch(self, name: str, which: str, value: Any) -> str:
-        defer_iri_grammar()
+        import_jsonschema()
         from jsonschema import SchemaError, validators  # type: ignore[import-untyped]  # no types
 
         schema: Mapping[str, Any] = self.by_name[name][which]

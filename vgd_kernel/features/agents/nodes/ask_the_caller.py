@@ -13,7 +13,7 @@ from vgd_kernel.model.fields import Item, checked, field
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.llm.questions import Question
-from vgd_kernel.model.llm.schemas import parse_schema
+from vgd_kernel.system.json_schema import parse_schema
 
 
 class Need(Item):

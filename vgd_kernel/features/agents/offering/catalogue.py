@@ -12,6 +12,7 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.llm.schemas import Validator
 from vgd_kernel.model.llm.tools import ArgumentError, Tool, Toolbox
+from vgd_kernel.system.json_schema import schema_validator
 
 
 class UnknownEntryError(FlowError):
@@ -58,7 +59,7 @@ class Entry:
 
     @cached_property
     def _validator(self) -> Validator:
-        return Validator(self.schema)
+        return schema_validator(self.schema)
 
     def check(self, arguments: Any) -> None:
         """Check arguments against the schema.

@@ -10,7 +10,7 @@ from typing import Any
 from vgd_kernel.features.agents.offers import REQUESTS
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.questions import Question
-from vgd_kernel.model.llm.schemas import Validator
+from vgd_kernel.system.json_schema import schema_validator
 
 ANSWER = "answer"
 """Name of the one need of a plain question, and of the one field in the form for a text."""
@@ -31,7 +31,9 @@ class Need:
         Raises:
             FlowError: They do not match.
         """
-        if self.form and value is not None and (mismatch := Validator(self.form).mismatch(value)):
+        if not self.form or value is None:
+            return
+        if mismatch := schema_validator(self.form).mismatch(value):
             raise FlowError(f"The answer does not match the form: {mismatch}.")
 
 

@@ -20,7 +20,7 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.net.http import AsgiApp, HttpServer
 from vgd_kernel.system.http import TooLargeError, read_all
-from vgd_kernel.system.patches import defer_iri_grammar
+from vgd_kernel.system.json_schema import import_jsonschema
 
 MAX_REQUEST_BYTES = 4 * 1024 * 1024
 """The limit of MCP's SDKs."""
@@ -76,9 +76,8 @@ class OfferApp:
         offering = self._offering
         try:
             async with contextlib.AsyncExitStack() as stack:
-                defer_iri_grammar()
-                for name in ("jwt", "jsonschema"):
-                    await asyncio.to_thread(import_module, name)
+                await asyncio.to_thread(import_module, "jwt")
+                await asyncio.to_thread(import_jsonschema)
                 with contextlib.suppress(TimeoutError):  # another server that is slow to list
                     await asyncio.wait_for(offering.catalogue.entries(), FIRST_LISTING_S)
                 await offering.calls.resume()

@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Any
 
 from vgd_kernel.model.llm.questions import Question
-from vgd_kernel.model.llm.schemas import Validator
+from vgd_kernel.system.json_schema import schema_validator
 
 _DECISIONS = {"yes": "approve", "no": "reject"}
 _TEXT = {"type": "string"}
@@ -23,7 +23,7 @@ def as_approval(question: Question, response_schema: Any) -> Question:
     schema = _batch_schema(request) if "action_requests" in request else response_schema
     if not isinstance(schema, dict):
         return question
-    validator = Validator(schema)
+    validator = schema_validator(schema)
 
     def allows(**decision: str) -> bool:
         return not validator.mismatch(_for_all(request, decision))

@@ -35,13 +35,13 @@ from vgd_kernel.features.ai.models.streaming import Request
 from vgd_kernel.features.ai.models.turns import outgoing
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.schemas import Validator
 from vgd_kernel.model.llm.tools import Tool
 from vgd_kernel.model.python.libraries import import_failure
 from vgd_kernel.model.runtime.circuits import Attempt, CircuitOpenError, Circuits
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.system.json_schema import schema_validator
 
 PROBE_TOKENS = 16
 """The lowest limit that OpenAI's models accept."""
@@ -208,7 +208,7 @@ class Client:
         schemas = {tool.name: tool.schema for tool in tools}
         for call in reply.turn.get("tool_calls", ()):
             if call["name"] in schemas:
-                call["args"] = Validator(schemas[call["name"]]).without_nulls(call["args"])
+                call["args"] = schema_validator(schemas[call["name"]]).without_nulls(call["args"])
         if request.is_prompt_cut(turns):
             ctx.log(
                 "Ollama cut earlier turns from the prompt. Increase the context size (num_ctx).",
@@ -403,7 +403,7 @@ def _is_cacheable(reply: Reply, schema: Mapping[str, Any] | None) -> bool:
     """Return whether a reply is usable; a cached failure would defeat every retry."""
     try:
         if schema is not None:
-            Validator(schema).read(reply.text)
+            schema_validator(schema).read(reply.text)
     except ValueError:
         return False
     is_empty = not reply.text and "tool_calls" not in reply.turn

@@ -10,7 +10,7 @@ from typing import Any
 from vgd_kernel.features.ai.chat_models import ModelClient, ModelError, Reply, Turn, Usage
 from vgd_kernel.features.ai.nodes._turns import system_turns
 from vgd_kernel.model import Context
-from vgd_kernel.model.llm.schemas import Validator
+from vgd_kernel.system.json_schema import schema_validator
 
 ATTEMPTS = 2
 """A model that has been shown its mistake once seldom does better the next time."""
@@ -39,7 +39,7 @@ async def ask_for_object(
     rule = f"Answer with one JSON object of this schema: {json.dumps(schema, ensure_ascii=False)}"
     instructions = [turn["content"] for turn in turns if turn["role"] == "system"]
     talk = [*system_turns(*instructions, rule), *(t for t in turns if t["role"] != "system")]
-    validator, usage = Validator(schema), Usage()
+    validator, usage = schema_validator(schema), Usage()
     for _ in range(ATTEMPTS):
         reply = await client.ask(ctx, talk, schema=schema)
         usage += reply.usage

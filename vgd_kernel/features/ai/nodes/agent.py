@@ -31,14 +31,7 @@ from vgd_kernel.model.errors import FlowError, PeerError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.llm.questions import DURABLE_PREFIX, QUESTION, Question
-from vgd_kernel.model.llm.schemas import (
-    Property,
-    Validator,
-    check_rows,
-    object_schema,
-    parse_schema,
-    rows_form,
-)
+from vgd_kernel.model.llm.schemas import Property, check_rows, object_schema, rows_form
 from vgd_kernel.model.llm.streaming import Pieces
 from vgd_kernel.model.llm.tools import (
     ALWAYS_PASSED,
@@ -52,6 +45,7 @@ from vgd_kernel.model.llm.tools import (
 from vgd_kernel.model.security.credentials import NodeWithCredentials
 from vgd_kernel.model.telemetry.tracing import TraceContext
 from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.system.json_schema import parse_schema, schema_validator
 from vgd_kernel.system.tasks import cancel_and_wait
 
 _APPROVED = f"{DURABLE_PREFIX}approved:"
@@ -309,7 +303,7 @@ class AgentLoop:
         if self._schema is None:
             return None
         with suppress(ValueError):
-            return Validator(self._schema).read(answer)
+            return schema_validator(self._schema).read(answer)
         transcript = "\n\n".join(map(_transcribed, chain(*exchange.history, exchange.turns)))
         request = {"role": "user", "content": f"{transcript}\n\nGive the last answer as JSON."}
         turns = [*exchange.system, request]

@@ -17,13 +17,14 @@ from vgd_kernel.model.document.wiring import returns
 from vgd_kernel.model.errors import CallError, FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.llm.schemas import Property, check_rows, parse_schema, rows_form
+from vgd_kernel.model.llm.schemas import Property, check_rows, rows_form
 from vgd_kernel.model.llm.streaming import piece_of
 from vgd_kernel.model.llm.tools import Effect, ToolResult, tool_name
 from vgd_kernel.model.llm.tools import Tool as ModelTool
 from vgd_kernel.model.python.environment import installation_of
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.confinement import Policy, policy_of
+from vgd_kernel.system.json_schema import parse_schema
 
 
 class Tool(Node):
