@@ -7,8 +7,8 @@ from placing import Bench, card, part
 
 from vgd_kernel.features.deployments.control.machine_events import Joined, Lost, Started
 from vgd_kernel.features.deployments.control.wiring import wiring_of, without_peers
+from vgd_kernel.features.deployments.partitions import Crossing
 from vgd_kernel.features.deployments.wires import TO_ALL
-from vgd_kernel.model.distribution.partitions import Crossing
 
 CROSSING = Crossing("c", "a", 0, "main", "p", ("b",))
 

@@ -8,6 +8,7 @@ from wheels import wheel
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.features.deployments.partitions import cut
 from vgd_kernel.features.deployments.store.bundles import CHUNK_BYTES, BundleTable
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.environments.bundles import requirements_of
@@ -16,7 +17,6 @@ from vgd_kernel.features.environments.local import LocalEnvironments
 from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.features.nodered.processes.affinity import Bonds
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.distribution.partitions import cut
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.document.staleness import definitions_of, outdated
 from vgd_kernel.model.errors import NodeConfigError

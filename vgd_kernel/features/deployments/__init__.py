@@ -1,10 +1,10 @@
 """Deployments: flows that a server keeps running on workers, and rollouts of their revisions.
 
 `flow.deploy()` or the canvas posts a document to the server, which stores it as an immutable
-revision. `model.distribution.partitions` splits it by the placements of its tabs, groups and nodes,
-and each part runs as one or more replicas (*copies* in the code). A worker that already runs a
-replica applies a new revision in place: only the nodes that changed restart. The replicas of a lost
-worker start elsewhere from their last state; single-instance ones wait until its *lease* has
+revision. `features.deployments.partitions` splits it by the placements of its tabs, groups and
+nodes, and each part runs as one or more replicas (*copies* in the code). A worker that already runs
+a replica applies a new revision in place: only the nodes that changed restart. The replicas of a
+lost worker start elsewhere from their last state; single-instance ones wait until its *lease* has
 expired.
 
 Nodes report whether they work, or `engine.readiness` infers it. Workers send these *faults* with
@@ -62,6 +62,8 @@ FEATURE = Feature(
         "notebook.base_deployment",
         "notebook.portable",
         "own_secrets",
+        "partition_map",
+        "partitions",
         "planner",
         "replicas",
         "rollouts.model",

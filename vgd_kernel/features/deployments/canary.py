@@ -15,9 +15,9 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
 
-from vgd_kernel.model.distribution.partition_map import MAIN, is_node, texts_of
-from vgd_kernel.model.distribution.partitions import Crossing, Cut, Partition, needed
-from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES
+from vgd_kernel.features.deployments.partition_map import MAIN, texts_of
+from vgd_kernel.features.deployments.partitions import Crossing, Cut, Partition, needed
+from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES, is_node
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import installed
 

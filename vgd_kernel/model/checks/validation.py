@@ -20,7 +20,6 @@ from vgd_kernel.model.checks.configs import check_configs
 from vgd_kernel.model.checks.links import check_links
 from vgd_kernel.model.checks.loops import check_loops
 from vgd_kernel.model.checks.misspelled_fields import misspelled_fields
-from vgd_kernel.model.checks.partitions import check_cuts
 from vgd_kernel.model.checks.reachability import check_reach
 from vgd_kernel.model.checks.secrets import check_secrets
 from vgd_kernel.model.checks.types import check_types
@@ -49,7 +48,6 @@ CHECKS: tuple[Callable[[View], Iterable[Problem]], ...] = (
     check_configs,
     check_secrets,
     check_pins,
-    check_cuts,
 )
 """The checks of the flow as a whole, in the order in which their problems are reported."""
 

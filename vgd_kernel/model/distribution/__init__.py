@@ -1,1 +1,1 @@
-"""Running one flow on several workers or processes: placement, partitions and their wires."""
+"""Running one flow on several workers or processes: placement, shared state and wires."""

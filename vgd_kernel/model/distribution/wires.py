@@ -12,6 +12,9 @@ from typing import Any, Protocol, runtime_checkable
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import Message
 
+WIRE_OUT = "wire out"
+"""Type of the node that hands messages to a crossing."""
+
 OnError = Callable[[str | BaseException, Message | None], None]
 """Reports an error of a node, as `Context.error` does."""
 

@@ -16,6 +16,11 @@ def is_structural(type_name: str) -> bool:
     return type_name in STRUCTURAL_TYPES or type_name.startswith("subflow:")
 
 
+def is_node(entry: Mapping[str, Any]) -> bool:
+    """Return whether an entry is drawn on the canvas, which config nodes are not."""
+    return "wires" in entry or ("x" in entry and "y" in entry)
+
+
 def wires_of(entry: Mapping[str, Any]) -> Iterator[tuple[int, str]]:
     """Yield (port, target id) for every well-formed wire of an entry."""
     wires = entry.get("wires")

@@ -4,7 +4,7 @@ import pytest
 
 from vgd_kernel import Flow
 from vgd_kernel.features.deployments.control.catalog import check_placement
-from vgd_kernel.model.distribution.partitions import cut
+from vgd_kernel.features.deployments.partitions import cut
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import NodeConfigError
 

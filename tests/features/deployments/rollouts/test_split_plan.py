@@ -3,10 +3,10 @@
 import pytest
 
 from vgd_kernel.features.deployments.canary import is_shift, side_by_side
+from vgd_kernel.features.deployments.partitions import cut
 from vgd_kernel.features.deployments.rollouts.split_plan import STATE_STAYS, plan_split
 from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model import installed
-from vgd_kernel.model.distribution.partitions import cut
 from vgd_kernel.model.distribution.placement import Placement
 
 BROKER = {

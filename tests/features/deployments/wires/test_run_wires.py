@@ -11,9 +11,9 @@ from ports import free_port
 from waiting import until
 
 from vgd_kernel.engine import RunOptions, start
+from vgd_kernel.features.deployments.partitions import cut
 from vgd_kernel.features.deployments.wires import Bounds, RunWires
 from vgd_kernel.model import FlowDocument, Node, NodeSpec, installed
-from vgd_kernel.model.distribution.partitions import cut
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.network import network_services

@@ -9,8 +9,8 @@ from vgd_kernel.features.kubernetes.operator.document import deployment_request,
 from vgd_kernel.features.kubernetes.operator.spec import ResourceError, read_spec
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.checks.validation import check
-from vgd_kernel.model.distribution.partition_map import is_node
 from vgd_kernel.model.document.expand import expand
+from vgd_kernel.model.document.wiring import is_node
 
 NODES = [
     {"type": "inject", "id": "tick"},

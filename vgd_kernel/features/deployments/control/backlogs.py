@@ -24,10 +24,10 @@ from vgd_kernel.features.deployments.control.journals import Journals
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
 from vgd_kernel.features.deployments.control.wiring import receivers_of
 from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.features.deployments.partitions import Crossing
 from vgd_kernel.features.deployments.replicas import copy_id, deployment_of, replica_of
 from vgd_kernel.features.deployments.wires.backlogs import STALLED_S
 from vgd_kernel.features.deployments.wires.run_wires import LOSS_SHOWN_S
-from vgd_kernel.model.distribution.partitions import Crossing
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.services.cluster.card import WorkerCard

@@ -32,12 +32,12 @@ from vgd_kernel.features.deployments.folders import problems_of_old_worker
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.modules import named_for
 from vgd_kernel.features.deployments.packages import bring_packages
+from vgd_kernel.features.deployments.partitions import Crossing
 from vgd_kernel.features.deployments.replicas import deployment_of, partition_of
 from vgd_kernel.features.deployments.state_sync import StateWriter, split_state, to_rows
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.shipping import ship
-from vgd_kernel.model.distribution.partitions import Crossing
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.python.environment import BUILDING

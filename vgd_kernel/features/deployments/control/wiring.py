@@ -13,10 +13,10 @@ from dataclasses import asdict
 from typing import Any
 
 from vgd_kernel.features.deployments.canary import Split, is_shift
+from vgd_kernel.features.deployments.partitions import Crossing
 from vgd_kernel.features.deployments.replicas import Copy, ReplicaSet, partition_of
 from vgd_kernel.features.deployments.wires import TO_ALL
 from vgd_kernel.features.deployments.wires.shift import RECALLED
-from vgd_kernel.model.distribution.partitions import Crossing
 from vgd_kernel.services.cluster.card import WorkerCard
 
 Json = dict[str, Any]

@@ -13,9 +13,9 @@ from vgd_kernel.features.deployments.control.catalog import Catalog
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
 from vgd_kernel.features.deployments.control.wiring import wiring_of, without_peers
 from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.features.deployments.partitions import Crossing
 from vgd_kernel.features.deployments.replicas import Copy, deployment_of, partition_of
 from vgd_kernel.features.deployments.store.deployments import Revision
-from vgd_kernel.model.distribution.partitions import Crossing
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.system.tasks import TaskSet

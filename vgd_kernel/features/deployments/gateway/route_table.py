@@ -9,7 +9,7 @@ from typing import Any
 
 from vgd_kernel.engine.planning.environment import Environment
 from vgd_kernel.features.agents.offers import address_of_entry
-from vgd_kernel.model.distribution.partitions import cut
+from vgd_kernel.features.deployments.partitions import cut
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.flow import Entry

@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterable, Mapping
 
 from pydantic import BaseModel
 
+from vgd_kernel.features.deployments.partition_map import texts_of
 from vgd_kernel.features.deployments.rollouts.split_plan import mention, running_nodes
-from vgd_kernel.model.distribution.partition_map import texts_of
 from vgd_kernel.model.document.expand import LISTENERS
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.flow import Entry

@@ -9,12 +9,12 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from vgd_kernel.engine.planning.differences import References, differences
+from vgd_kernel.features.deployments.flow_checks import contexts_of
+from vgd_kernel.features.deployments.partition_map import is_answering, with_ends_marked
+from vgd_kernel.features.deployments.partitions import Cut, cut
 from vgd_kernel.features.deployments.store.deployments import Revision
-from vgd_kernel.model.checks.partitions import contexts_of
-from vgd_kernel.model.distribution.partition_map import is_answering, is_node, with_ends_marked
-from vgd_kernel.model.distribution.partitions import Cut, cut
 from vgd_kernel.model.document.expand import LISTENERS, expand
-from vgd_kernel.model.document.wiring import wires_of
+from vgd_kernel.model.document.wiring import is_node, wires_of
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import Registry, has_type

@@ -18,6 +18,7 @@ from vgd_kernel.features.deployments.group_status import (
     listed,
     members,
 )
+from vgd_kernel.features.deployments.partitions import Cut, cut
 from vgd_kernel.features.deployments.replicas import Copy, Device, ReplicaSet, Staging
 from vgd_kernel.features.deployments.rollouts.behavior import OLDER_WORKER, Behavior
 from vgd_kernel.features.deployments.rollouts.ends import End, ends_of
@@ -29,7 +30,6 @@ from vgd_kernel.features.deployments.rollouts.readings import PAST_S
 from vgd_kernel.features.deployments.rollouts.state import START_LIMIT_S, RolloutState
 from vgd_kernel.features.deployments.rollouts.waves import DeviceHealth, Waves
 from vgd_kernel.features.deployments.store.deployments import Revision
-from vgd_kernel.model.distribution.partitions import Cut, cut
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 

@@ -16,13 +16,13 @@ from vgd_kernel.features.audit.differences import NODES, Facts, Hidden
 from vgd_kernel.features.audit.extension import StoredWatch, node_facts
 from vgd_kernel.features.deployments.control.machine_events import Move
 from vgd_kernel.features.deployments.device_values import Changes
+from vgd_kernel.features.deployments.partition_map import MAIN
 from vgd_kernel.features.deployments.replicas import partition_of
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.checks.validation import refuse
-from vgd_kernel.model.distribution.partition_map import MAIN
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.confinement.grants import Grants

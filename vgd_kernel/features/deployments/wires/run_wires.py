@@ -32,6 +32,7 @@ from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.delivery.limits import Load
+from vgd_kernel.features.deployments.partitions import Crossing
 from vgd_kernel.features.deployments.wires.exchange import Exchange
 from vgd_kernel.features.deployments.wires.frames import channel_to
 from vgd_kernel.features.deployments.wires.lane import when_all
@@ -41,7 +42,6 @@ from vgd_kernel.features.deployments.wires.receiver import Delivery, Receiver
 from vgd_kernel.features.deployments.wires.shift import RECALLED, Shift
 from vgd_kernel.features.deployments.wires.wire import Wire
 from vgd_kernel.model.context import Send
-from vgd_kernel.model.distribution.partitions import Crossing
 from vgd_kernel.model.distribution.wires import OnError, PoisonError, Wires
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.message import SENDER, Message, clone

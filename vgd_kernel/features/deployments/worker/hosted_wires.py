@@ -10,10 +10,10 @@ from dataclasses import replace
 from typing import Any
 
 from vgd_kernel.engine import Run
+from vgd_kernel.features.deployments.partitions import Crossing
 from vgd_kernel.features.deployments.replicas import deployment_of, replica_of
 from vgd_kernel.features.deployments.wires import Exchange, Peer, RunWires
 from vgd_kernel.features.deployments.wires.lane import when_all
-from vgd_kernel.model.distribution.partitions import Crossing
 
 Json = dict[str, Any]
 

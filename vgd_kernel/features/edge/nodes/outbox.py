@@ -14,8 +14,7 @@ from pydantic import Field
 from vgd_kernel.features.edge.model import EdgeFiles, Queue, Stored
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Timer, text_field
 from vgd_kernel.model.catalog.type_names import builtin_type
-from vgd_kernel.model.distribution.partitions import WIRE_OUT
-from vgd_kernel.model.distribution.wires import Wires
+from vgd_kernel.model.distribution.wires import WIRE_OUT, Wires
 from vgd_kernel.model.errors import PlatformError, QueueFullError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Browse, hint

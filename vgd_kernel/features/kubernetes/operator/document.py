@@ -21,6 +21,8 @@ from typing import Any
 from pydantic import ValidationError
 
 from vgd_kernel.features.deployments.gateway.route_table import serves_http
+from vgd_kernel.features.deployments.partition_map import MAIN
+from vgd_kernel.features.deployments.partitions import cut
 from vgd_kernel.features.deployments.planner import WORKER_LABEL
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.kubernetes.operator.spec import (
@@ -29,8 +31,6 @@ from vgd_kernel.features.kubernetes.operator.spec import (
     ResourceError,
     SecretUse,
 )
-from vgd_kernel.model.distribution.partition_map import MAIN
-from vgd_kernel.model.distribution.partitions import cut
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.document.expand import MAX_PORTS
 from vgd_kernel.model.document.wiring import is_structural

@@ -15,6 +15,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from vgd_kernel.features.deployments.control.catalog import check_placement
+from vgd_kernel.features.deployments.partition_map import MAIN
 from vgd_kernel.features.deployments.planner import missing_modules
 from vgd_kernel.features.kubernetes.api import FLOW, Json, KubernetesApi, KubernetesError
 from vgd_kernel.features.kubernetes.operator import identities, manifests, migration, scaling
@@ -33,7 +34,6 @@ from vgd_kernel.features.kubernetes.operator.status import (
     status_after_failure,
     status_of,
 )
-from vgd_kernel.model.distribution.partition_map import MAIN
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import NodeConfigError, ServerError
 from vgd_kernel.services.security.certificates import key_to_pem, make_request, new_key, to_pem

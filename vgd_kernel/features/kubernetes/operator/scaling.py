@@ -20,10 +20,10 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from vgd_kernel.features.deployments.control.scaling import LIGHT_LOAD
+from vgd_kernel.features.deployments.partition_map import MAIN
 from vgd_kernel.features.deployments.planner import REPLICA_LABEL
 from vgd_kernel.features.kubernetes.operator.manifests import ordinal_of
 from vgd_kernel.features.kubernetes.operator.spec import Autoscaling
-from vgd_kernel.model.distribution.partition_map import MAIN
 
 PRESSED_S = 2.0
 """Two consecutive reports, since workers report every second."""

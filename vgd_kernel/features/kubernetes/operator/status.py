@@ -10,11 +10,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from vgd_kernel.features.deployments.partition_map import MAIN
 from vgd_kernel.features.deployments.planner import missing_modules
 from vgd_kernel.features.kubernetes.api import Json
 from vgd_kernel.features.kubernetes.operator.document import Needs
 from vgd_kernel.features.kubernetes.operator.manifests import FLOW_LABEL, claim_in, reference_to
-from vgd_kernel.model.distribution.partition_map import MAIN
 from vgd_kernel.model.telemetry.faults import shown
 
 MESSAGE_LENGTH = 1000

@@ -12,7 +12,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
 from vgd_kernel.model.catalog.type_names import FLOW_WIDE
-from vgd_kernel.model.distribution.partition_map import is_node
 from vgd_kernel.model.distribution.shared_state import (
     Entry,
     calls_by_name,
@@ -22,6 +21,7 @@ from vgd_kernel.model.distribution.shared_state import (
     texts_in,
 )
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.document.wiring import is_node
 from vgd_kernel.model.registry import has_type
 
 LOOSE = ""

@@ -15,24 +15,21 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from vgd_kernel.model.catalog.type_names import FLOW_WIDE
-from vgd_kernel.model.distribution.partition_map import (
+from vgd_kernel.features.deployments.partition_map import (
     MAIN,
     PartitionMap,
     is_answering,
-    is_node,
     texts_of,
     with_ends_marked,
 )
+from vgd_kernel.model.catalog.type_names import FLOW_WIDE
 from vgd_kernel.model.distribution.placement import Placement, placement_of
+from vgd_kernel.model.distribution.wires import WIRE_OUT
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
-from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES
+from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES, is_node
 from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import has_role, has_type
-
-WIRE_OUT = "wire out"
-"""Type of the node that hands messages to a crossing."""
 
 
 @dataclass(frozen=True, slots=True)

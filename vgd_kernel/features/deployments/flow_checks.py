@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from vgd_kernel.features.deployments.partitions import check_replicas, cut
 from vgd_kernel.model.checks.view import Entry, View, make_problem
-from vgd_kernel.model.distribution.partitions import check_replicas, cut
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import NodeConfigError, Problem
 
@@ -20,7 +20,7 @@ _TYPE_KEY = re.compile(r"(?:^|[a-z])t$|[tT]ype$")
 """Matches the keys that hold the type of a typed input, such as ``pt`` and ``tot``."""
 
 
-def check_cuts(view: View) -> Iterator[Problem]:
+def check(view: View) -> Iterator[Problem]:
     """Yield a problem for each node that behaves differently once the flow is partitioned."""
     try:
         parts = cut(view.document.by_id().values(), Placement()).partitions

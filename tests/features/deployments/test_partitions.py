@@ -6,8 +6,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.model.distribution.partitions import WIRE_OUT, cut
+from vgd_kernel.features.deployments.partitions import cut
 from vgd_kernel.model.distribution.placement import Placement
+from vgd_kernel.model.distribution.wires import WIRE_OUT
 from vgd_kernel.model.flow import FlowDocument
 
 TAB = {"id": "t", "type": "tab", "label": "Line"}

@@ -27,7 +27,7 @@ from typing import Any
 from vgd_kernel.model.distribution.placement import Placement, placement_of
 from vgd_kernel.model.document.expand import LISTENERS, expand
 from vgd_kernel.model.document.graphs import cut_graphs
-from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES, links_of, wires_of
+from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES, is_node, links_of, wires_of
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import has_role
 
@@ -256,11 +256,6 @@ class _Names:
             self._by_key[key] = name
             self.placements[name] = place.placement
         return self._by_key[key]
-
-
-def is_node(entry: Entry) -> bool:
-    """Return whether an entry is drawn on the canvas, which config nodes are not."""
-    return "wires" in entry or ("x" in entry and "y" in entry)
 
 
 def with_ends_marked(entries: Iterable[Entry]) -> list[Any]:
