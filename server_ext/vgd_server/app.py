@@ -28,9 +28,9 @@ from vgd_server.file_intake import FileIntake
 from vgd_server.forwarding import Forwarder
 from vgd_server.headless_app import HeadlessApp
 from vgd_server.hooks import hooks
-from vgd_server.keeper import PlatformManager
 from vgd_server.moves import MoveFollower
 from vgd_server.people import HUB_SCOPE
+from vgd_server.platform_manager import PlatformManager
 from vgd_server.routes import routes, server_routes
 
 SETTING = "vgd_platform"

@@ -3,7 +3,7 @@
 from datetime import UTC, datetime
 from types import SimpleNamespace
 
-from vgd_server.keeper import PlatformManager
+from vgd_server.platform_manager import PlatformManager
 
 from vgd_kernel.settings import Settings
 

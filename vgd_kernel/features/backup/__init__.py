@@ -5,7 +5,7 @@ would release the locks of a process that has it open. A restore unpacks into hi
 then renames them, so it happens completely or not at all.
 
 - Backing up: `contents` and `file_walk` select files, and `writer` copies them into the archive.
-  `command` starts the process, `plans` schedules it, and `hub_chore` follows a hub's plan.
+  `command` starts the process, `plans` schedules it, and `hub_periodic_task` follows a hub's plan.
 - Restoring: `reader` validates the archive, `targets` checks the destinations, and `restore` and
   `staging` put it in place.
 - The format: `manifest`, `compression` and `encryption`.

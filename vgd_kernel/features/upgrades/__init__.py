@@ -5,7 +5,7 @@ On the server, `release` checks the wheel, the pure `progress` decides which dev
 
 On a device, `upgrader` responds. `requirements` finds the packages that must change, and
 `installer` puts them in a virtual environment on top of the *base*, the installation that the
-worker's command starts. `worker_launch` passes every start on to the version that `versions`
+worker's command starts. `worker_start_hook` passes every start on to the version that `versions`
 records. The first start of a version is a `trial`: it runs as a child of the old version, which
 decides.
 

@@ -205,7 +205,7 @@ def _run_worker(
         )
     scheduler, identity = _find_cluster(arguments, proxy)
     home = _open_data_directory(arguments, scheduler, identity)
-    for part in parts("worker_launch") if home and restart else ():
+    for part in parts("worker_start_hook") if home and restart else ():
         part.launch(home, restart)  # it may start another version, so the slow imports follow
 
     from vgd_kernel.app import deployment_services

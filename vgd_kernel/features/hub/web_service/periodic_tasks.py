@@ -69,7 +69,7 @@ class PeriodicTasks:
             except (OSError, VgdError) as error:
                 logger.warning("%s", error)
         self._tasks.spawn(_every(FILES_S, lambda: asyncio.to_thread(self._publish)))
-        for task in parts("hub_chore"):
+        for task in parts("hub_periodic_task"):
             self._tasks.spawn(_every(FILES_S, partial(task.run, self._note, spaces.audit)))
         self._tasks.spawn(_every(COLLECT_EVERY_S, self.collect))
 
