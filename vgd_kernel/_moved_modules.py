@@ -26,14 +26,18 @@ def _rows() -> dict[str, list[str]]:
 
     lines = Path(__file__).with_name("moved_modules.txt").read_text("utf-8").splitlines()
     rows = (line.split() for line in lines if line and not line.startswith("#"))
-    return {row[0] if row[0].startswith(_SERVER) else _ROOT + row[0]: row[1:] for row in rows}
+    return {_full_path(row[0]): row[1:] for row in rows}
+
+
+def _full_path(path: str) -> str:
+    return path if path.startswith(_SERVER) else _ROOT + path
 
 
 @cache
 def moved() -> dict[str, tuple[str, ...]]:
     """Return each old module with the modules that define its names now."""
     return {
-        old: tuple(_ROOT + word for word in words if "=" not in word)
+        old: tuple(_full_path(word) for word in words if "=" not in word)
         for old, words in _rows().items()
         if "=" not in words[0]
     }

@@ -70,6 +70,7 @@ CONFIGURES = """
 from traitlets import import_item
 from vgd_server.hub import chores, folder_configuration
 from vgd_server.hub.configuration import configure
+from vgd_server.keeper import PlatformManager
 from vgd_server.scheduler_adapter import take_over
 import_item("vgd_server.scheduler_adapter.environments.VGDEnvironments")
 import_item("vgd_server.scheduler_adapter.execution.VGDExecution")

@@ -26,7 +26,16 @@ ASSEMBLED = ("vgd_kernel.app", "vgd_kernel.cli", "vgd_kernel.notebook")
 
 FOR_FEATURES = tuple(
     f"vgd_server.{name}"
-    for name in ("access", "base", "forwarding", "hooks", "keeper", "people", "pod", "routes")
+    for name in (
+        "access",
+        "base",
+        "forwarding",
+        "hooks",
+        "people",
+        "platform_manager",
+        "pod",
+        "routes",
+    )
 )
 """What the server extension offers to features."""
 

@@ -3,7 +3,7 @@
 import { wiresOf, type Entry } from './entry.js';
 
 /**
- * Tells whether one of the sources is the target, or reaches it over wires and links.
+ * Returns whether one of the sources is the target, or reaches it over wires and links.
  * A node inside a subflow (`INSTANCE-INNER`) counts as its instance.
  */
 export function leadsTo(

@@ -29,8 +29,8 @@ const world = require("vm").createContext({{ Buffer, URL, process, require }});
 border.listen({{
   run(code, value) {{
     world.value = value;
-    try {{ border.tell("result", require("vm").runInContext(code, world)); }}
-    catch (error) {{ border.tell("result", "threw " + error.message); }}
+    try {{ border.notify("result", require("vm").runInContext(code, world)); }}
+    catch (error) {{ border.notify("result", "threw " + error.message); }}
   }},
 }});
 """

@@ -69,7 +69,7 @@ async def test_a_token_is_not_used_up_while_the_cluster_is_being_started(authori
     token = authority.invite("edge-1", "worker")
     async with opened(authority, tmp_path, scheduler="") as (address, _):
         with pytest.raises(PeerError, match="is starting; try again"):
-            await join(f"{token}@{address}", tmp_path / "edge-1", patience_s=0)
+            await join(f"{token}@{address}", tmp_path / "edge-1", retry_for_s=0)
     async with opened(authority, tmp_path) as (address, _):
         await join(f"{token}@{address}", tmp_path / "edge-1")
 
@@ -81,7 +81,7 @@ async def test_wrong_invitations_are_refused_with_advice(authority, tmp_path):
         with pytest.raises(PeerError, match="Use TOKEN@HOST:PORT"):
             await join(invitation, tmp_path / "x")
     with pytest.raises(PeerError, match="VGD_LISTEN"):
-        await join(f"{token}@127.0.0.1:{closed_port()}", tmp_path / "x", patience_s=0)
+        await join(f"{token}@127.0.0.1:{closed_port()}", tmp_path / "x", retry_for_s=0)
     hub = authority.issue("hub", "server", tmp_path / "hub")
     with pytest.raises(PlatformError, match="already contains the identity of the server hub"):
         await join(f"{token}@127.0.0.1:{closed_port()}", hub.folder)
@@ -159,7 +159,7 @@ async def test_a_retry_after_a_lost_answer_is_no_second_use(authority, tmp_path,
     async with opened(authority, tmp_path) as (address, _):
         invitation = f"{authority.invite('meter', 'worker', uses=uses)}@{address}"
         with pytest.raises(PeerError, match="closed the connection"):
-            await join(invitation, tmp_path / "a", patience_s=0)
+            await join(invitation, tmp_path / "a", retry_for_s=0)
         with pytest.raises(PeerError, match="Create a new one"):  # a copy has another key
             await join(invitation, shutil.copytree(tmp_path / "a", tmp_path / "copy"))
         joined = await join(invitation, tmp_path / "a")

@@ -1,4 +1,4 @@
-"""What is lost by a cut."""
+"""Problems of a flow that is split into partitions."""
 
 import pytest
 

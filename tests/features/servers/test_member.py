@@ -50,9 +50,9 @@ async def test_a_server_that_still_believes_it_leads_is_fenced(make):
     # a request whose answer was lost is sent again, and is not taken for another's
     entry, term = log.encode([("DELETE FROM note", (), 2)]), a.member.term.number
     for _ in range(2):
-        await asyncio.to_thread(log.append, a.member.etcd, term, 3, entry, patience_s=30)
+        await asyncio.to_thread(log.append, a.member.etcd, term, 3, entry, retry_for_s=30)
     with pytest.raises(NotLeaderError):
-        await asyncio.to_thread(log.append, a.member.etcd, term, 3, log.encode([]), patience_s=30)
+        await asyncio.to_thread(log.append, a.member.etcd, term, 3, log.encode([]), retry_for_s=30)
     with pytest.raises(StateInUseError, match="is shared by several servers"):
         Store(a.state)
 

@@ -377,13 +377,13 @@ class NodeContext(CooperationMixin):
     def on_unanswered(self, call: Callable[[str, Message], None]) -> None:
         """Subscribe to the run's errors after which a link call can no longer return."""
 
-        def hear(text: str, msg: Message) -> None:
+        def on_caught(text: str, msg: Message) -> None:
             if not catches_may_return(self._world.plan):
                 call(text, msg)
 
         self.on_uncaught(call)
-        self._world.reports.caught.append(hear)
-        self.on_close(lambda: self._world.reports.caught.remove(hear))
+        self._world.reports.caught.append(on_caught)
+        self.on_close(lambda: self._world.reports.caught.remove(on_caught))
 
     def receivers(self, node: str) -> list[tuple[str, Node | None]]:
         """Return id and config of the nodes that a node is wired to."""

@@ -76,12 +76,12 @@ class Reports:
     @property
     def shows_debug(self) -> bool:
         """Whether any observer wants the output of debug nodes."""
-        return any(getattr(observer, "hears_debug", True) for observer in self._observers)
+        return any(getattr(observer, "wants_debug", True) for observer in self._observers)
 
     def observe(self, observer: Observer) -> Callable[[], None]:
         """Pass every event to an observer; return an unsubscribe function.
 
-        An observer whose ``hears_debug`` is false gets debug messages only if another wants them.
+        An observer whose ``wants_debug`` is false gets debug messages only if another wants them.
         """
         self._observers = (*self._observers, observer)
 

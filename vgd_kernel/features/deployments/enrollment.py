@@ -146,7 +146,7 @@ async def join(
     host: str = "",
     proxy: Proxy | None = None,
     name: str = "",
-    patience_s: float = JOIN_TIMEOUT_S,
+    retry_for_s: float = JOIN_TIMEOUT_S,
 ) -> Identity:
     """Enroll this machine, and write its identity and the scheduler's address to a folder.
 
@@ -160,7 +160,7 @@ async def join(
         host: The local address of the interface for mDNS; empty to guess it.
         proxy: The HTTP proxy for connections to the server.
         name: The name to request with a shared token; empty for a generated one.
-        patience_s: How long to retry while the server is unreachable, starting or overloaded.
+        retry_for_s: How long to retry while the server is unreachable, starting or overloaded.
 
     Raises:
         PeerError: The server is unreachable, did not issue the token, or refuses.
@@ -218,14 +218,14 @@ async def join(
             write_private(folder / ENDPOINTS_FILE, address.encode())
             pending.unlink()
 
-    await _keep_trying(attempt, address, patience_s, pending)
+    await _keep_trying(attempt, address, retry_for_s, pending)
     return Identity(folder)
 
 
 async def _keep_trying(
-    attempt: Callable[[], Awaitable[None]], address: str, patience_s: float, pending: Path
+    attempt: Callable[[], Awaitable[None]], address: str, retry_for_s: float, pending: Path
 ) -> None:
-    deadline_s, failures = time.monotonic() + patience_s, 0
+    deadline_s, failures = time.monotonic() + retry_for_s, 0
     while True:
         try:
             async with awake_timeout(backoff_s(failures, LIMIT_S, MAX_ATTEMPT_S)):

@@ -115,14 +115,14 @@ class Link:
 
     @classmethod
     async def connect(
-        cls, card: WorkerCard, identity: Identity | None = None, *, patience_s: float = 0.0
+        cls, card: WorkerCard, identity: Identity | None = None, *, heartbeat_timeout_s: float = 0.0
     ) -> Self:
         """Open a link.
 
         Args:
             card: The worker.
             identity: The server's identity; without one, only local workers are accepted.
-            patience_s: The heartbeat timeout, which also serves as the connect timeout, within
+            heartbeat_timeout_s: The heartbeat timeout, which also serves as the connect timeout, within
                 limits.
 
         Raises:
@@ -132,7 +132,7 @@ class Link:
         """
         _check_protocol(card)
         context, peer, curve_key = _context_for(card, identity), None, b""
-        limit_s = max(CONNECT_LIMIT_S, min(patience_s, MAX_CONNECT_S))
+        limit_s = max(CONNECT_LIMIT_S, min(heartbeat_timeout_s, MAX_CONNECT_S))
         try:
             async with asyncio.timeout(limit_s):
                 reader, writer = await asyncio.open_connection(card.host, card.port, ssl=context)

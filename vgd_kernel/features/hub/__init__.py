@@ -5,7 +5,7 @@ headless Jupyter server for one user or group; with Zero to JupyterHub it is a p
 service (`web_service`) authenticates requests, forwards them to spaces and stores the shares. It
 runs no user code. A guest reaches only routes that are declared open to a share, and reports are
 served from a separate origin. Each space enforces its own limits; `web_service.periodic_tasks`
-distributes them, collects the ledgers and runs the ``hub_chore`` part of other features.
+distributes them, collects the ledgers and runs other features' ``hub_periodic_task``.
 
 - `folder`, `scaffold`, `address`, `process`, `rotation`: the hub's folder, address and process.
 - `accounts`, `api`: its users, as system accounts and in JupyterHub.

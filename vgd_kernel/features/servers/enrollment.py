@@ -69,10 +69,10 @@ def create_group(state: Path, settings: StoreSettings, listen: str) -> None:
 def invite(etcd: Etcd, keys: Keys, *, lifetime_s: float) -> str:
     """Return ``TOKEN@HOST:PORT``, with which one server can join."""
     secret = secrets.token_bytes(SECRET_BYTES)
-    lease = etcd.call("lease/grant", {"TTL": max(1, int(lifetime_s))}, patience_s=TIMEOUT_S)["ID"]
+    lease = etcd.call("lease/grant", {"TTL": max(1, int(lifetime_s))}, retry_for_s=TIMEOUT_S)["ID"]
     key = _token_key(secret)
     etcd.transact(
-        [steps.changed_at(key, 0)], [steps.put(key, _UNUSED, lease=lease)], patience_s=TIMEOUT_S
+        [steps.changed_at(key, 0)], [steps.put(key, _UNUSED, lease=lease)], retry_for_s=TIMEOUT_S
     )
     return f"{(secret + keys.fingerprint).hex()}@{etcd.addresses[0]}"
 
@@ -93,7 +93,7 @@ def admit(
     except (KeyError, ValueError, TypeError, AttributeError):
         raise GroupError("Invalid join request. It needs secret, name and address.") from None
     look = [steps.get(key), steps.get_below(SERVERS)]
-    token, servers = etcd.transact(then=look, patience_s=TIMEOUT_S).items
+    token, servers = etcd.transact(then=look, retry_for_s=TIMEOUT_S).items
     _require_unused(token)
     others = [Status.from_text(item.value) for item in servers]
     _require_room(new, others)
@@ -109,7 +109,7 @@ def admit(
         [steps.put(key, mark, ignore_lease=True), steps.put(server_key(new.name), new.to_text()),
          *look],
         look,
-        patience_s=TIMEOUT_S,
+        retry_for_s=TIMEOUT_S,
     ).items[-2:]  # fmt: skip
     if not token or token[0].value != mark.encode():  # lost a race
         _require_unused(token)
@@ -298,7 +298,7 @@ def remove_member(etcd: Etcd, server: Status) -> None:
                 ) from None
             staying.append(staying.pop(0))
             time.sleep(0.2)
-    etcd.transact(then=[steps.delete(server_key(server.name))], patience_s=REMOVE_TIMEOUT_S)
+    etcd.transact(then=[steps.delete(server_key(server.name))], retry_for_s=REMOVE_TIMEOUT_S)
 
 
 def delete_membership(state: Path) -> None:

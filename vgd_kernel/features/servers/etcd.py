@@ -67,7 +67,7 @@ class Etcd:
         self._closed = threading.Event()
 
     def call(
-        self, path: str, body: Json, *, patience_s: float = 0.0, slowness: float = 1.0
+        self, path: str, body: Json, *, retry_for_s: float = 0.0, slowness: float = 1.0
     ) -> Json:
         """Send a request, retrying until a member responds.
 
@@ -77,14 +77,14 @@ class Etcd:
         Args:
             path: The path below ``/v3/``.
             body: The request.
-            patience_s: How long to keep retrying.
+            retry_for_s: How long to keep retrying.
             slowness: A timeout multiplier for large requests.
 
         Raises:
             NoMajorityError: No member responded; the request may have succeeded.
             EtcdRefusedError: The request was rejected.
         """
-        until_s, reason = time.monotonic() + patience_s, "this server is stopping"
+        until_s, reason = time.monotonic() + retry_for_s, "this server is stopping"
         while not self._closed.is_set():
             recent_s = time.monotonic() - DEPRIORITIZE_S
             for address in sorted(
@@ -135,12 +135,12 @@ class Etcd:
         then: Sequence[Json] = (),
         otherwise: Sequence[Json] = (),
         *,
-        patience_s: float = 0.0,
+        retry_for_s: float = 0.0,
         slowness: float = 1.0,
     ) -> Outcome:
         """Atomically run ``then`` if all conditions hold, or else ``otherwise``; see `call`."""
         body = {"compare": list(conditions), "success": list(then), "failure": list(otherwise)}
-        return outcome_of(self.call("kv/txn", body, patience_s=patience_s, slowness=slowness))
+        return outcome_of(self.call("kv/txn", body, retry_for_s=retry_for_s, slowness=slowness))
 
     def close(self) -> None:
         """Abort pending retries, and close the connections."""

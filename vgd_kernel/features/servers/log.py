@@ -77,7 +77,7 @@ def decode(entry: bytes) -> list[Statement]:
     ]
 
 
-def append(etcd: Etcd, term: int, index: int, entry: bytes, *, patience_s: float) -> None:
+def append(etcd: Etcd, term: int, index: int, entry: bytes, *, retry_for_s: float) -> None:
     """Append an entry, and wait until a majority has it on disk.
 
     Raises:
@@ -89,7 +89,7 @@ def append(etcd: Etcd, term: int, index: int, entry: bytes, *, patience_s: float
         [steps.changed_at(TERM, term), steps.holds(HEAD, str(index - 1))],
         [steps.put(_key(index), entry), steps.put(HEAD, str(index))],
         [steps.get(_key(index)), steps.get(HEAD)],
-        patience_s=patience_s,
+        retry_for_s=retry_for_s,
         slowness=1 + len(entry) / BYTES_PER_TIMEOUT,
     )
     if outcome.succeeded:

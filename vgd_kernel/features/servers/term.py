@@ -18,7 +18,7 @@ from vgd_kernel.features.servers.etcd import Etcd
 from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.sqlite import Statement
 
-PATIENCE = 3
+TIMEOUT_LEASES = 3
 """The time that a write waits for a majority, as a multiple of the takeover time."""
 
 
@@ -78,7 +78,7 @@ class Term:
         """See `Sequencer`."""
         with self._changed:
             if not self._changed.wait_for(
-                lambda: self.ending or self.is_held, PATIENCE * self._lease_s
+                lambda: self.ending or self.is_held, TIMEOUT_LEASES * self._lease_s
             ):
                 raise NoMajorityError(f"{self._why_waiting()} Nothing was changed.")
         self._require_open()
@@ -88,7 +88,9 @@ class Term:
         self._require_open()
         entry = log.encode(statements)
         try:
-            log.append(self._etcd, self.number, index, entry, patience_s=PATIENCE * self._lease_s)
+            log.append(
+                self._etcd, self.number, index, entry, retry_for_s=TIMEOUT_LEASES * self._lease_s
+            )
         except NotLeaderError:
             self.end("another server became the leader")
             raise

@@ -103,7 +103,7 @@ class ClusterTasks:
             if self._users:
                 return
             connector, self._connector = self._connector, None
-        assert connector is not None, "somebody has opened it"
+        assert connector is not None, "it is open"
         closing = connector.submit(self._disconnect)
         connector.shutdown(wait=False)
         await asyncio.wrap_future(closing)

@@ -72,7 +72,7 @@ class Pool:
             threads, self._threads = self._threads, None
             processes, self._processes = self._processes, set()
             self._idle.clear()
-        assert threads is not None, "somebody has opened it"
+        assert threads is not None, "it is open"
         threads.shutdown(wait=False, cancel_futures=True)
         for process in processes:
             await asyncio.to_thread(process.close)

@@ -243,7 +243,7 @@ class Retention:
         complete: Ids of nodes of which every message is retained, as far as memory allows.
     """
 
-    hears_debug = False
+    wants_debug = False
 
     def __init__(self) -> None:
         self.policy: Policy = "attached"

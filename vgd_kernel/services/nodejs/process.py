@@ -108,7 +108,7 @@ class NodeProcess:
 
         Args:
             launch: What to start.
-            handlers: Functions for the script's ``tell`` and ``ask`` calls, by name.
+            handlers: Functions for the script's ``notify`` and ``ask`` calls, by name.
             on_output: Gets each line of its standard output and standard error.
         """
         self._loop = asyncio.get_running_loop()

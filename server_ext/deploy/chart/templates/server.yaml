@@ -26,7 +26,7 @@ metadata: {{- include "vgd.metadata" $server | nindent 2 }}
 spec:
   replicas: 1
   serviceName: {{ .Release.Name }}-server
-  # with OrderedReady a pod that never became ready would block the upgrade that mends it
+  # with OrderedReady a pod that never became ready would block the upgrade that fixes it
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- include "vgd.selector" $server | nindent 6 }}

@@ -111,9 +111,9 @@ async def test_a_guarded_runtime_tells_nothing_without_a_token(serve):
 
 
 async def test_debug_messages_are_copied_only_while_somebody_listens(server):
-    assert not server.runtime.events.hears_debug
+    assert not server.runtime.events.wants_debug
     async with aiohttp.ClientSession() as client:
         editor = Editor(await client.ws_connect(f"{server.client.base_url}/comms"))
         await editor.socket.send_json({"subscribe": "notification/#"})
         await editor.topic("notification/runtime-state")
-        assert server.runtime.events.hears_debug
+        assert server.runtime.events.wants_debug

@@ -20,7 +20,7 @@ async def test_a_process_that_answers_no_heartbeat_is_killed_and_started_again(m
     monkeypatch.setattr(Child, "_send_command", obeyed)
     monkeypatch.setattr(child, "BEAT_S", 0.001)
     events = asyncio.Queue()
-    parent = SimpleNamespace(hears_debug=False, opening=lambda _: (), observe=events.put_nowait)
+    parent = SimpleNamespace(wants_debug=False, opening=lambda _: (), observe=events.put_nowait)
     mute = Child(1, ["sh", "-c", "exec sleep 600"], parent, SimpleNamespace())
     try:
         record = await asyncio.wait_for(events.get(), 60)

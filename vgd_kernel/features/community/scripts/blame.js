@@ -82,7 +82,7 @@ async function load(name, call) {
 function uncaught(error) {
   const { node = '', package: name = '' } = owner();
   if (!owner().fail?.(error))
-    border.tell('uncaught', node, name, textOf(error), String(error?.stack ?? ''));
+    border.notify('uncaught', node, name, textOf(error), String(error?.stack ?? ''));
 }
 
 /** `flush` sends pending reports first, so that they do not overwrite an exception's report. */

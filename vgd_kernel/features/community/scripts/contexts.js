@@ -120,7 +120,7 @@ class Key {
     unsaved.delete(this);
     this.isJournaled = this.isTouched = false;
     this.savedAt = performance.now();
-    if (this.hasChanged()) border.tell('context.save', ...this.record);
+    if (this.hasChanged()) border.notify('context.save', ...this.record);
     if (isShared) this.isAway = true;
     else if (!this.isAway && !(this.name in values)) keys.delete(this.name);
   }
@@ -264,7 +264,7 @@ function recall(number, store, id, name) {
     if (key) save([Object.assign(key, { isAway: true })]);
     else scope.keys.set(name, new Key(scope, name, true));
   }
-  border.tell('context.recalled', number);
+  border.notify('context.recalled', number);
   border.flush();
 }
 

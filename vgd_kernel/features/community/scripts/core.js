@@ -107,7 +107,7 @@ function loader(fromRuntime, { palette }) {
 }
 
 /** How long to wait for `done`. A message that is held until others come is not work. */
-function patienceMs(node, callsDone, usualMs) {
+function doneTimeoutMs(node, callsDone, usualMs) {
   if (!node._inputCallback) return 0;
   switch (node.type) {
     case 'function':
@@ -144,4 +144,4 @@ const isDue = node =>
   willFire(node.onceTimeout) ||
   (node.type === 'trigger' && Object.values(node.topics).some(each => willFire(each.tout)));
 
-module.exports = { PACKAGE, TRANSFORMS, isDelaying, isDue, loader, patienceMs };
+module.exports = { PACKAGE, TRANSFORMS, isDelaying, isDue, loader, doneTimeoutMs };

@@ -11,7 +11,7 @@ const lateWork = require('./late-work');
 const nextTurn = require('./turns');
 
 /** How long a node that takes `done` may keep a message before it counts as stored there. */
-const PATIENCE_MS = 30000;
+const DONE_TIMEOUT_MS = 30000;
 /** The same for one that is not known to call it. */
 const GRACE_MS = 1000;
 const SWEEP_MS = 250;
@@ -111,11 +111,11 @@ class HopTracker {
   returned(hop) {
     const { node } = this;
     if (hop.key) return; // it is done already, and waits only for late work
-    if (this.isCore) return hop.waitFor(core.patienceMs(node, this.callsDone, PATIENCE_MS));
+    if (this.isCore) return hop.waitFor(core.doneTimeoutMs(node, this.callsDone, DONE_TIMEOUT_MS));
     if (!this.#isExamined && ignoresDone(node._inputCallback)) this.callsDone = false;
     this.#isExamined = true;
     const { expectsDone } = this;
-    if (expectsDone && (this.callsDone || !hop.hasSent)) hop.waitFor(PATIENCE_MS);
+    if (expectsDone && (this.callsDone || !hop.hasSent)) hop.waitFor(DONE_TIMEOUT_MS);
     else if (expectsDone || (!hop.hasSent && node._wireCount)) hop.waitFor(GRACE_MS);
     else if (lateWork.isOn()) hop.waitFor(0);
     else hop.end();
@@ -156,7 +156,9 @@ class HopTracker {
 
   /** `isRepeated`: its successor gets the messages too, so Python must recognize late results. */
   close(isRepeated) {
-    this.open.forEach(isRepeated ? hop => hop.waitFor(Math.min(hop.limitMs, PATIENCE_MS)) : end);
+    this.open.forEach(
+      isRepeated ? hop => hop.waitFor(Math.min(hop.limitMs, DONE_TIMEOUT_MS)) : end
+    );
   }
 }
 

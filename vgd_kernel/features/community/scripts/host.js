@@ -39,7 +39,7 @@ function onLog({ id, level, msg }) {
   if (msg?.code === 'ENOENT' && msg.path === path.join(options.userDir, 'package.json')) return;
   if (id && level <= 20 && (id === blame.starting() || compiling.delete(id)))
     return void startErrors.set(id, msg);
-  border.tell('log', id ?? blame.owner().node ?? '', LEVELS[level], blame.textOf(msg));
+  border.notify('log', id ?? blame.owner().node ?? '', LEVELS[level], blame.textOf(msg));
 }
 
 const nothing = async () => ({});
@@ -95,9 +95,9 @@ function listenToNodes() {
     const details = Object.hasOwn(error, 'cause') ? { cause: error.cause } : {};
     if (typeof error.stack === 'string') details.stack = error.stack;
     try {
-      border.tell(...call, wires.outgoing(msg), details);
+      border.notify(...call, wires.outgoing(msg), details);
     } catch {
-      border.tell(...call, { _msgid: msg._msgid }, {});
+      border.notify(...call, { _msgid: msg._msgid }, {});
     }
     wires.release(reporter, msg);
     return true;
@@ -216,11 +216,11 @@ async function deploy(number, entries, credentials, sources, { document, moduleF
     if (!node || failedStandIns.has(id))
       failures[id] =
         `it did not start: ${packages.explain(_vgd.package, error || 'no reason given')}`;
-    else if (error) border.tell('log', id, 'error', error);
+    else if (error) border.notify('log', id, 'error', error);
   }
   compiling.clear();
   wires.report();
-  border.tell('deployed', number, failures, packages.warnings());
+  border.notify('deployed', number, failures, packages.warnings());
 }
 
 async function stop() {
@@ -246,8 +246,8 @@ const deliverLater = inTurn((number, id, msg) => {
   else waiting.delete(id);
   const node = RED._.flows.get(id);
   if (node) return wires.deliver(number, node, msg);
-  border.tell('error', id, 'the node does not run in Node.js', '', msg, {});
-  border.tell('ack', [number]);
+  border.notify('error', id, 'the node does not run in Node.js', '', msg, {});
+  border.notify('ack', [number]);
 });
 
 function input(number, id, msg) {
@@ -262,7 +262,7 @@ border.listen({
   deploy: inTurn(deploy),
   stop: inTurn(stop),
   input,
-  idle: wires.tellIdle,
+  idle: wires.reportIdle,
   awaitLateWork: require('./late-work').watch,
   markAll: blame.markAll,
   recall: contexts.recall,

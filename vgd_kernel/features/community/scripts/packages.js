@@ -74,7 +74,7 @@ module.exports = (fromRuntime, loadS) => {
       }
       const failed = registry.getModuleInfo(name)?.nodes.find(set => set.err);
       if ((failed || errors.has(name)) && !entries.some(({ _vgd }) => _vgd?.package === name))
-        border.tell('log', '', 'warn', whyNot(name, failed?.name));
+        border.notify('log', '', 'warn', whyNot(name, failed?.name));
     }
   }
 

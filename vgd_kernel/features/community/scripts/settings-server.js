@@ -46,5 +46,5 @@ relayed
     const { layer, call } = relayed.callerOf(req);
     return call ? findUser(call, req, res) : apps[layer](req, res);
   })
-  .listen(options.address, () => border.tell('ready'));
+  .listen(options.address, () => border.notify('ready'));
 border.listen({});

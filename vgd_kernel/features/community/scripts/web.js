@@ -23,7 +23,7 @@ const METHODS = ['use', 'route', 'all', 'get', 'head', 'post', 'put', 'patch', '
 /** The prefixes that packages have claimed. Express cannot remove them. */
 const prefixes = new Map();
 
-const claim = (kind, path) => border.tell('claim', [kind, path], blame.owner().package ?? '');
+const claim = (kind, path) => border.notify('claim', [kind, path], blame.owner().package ?? '');
 
 /** Claim the first segment of a route if it is plain text, else all paths. */
 function claimPrefix(kind, route) {

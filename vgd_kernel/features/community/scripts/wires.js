@@ -44,9 +44,9 @@ function outgoing(msg) {
 }
 
 /** Send a message to Python. One that cannot be serialized becomes an error of the node. */
-function cross(node, tell, call, msg) {
+function cross(node, notify, call, msg) {
   try {
-    tell(...call, outgoing(msg));
+    notify(...call, outgoing(msg));
   } catch (error) {
     node.error(error, { _msgid: msg._msgid });
   }
@@ -55,41 +55,41 @@ function cross(node, tell, call, msg) {
 /** Without a status node, only a node's last status in each report is sent. */
 function status(id, describe) {
   statuses.set(id, describe);
-  if (watching.isStatusHeard) tellStatuses(border.tell);
+  if (watching.isStatusHeard) reportStatuses(border.notify);
   else border.beforeLateFlush(report);
 }
 
-function tellStatuses(tell) {
+function reportStatuses(notify) {
   for (const [id, describe] of statuses) {
     statuses.delete(id);
     try {
-      tell('status', id, ...describe());
+      notify('status', id, ...describe());
     } catch (error) {
-      tell('log', id, 'error', blame.textOf(error));
+      notify('log', id, 'error', blame.textOf(error));
     }
   }
 }
 
 /** Send the statuses and counts since the last report. */
 function report() {
-  tellStatuses(border.tellLater);
+  reportStatuses(border.notifyLater);
   if (!uncounted.size) return;
-  border.tellLater(
+  border.notifyLater(
     'counts',
     Array.from(uncounted, port => port.report())
   );
   uncounted.clear();
 }
 
-function tellAcknowledged() {
+function reportAcknowledged() {
   report();
   if (watching.isDurable) contexts.saveChanged();
   else contexts.writeJournal();
-  border.tell('ack', acknowledged.splice(0));
+  border.notify('ack', acknowledged.splice(0));
 }
 
 function acknowledge() {
-  if (acknowledged.push(this.number) === 1) border.atTurnEnd(tellAcknowledged);
+  if (acknowledged.push(this.number) === 1) border.atTurnEnd(reportAcknowledged);
 }
 
 /** An output port. Number -1 counts the messages that a node receives without a wire. */
@@ -121,7 +121,7 @@ class Port {
   #show(msg) {
     this.#last = undefined;
     try {
-      border.tell('seen', this.id, this.number, this.#count, outgoing(msg));
+      border.notify('seen', this.id, this.number, this.#count, outgoing(msg));
       this.#count = 0;
     } catch {
       // it is only counted
@@ -178,7 +178,7 @@ const receiveHop = hop => ownReceive.call(hop.tracker.node, hop.msg);
 function run(hop) {
   const { tracker: wired, msg, delivery, node: id } = hop;
   if (wired.isRemote || wired.needsPython(msg)) {
-    cross(wired.node, border.tell, wired.isRemote ? ['pass', '', id] : ['handle', id], msg);
+    cross(wired.node, border.notify, wired.isRemote ? ['pass', '', id] : ['handle', id], msg);
     hop.end();
     return false;
   }
@@ -214,10 +214,10 @@ function carry({ source, destination, msg }) {
   if (!wired || !port) return false;
   if (port.level === STEPS) {
     if (destination.id === firstRunning(source.node, source.port))
-      cross(source.node, border.tell, ['send', source.id, source.port, causeNumber()], msg);
+      cross(source.node, border.notify, ['send', source.id, source.port, causeNumber()], msg);
   } else if (wired.isRemote) {
-    const tell = wired.canWait ? border.tellLater : border.tell;
-    cross(source.node, tell, ['pass', source.id, destination.id], msg);
+    const notify = wired.canWait ? border.notifyLater : border.notify;
+    cross(source.node, notify, ['pass', source.id, destination.id], msg);
   } else nextTurn(run, new Hop(wired, msg, cause?.msg && cause.delivery));
   return true;
 }
@@ -254,7 +254,7 @@ function interceptNodes({ prototype }, { log, util }) {
     msg._msgid ||= id ?? util.generateId();
     if (port.level !== STEPS) port.note(msg);
     else if (!firstRunning(wired.node, number))
-      cross(wired.node, border.tell, ['send', port.id, number, causeNumber()], msg);
+      cross(wired.node, border.notify, ['send', port.id, number, causeNumber()], msg);
     return id ?? msg._msgid;
   }
 
@@ -317,7 +317,7 @@ function interceptNodes({ prototype }, { log, util }) {
       if (!wired) return ownReceive.call(this, msg);
       (msg ||= {})._msgid ||= util.generateId();
       if (wired.isRemote || (watching.isStepping && this.type === 'link in'))
-        return cross(this, border.tell, ['give', this.id], msg);
+        return cross(this, border.notify, ['give', this.id], msg);
       const owner = blame.owner();
       wired.given.note(msg);
       run(new Hop(wired, msg, owner.msg && owner.delivery));
@@ -327,7 +327,7 @@ function interceptNodes({ prototype }, { log, util }) {
       if (!wired || error || hooked.size) _complete.call(this, msg, error);
       if (!wired || error) return;
       wired.callsDone = true;
-      if (wired.isHeard) cross(this, border.tell, ['done', this.id], msg);
+      if (wired.isHeard) cross(this, border.notify, ['done', this.id], msg);
       wired.release(msg);
     },
     close(removed) {
@@ -360,10 +360,10 @@ async function whileDeploying(work) {
 }
 
 /** Report whether no node is processing a message or waiting for a timer. */
-function tellIdle() {
+function reportIdle() {
   const isDue = each => each.isCore && !each.isRemote && core.isDue(each.node);
   report();
-  border.tell(
+  border.notify(
     'idle',
     !(openCount() || inHooks || deferred || [...wiredNodes.values()].some(isDue))
   );
@@ -390,6 +390,6 @@ module.exports = {
     watching = { ports, heard: new Set(heard), isStepping, isDurable, isStatusHeard };
     for (const each of wiredNodes.values()) each.watch();
   },
-  tellIdle,
+  reportIdle,
   whileDeploying
 };

@@ -297,7 +297,7 @@ class Controller:
             if card.uplink:
                 link = await Link.over(self.uplinks.devices.get(card.address))
             else:
-                link = await Link.connect(card, identity, patience_s=self._silent_after_s)
+                link = await Link.connect(card, identity, heartbeat_timeout_s=self._silent_after_s)
             if self.screen is not None and not await self.screen(link):
                 return
             self._unreachable.reach(card)

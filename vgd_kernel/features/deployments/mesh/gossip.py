@@ -54,7 +54,7 @@ class Gossip(Protocol):
             OSError: The port is taken.
         """
 
-    async def run(self, hear: Callable[[Rumor], None]) -> None:
+    async def run(self, on_rumor: Callable[[Rumor], None]) -> None:
         """Call with every change of another member, until cancelled."""
 
     async def join(self, address: str) -> bool:
@@ -82,7 +82,7 @@ class NoGossip:
         """Open no port."""
         return 0
 
-    async def run(self, hear: Callable[[Rumor], None]) -> None:
+    async def run(self, on_rumor: Callable[[Rumor], None]) -> None:
         """Report no rumors."""
 
     async def join(self, address: str) -> bool:

@@ -70,7 +70,7 @@ class KinshipGossip:
         self._keys = [key]
         return split_address(self._cluster.local.addr)[1]
 
-    async def run(self, hear: Callable[[Rumor], None]) -> None:
+    async def run(self, on_rumor: Callable[[Rumor], None]) -> None:
         own = self._cluster.local.name
         alive: set[str] = set()
         async for event in self._events:
@@ -84,7 +84,7 @@ class KinshipGossip:
                 rumors = [_rumor(event.member)]
             for rumor in rumors:
                 (alive.add if rumor.seems_alive else alive.discard)(rumor.id)
-                hear(rumor)
+                on_rumor(rumor)
 
     async def join(self, address: str) -> bool:
         try:

@@ -54,11 +54,11 @@ async def announced(
         properties={"cluster": _label(fingerprint), "door": str(join_port)},
     )
 
-    def hear(service: AsyncServiceInfo) -> None:
+    def on_service(service: AsyncServiceInfo) -> None:
         if service.name != name and service.port:
             on_address(join_address(service.parsed_addresses()[0], service.port))
 
-    async with _browsing(host, fingerprint, hear) as network:
+    async with _browsing(host, fingerprint, on_service) as network:
         # the name is unique by construction, which saves 0.5 s of probing (RFC 6762, 8.1)
         sending = await network.async_register_service(own, cooperating_responders=True)
         repeating = asyncio.ensure_future(sending)
@@ -79,13 +79,13 @@ async def find_join_ports(
     addresses: list[str] = []
     discovered = asyncio.Event()
 
-    def hear(service: AsyncServiceInfo) -> None:
+    def on_service(service: AsyncServiceInfo) -> None:
         port = service.decoded_properties.get("door") or ""
         if port.isdecimal() and 0 < int(port) < 65536:
             addresses.append(join_address(service.parsed_addresses()[0], int(port)))
             discovered.set()
 
-    async with _browsing(host, fingerprint, hear):
+    async with _browsing(host, fingerprint, on_service):
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(discovered.wait(), limit_s)
     return list(dict.fromkeys(addresses))
@@ -93,7 +93,7 @@ async def find_join_ports(
 
 @contextlib.asynccontextmanager
 async def _browsing(
-    host: str, fingerprint: bytes, hear: Callable[[AsyncServiceInfo], None]
+    host: str, fingerprint: bytes, on_service: Callable[[AsyncServiceInfo], None]
 ) -> AsyncIterator[AsyncZeroconf]:
     version = IPVersion.V6Only if ":" in host else IPVersion.V4Only
     tasks = TaskSet("mDNS")
@@ -104,7 +104,7 @@ async def _browsing(
         service = AsyncServiceInfo(SERVICE, name)
         is_whole = await service.async_request(zeroconf, 3000, asking)
         if is_whole and service.decoded_properties.get("cluster") == _label(fingerprint):
-            hear(service)
+            on_service(service)
 
     def changed(
         zeroconf: Zeroconf, service_type: str, name: str, state_change: ServiceStateChange

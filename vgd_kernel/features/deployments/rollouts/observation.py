@@ -11,16 +11,16 @@ LOSSES_IN_PLACE = 2
 """Lost workers before a revision is blamed; a canary is abandoned after the first."""
 
 
-def split_of(course: RolloutState | None, revision: int) -> Split | None:
+def split_of(rollout: RolloutState | None, revision: int) -> Split | None:
     """Return the current traffic split; None without a canary."""
-    if course is None or not course.sources or course.phase == "over":
+    if rollout is None or not rollout.sources or rollout.phase == "over":
         return None
     return Split(
-        revision if course.is_updated else course.base,
-        course.sources,
-        course.plan.key,
-        round(course.share * SLOTS / 100),
-        course.is_recalled,
+        revision if rollout.is_updated else rollout.base,
+        rollout.sources,
+        rollout.plan.key,
+        round(rollout.share * SLOTS / 100),
+        rollout.is_recalled,
     )
 
 
@@ -41,21 +41,21 @@ def left_out(copy: Copy) -> dict[str, str]:
 
 
 def observe(
-    item: ReplicaSet, course: RolloutState, reading: Reading, passed_s: float
+    item: ReplicaSet, rollout: RolloutState, reading: Reading, passed_s: float
 ) -> Observation:
     """Return the current observation of a deployment."""
-    copies, split = list(item.wanted()), split_of(course, item.revision)
+    copies, split = list(item.wanted()), split_of(rollout, item.revision)
     # on the way back only the canary matters: the other replicas are the ones that stay
     on_trial = [
         copy
         for copy in copies
         if item.revision_of(copy) == item.revision
-        and (course.phase != "returning" or is_canary(copy.id))
+        and (rollout.phase != "returning" or is_canary(copy.id))
     ]
-    troubles = (_trouble(copy, course, item.revision) for copy in on_trial)
+    troubles = (_trouble(copy, rollout, item.revision) for copy in on_trial)
     slots = split.slots if split else 0
     # a canary gets its first message only after all replicas have begun to measure
-    is_measured = split is None or course.phase != "starting" or reading.stable is not None
+    is_measured = split is None or rollout.phase != "starting" or reading.stable is not None
     return Observation(
         passed_s,
         is_ready=is_measured
@@ -71,12 +71,12 @@ def observe(
     )
 
 
-def _trouble(copy: Copy, course: RolloutState, revision: int) -> str:
+def _trouble(copy: Copy, rollout: RolloutState, revision: int) -> str:
     if copy.phase == "failed" or copy.refused == revision:
         return f"it cannot run: {copy.reason}".rstrip(".")
-    if course.sources and is_canary(copy.id) and (copy.was_lost or copy.phase == "missing"):
+    if rollout.sources and is_canary(copy.id) and (copy.was_lost or copy.phase == "missing"):
         return "the canary's worker was lost"
     if len(copy.losses) >= LOSSES_IN_PLACE:
         return f"{len(copy.losses)} workers were lost while running it"
     problems = left_out(copy) if copy.runs == revision else {}
-    return next((text for id, text in problems.items() if id not in course.known_problems), "")
+    return next((text for id, text in problems.items() if id not in rollout.known_problems), "")

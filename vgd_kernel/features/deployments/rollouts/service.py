@@ -430,7 +430,7 @@ class Rollouts:
         outcome = self._history.of(old.deployment)[-1]
         reason = reason.rstrip(".") or f"{owner or 'a user'} rolled back to revision {old.number}"
         if outcome.course is not None and outcome.course.base == old.number:
-            await self._decide(outcome, lambda course: course.roll_back(reason))
+            await self._decide(outcome, lambda rollout: rollout.roll_back(reason))
             return
         self.refuse_during(old.deployment)
         await self._restore(old, owner)
@@ -454,7 +454,7 @@ class Rollouts:
             )
         who = who or "somebody"
         await self._decide(
-            outcome, lambda course: course.finish(who) if keep else course.abort(who)
+            outcome, lambda rollout: rollout.finish(who) if keep else rollout.abort(who)
         )
 
     def forget(self, name: str) -> None:
@@ -481,11 +481,11 @@ class Rollouts:
         readings = self._monitor(name).readings
         if plan.strategy == "waves":
             trial, central = Trial.begin(goals, former, ()), [c for c in copies if not c.device]
-            course = await asyncio.to_thread(WaveRollout.begin, plan, old, new, trial)
-            course.known_problems = tuple(id for copy in central for id in left_out(copy))
-            course.devices = len({copy.device for copy in copies} - {""})
-            course.take_baseline(await readings.ask(central, former))
-            return course
+            rollout = await asyncio.to_thread(WaveRollout.begin, plan, old, new, trial)
+            rollout.known_problems = tuple(id for copy in central for id in left_out(copy))
+            rollout.devices = len({copy.device for copy in copies} - {""})
+            rollout.take_baseline(await readings.ask(central, former))
+            return rollout
         await readings.read(spec, former)
         division = SplitPlan()
         if plan.splits and any(copy.phase in ("stopped", "failed") for copy in copies):
@@ -532,112 +532,112 @@ class Rollouts:
         finally:
             monitor.is_busy = False
 
-    async def _step(self, outcome: Outcome, course: RolloutState) -> None:
+    async def _step(self, outcome: Outcome, rollout: RolloutState) -> None:
         name = outcome.flow
         monitor, spec = self._monitor(name), self._catalog.get(name)
         now_s = time.monotonic()
         passed_s, monitor.looked_s = min(now_s - monitor.looked_s, MAX_STEP_S), now_s
         item = self._controller.machine.items.get(name)
-        if item is None or spec.row.desired != "running" or course.phase == "over":
-            await self._decide(outcome, lambda course: None)
+        if item is None or spec.row.desired != "running" or rollout.phase == "over":
+            await self._decide(outcome, lambda rollout: None)
             return
         if any(copy.progress and copy.address for copy in item.wanted()):
             passed_s = 0.0  # a build has its own timeout, and a slow link is not a failure
         goals = await self._goals(name, outcome.revision)
-        if isinstance(course, WaveRollout):
-            await self._step_waves(outcome, course, item, passed_s)
+        if isinstance(rollout, WaveRollout):
+            await self._step_waves(outcome, rollout, item, passed_s)
             return
-        reading = await monitor.readings.read(spec, goals, course.timed_ends)
+        reading = await monitor.readings.read(spec, goals, rollout.timed_ends)
         if name in self._resumed and reading.stable is not None:
             self._resumed.remove(name)  # the previous server may have counted some of this
             reading = replace(reading, stable=None, canary=None)
-        look = observe(item, course, reading, passed_s)
-        await self._decide(outcome, lambda course: course.step(look, goals))
+        look = observe(item, rollout, reading, passed_s)
+        await self._decide(outcome, lambda rollout: rollout.step(look, goals))
 
     async def _step_waves(
         self, outcome: Outcome, before: WaveRollout, item: ReplicaSet, passed_s: float
     ) -> None:
         if before.held_for:
             return
-        monitor, course = self._monitor(item.name), before.draft()
+        monitor, rollout = self._monitor(item.name), before.draft()
         readings, goals = monitor.readings, monitor.goals
-        due, current = course.due(item, passed_s), set(course.waves.current)
+        due, current = rollout.due(item, passed_s), set(rollout.waves.current)
         timed, others = await asyncio.gather(
-            readings.ask([c for c in due if c.device in current], goals, course.timed_ends),
+            readings.ask([c for c in due if c.device in current], goals, rollout.timed_ends),
             readings.ask([c for c in due if c.device not in current], goals),
         )
-        course.look(item, others | timed, goals, passed_s)
-        if wave := course.waves.released - before.waves.released:
+        rollout.look(item, others | timed, goals, passed_s)
+        if wave := rollout.waves.released - before.waves.released:
             copies = [copy for copy in item.wanted() if copy.device in wave]
-            course.take_baseline(await readings.ask(copies, goals))
-        await self._commit(outcome, before, course)
+            rollout.take_baseline(await readings.ask(copies, goals))
+        await self._commit(outcome, before, rollout)
 
     async def _decide(self, outcome: Outcome, change: Callable[[RolloutState], None]) -> None:
         """Change a rollout's state, persist it, and then reconcile the deployment with it."""
         before = outcome.course
         assert before is not None, f"{outcome.flow}: a rollout is in progress"
-        course = before.model_copy(deep=True)
-        change(course)
-        await self._commit(outcome, before, course)
+        rollout = before.model_copy(deep=True)
+        change(rollout)
+        await self._commit(outcome, before, rollout)
 
-    async def _commit(self, outcome: Outcome, before: RolloutState, course: RolloutState) -> None:
+    async def _commit(self, outcome: Outcome, before: RolloutState, rollout: RolloutState) -> None:
         name = outcome.flow
         is_stopped = self._catalog.get(name).row.desired != "running"
-        if is_stopped and course.ruling != "judging":
-            course.phase = "over"  # there are no messages to hand over
-        fields: dict[str, Any] = {"course": course, "checks": course.checks}
-        if course.ruling != before.ruling:
-            text = course.verdict_text(outcome.revision)
-            fields |= {"verdict": course.ruling, "text": text, "ended": self._clock()}
-        split = split_of(course, outcome.revision)
+        if is_stopped and rollout.ruling != "judging":
+            rollout.phase = "over"  # there are no messages to hand over
+        fields: dict[str, Any] = {"course": rollout, "checks": rollout.checks}
+        if rollout.ruling != before.ruling:
+            text = rollout.verdict_text(outcome.revision)
+            fields |= {"verdict": rollout.ruling, "text": text, "ended": self._clock()}
+        split = split_of(rollout, outcome.revision)
         has_moved = split != self._catalog.splits.get(name)
-        has_moved |= staging_of(course) != self._catalog.stagings.get(name)
-        beats = (int(each.judged_s / WRITE_STATE_EVERY_S) for each in (before, course))
-        is_news = (course.phase, course.ruling) != (before.phase, before.ruling)
+        has_moved |= staging_of(rollout) != self._catalog.stagings.get(name)
+        beats = (int(each.judged_s / WRITE_STATE_EVERY_S) for each in (before, rollout))
+        is_news = (rollout.phase, rollout.ruling) != (before.phase, before.ruling)
         if is_news or has_moved or len(set(beats)) > 1:
             await self._history.write([outcome.model_copy(update=fields)])
         for key, value in fields.items():
             setattr(outcome, key, value)
         self._history.touch(outcome)
-        self._log_change(outcome, before, course)
-        if course.phase == "over":
-            await self._conclude(outcome, course, is_stopped=is_stopped)
+        self._log_change(outcome, before, rollout)
+        if rollout.phase == "over":
+            await self._conclude(outcome, rollout, is_stopped=is_stopped)
         elif has_moved:
             self._update_catalog(outcome)
             await self.arrange(name)
         self.show(name)
 
-    def _log_change(self, outcome: Outcome, before: RolloutState, course: RolloutState) -> None:
-        has_stepped = (course.phase, course.share) != (before.phase, before.share)
-        if course.ruling != before.ruling:
+    def _log_change(self, outcome: Outcome, before: RolloutState, rollout: RolloutState) -> None:
+        has_stepped = (rollout.phase, rollout.share) != (before.phase, before.share)
+        if rollout.ruling != before.ruling:
             self._note(outcome.flow, outcome.text, "warn" if outcome.has_failed else "info")
-        elif course.note != before.note:
-            self._note(outcome.flow, course.note, "warn")
-        elif course.ruling == "judging" and has_stepped:
-            level: LogLevel = "warn" if course.held_for else "info"
-            self._note(outcome.flow, course.text(outcome.revision), level)
+        elif rollout.note != before.note:
+            self._note(outcome.flow, rollout.note, "warn")
+        elif rollout.ruling == "judging" and has_stepped:
+            level: LogLevel = "warn" if rollout.held_for else "info"
+            self._note(outcome.flow, rollout.text(outcome.revision), level)
 
-    async def _conclude(self, outcome: Outcome, course: RolloutState, *, is_stopped: bool) -> None:
+    async def _conclude(self, outcome: Outcome, rollout: RolloutState, *, is_stopped: bool) -> None:
         """Complete a rollout: make the surviving revision the newest, and remove the canary."""
         name = outcome.flow
         item = self._controller.machine.items.get(name)
         canaries = [
-            id for id in (item.copies if item and course.plan.splits else ()) if is_canary(id)
+            id for id in (item.copies if item and rollout.plan.splits else ()) if is_canary(id)
         ]
-        if course.goes_back:
-            old = await asyncio.to_thread(self._store[DeploymentTable].revision, name, course.base)
+        if rollout.goes_back:
+            old = await asyncio.to_thread(self._store[DeploymentTable].revision, name, rollout.base)
             assert old is not None, f"{name}: revisions are never removed"
             await self._restore(old, outcome.owner)
             number = outcome.revision + 1
             outcome.text += f" Revision {old.number} is running again as revision {number}."
         if outcome.has_failed:
             self._history.end_failed(outcome)
-        if course.note:
-            outcome.text += f" {course.note}"
+        if rollout.note:
+            outcome.text += f" {rollout.note}"
         self._catalog.splits.pop(name, None)
         self._catalog.stagings.pop(name, None)
         try:
-            if course.goes_back and is_stopped:
+            if rollout.goes_back and is_stopped:
                 set_desired = self._store[DeploymentTable].set_desired
                 await asyncio.to_thread(set_desired, name, "stopped", now=self._clock())
             await self.arrange(name)

@@ -341,9 +341,9 @@ def _on_devices(layout: Cut) -> list[Entry]:
     return list({entry["id"]: entry for part in parts for entry in part.entries}.values())
 
 
-def staging_of(course: RolloutState | None) -> Staging | None:
+def staging_of(rollout: RolloutState | None) -> Staging | None:
     """Return the devices that should have the newest revision; None without waves."""
-    return course.staging if isinstance(course, WaveRollout) else None
+    return rollout.staging if isinstance(rollout, WaveRollout) else None
 
 
 def has_group(revision: Revision) -> bool:

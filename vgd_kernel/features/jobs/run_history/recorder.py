@@ -168,7 +168,7 @@ class NodeRecorder:
         on_first_input: Is called with a node's id before the node handles its first message.
     """
 
-    hears_debug = False
+    wants_debug = False
 
     def __init__(
         self,

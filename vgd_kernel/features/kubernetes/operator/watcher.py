@@ -92,7 +92,7 @@ def _registry(reconcilers: Reconcilers) -> kopf.OperatorRegistry:
 
     def watch(kind: str) -> None:
         @kopf.on.event(*KINDS[kind], id=kind, registry=registry)
-        async def hear(*, meta: kopf.Meta, **_: Any) -> None:
+        async def on_event(*, meta: kopf.Meta, **_: Any) -> None:
             reconcilers.notice(kind, meta)
 
     for kind in WATCHED:

@@ -15,8 +15,8 @@ function transportOf(address) {
   return /\/wss?(\/|$)/.test(address) ? 'websocket' : 'tcp';
 }
 
-/** Call `tell` with the status now and after each change; returns a status getter. */
-function watchFacts(node, tell) {
+/** Call `notify` with the status now and after each change; returns a status getter. */
+function watchFacts(node, notify) {
   const agents = new Map();
   const { pubsub } = node.services;
   let last, timer;
@@ -43,7 +43,7 @@ function watchFacts(node, tell) {
         topics: topics.get(String(remotePeer)) ?? []
       }))
     };
-    if (last !== (last = JSON.stringify(facts))) tell(facts);
+    if (last !== (last = JSON.stringify(facts))) notify(facts);
     return facts;
   }
 

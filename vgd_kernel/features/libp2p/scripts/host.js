@@ -1,7 +1,7 @@
 // One js-libp2p peer for ../peer.py. Its argument is the folder that the packages are installed in.
 //
-// Python tells `start` once, then `route`, `unroute` and `hold` for what nodes listen to, and `ask`
-// with one of the verbs below. This end tells `facts`, `failed`, `answer`, `arrival` and `refusal`.
+// Python sends `start` once, then `route`, `unroute` and `hold` for what nodes listen to, and `ask`
+// with one of the verbs below. This end sends `facts`, `failed`, `answer`, `arrival` and `refusal`.
 'use strict';
 const path = require('node:path');
 const { pathToFileURL } = require('node:url');
@@ -28,7 +28,7 @@ async function start(options) {
   try {
     node = await startPeer(load, options);
   } catch (error) {
-    border.tell('failed', error.message);
+    border.notify('failed', error.message);
     border.exitAfterTurn();
   }
   streams = await Streams.open(load, node, options.mostBytes);
@@ -42,10 +42,10 @@ async function start(options) {
     if (detail.data.length > options.mostBytes) return;
     for (const [number, topic] of topics)
       if (topic === detail.topic)
-        border.tell('arrival', number, String(detail.from), Buffer.from(detail.data), '');
+        border.notify('arrival', number, String(detail.from), Buffer.from(detail.data), '');
   });
-  const tell = facts => border.tell('facts', facts);
-  inTurn(() => (verbs.self = watchFacts(node, tell))); // after the first routes
+  const notify = facts => border.notify('facts', facts);
+  inTurn(() => (verbs.self = watchFacts(node, notify))); // after the first routes
 }
 
 /** Returns the number of other peers that the message was sent to. */
@@ -60,7 +60,7 @@ async function route(number, what) {
     topics.set(number, what.topic);
     node.services.pubsub.subscribe(what.topic);
   } catch (error) {
-    border.tell('refusal', number, error.message);
+    border.notify('refusal', number, error.message);
   }
 }
 
@@ -73,10 +73,10 @@ async function unroute(number) {
 async function ask(number, verb, what, timeoutS) {
   const signal = AbortSignal.timeout(Math.ceil(timeoutS * 1000));
   try {
-    border.tell('answer', number, null, (await verbs[verb](what, signal)) ?? null);
+    border.notify('answer', number, null, (await verbs[verb](what, signal)) ?? null);
   } catch (error) {
     const late = `No response within ${timeoutS} s. Check the peer's address and the bootstrap addresses, or increase the timeout.`;
-    border.tell('answer', number, signal.aborted ? late : error.message || String(error), null);
+    border.notify('answer', number, signal.aborted ? late : error.message || String(error), null);
   }
 }
 

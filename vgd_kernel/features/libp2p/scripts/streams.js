@@ -152,14 +152,14 @@ class Streams {
     try {
       if (route.isHeld) stream.pause();
       for await (const data of messages(stream, framing, this.mostBytes))
-        border.tell('arrival', route.number, String(peer), data, id);
+        border.notify('arrival', route.number, String(peer), data, id);
       if (stream.status === 'open')
         timer = setTimeout(() => stream.close().catch(error => stream.abort(error)), REPLY_MS);
       else this.#open.delete(id);
     } catch (error) {
       this.#open.delete(id);
       stream.abort(error);
-      border.tell('refusal', route.number, `a stream with ${peer} was closed: ${error.message}`);
+      border.notify('refusal', route.number, `a stream with ${peer} was closed: ${error.message}`);
     }
   }
 }

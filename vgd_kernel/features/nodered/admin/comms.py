@@ -63,7 +63,7 @@ class Comms:
 
     def _sync_debug_interest(self) -> None:
         if self._runtime.pool is not None:
-            self._runtime.pool.hear_debug(self._runtime.events.hears_debug)
+            self._runtime.pool.set_debug_wanted(self._runtime.events.wants_debug)
 
     def publish(self, topic: str, data: Any, *, retain: bool = False) -> None:
         """Send a message to all clients."""

@@ -42,7 +42,7 @@ class Parent(Protocol):
     """The main process's interface for a child."""
 
     @property
-    def hears_debug(self) -> bool:
+    def wants_debug(self) -> bool:
         """Whether any client is viewing debug messages."""
 
     def opening(self, number: int) -> tuple[Mapping[str, Any], list[Entry], list[Value]]:
@@ -174,7 +174,7 @@ class Child:
             return False
         self.link, self.pid = link, pid
         self.routes.attach(link)
-        link.notify("debug", self._parent.hears_debug)
+        link.notify("debug", self._parent.wants_debug)
         self._take_problems(await self._send_command("start", *self._parent.opening(self.number)))
         if not link.closed.done():
             self.routes.settle(is_final=False)

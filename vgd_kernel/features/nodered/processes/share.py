@@ -58,7 +58,7 @@ class Share:
         self._viewer: Viewer | None = None
         link.handlers |= {
             "start": self._start, "deploy": self._deploy, "park": self._park, "stop": self.stop,
-            "inject": self._inject, "context": self._context, "debug": self._events.want_debug,
+            "inject": self._inject, "context": self._context, "debug": self._events.set_debug_wanted,
             "reading": self._reading, "beat": self._beat, "inspect": self._inspect,
         }  # fmt: skip
 
@@ -158,15 +158,15 @@ class _Events:
     """Batches the run's events for the main process, with values encoded for editors."""
 
     def __init__(self, link: Link) -> None:
-        self.hears_debug = False
+        self.wants_debug = False
         self._link = link
         self._statuses: dict[str, list[Any]] = {}
         self._logs: list[LogRecord] = []
         self._debug: deque[DebugMessage] = deque(maxlen=MAX_DEBUG_MESSAGES)
         self._timer: asyncio.TimerHandle | None = None
 
-    def want_debug(self, is_wanted: bool) -> None:
-        self.hears_debug = is_wanted
+    def set_debug_wanted(self, is_wanted: bool) -> None:
+        self.wants_debug = is_wanted
 
     def __call__(self, event: Event) -> None:
         if isinstance(event, StatusChanged):

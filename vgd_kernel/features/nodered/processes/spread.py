@@ -60,7 +60,7 @@ class Processes:
         self._run, run = None, SpreadRun(self, registry, options)
         await run.begin(document)
         self._run = run
-        self.hear_debug(run.hears_debug)  # an editor may have come meanwhile
+        self.set_debug_wanted(run.wants_debug)  # an editor may have come meanwhile
         return cast("Run", run)
 
     async def context(self, query: Any) -> dict[str, Any] | None:
@@ -88,7 +88,7 @@ class Processes:
             raise FlowError(answer["error"]["message"])
         return answer["value"]
 
-    def hear_debug(self, is_wanted: bool) -> None:
+    def set_debug_wanted(self, is_wanted: bool) -> None:
         for child in self._run.children.values() if self._run else ():
             child.link.notify("debug", is_wanted)
 
@@ -214,8 +214,8 @@ class SpreadRun:
     # the `Parent` protocol
 
     @property
-    def hears_debug(self) -> bool:
-        return bool(getattr(self._options.observer, "hears_debug", True))
+    def wants_debug(self) -> bool:
+        return bool(getattr(self._options.observer, "wants_debug", True))
 
     def opening(self, number: int) -> tuple[Mapping[str, Any], list[Entry], list[Value]]:
         contexts, server = self._main.contexts, self._options.services[HttpServer]

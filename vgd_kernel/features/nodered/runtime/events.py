@@ -36,7 +36,7 @@ class RuntimeEvents:
         self._notices: tuple[NoticeObserver, ...] = ()
 
     @property
-    def hears_debug(self) -> bool:
+    def wants_debug(self) -> bool:
         """Whether an observer wants debug messages; they are never logged."""
         return any(wants_debug() for wants_debug in self._debug_wanted)
 

@@ -62,7 +62,7 @@ class ProcessPool(Protocol):
     async def inspect(self, number: int, question: str, args: Mapping[str, Any]) -> Any:
         """Return a child's response to an editor request, or raise `FlowError`."""
 
-    def hear_debug(self, is_wanted: bool) -> None:
+    def set_debug_wanted(self, is_wanted: bool) -> None:
         """Set whether any client is viewing debug messages."""
 
     def describe(self) -> dict[str, Any]:

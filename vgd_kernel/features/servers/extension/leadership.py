@@ -28,7 +28,7 @@ from vgd_kernel.features.servers.gate import Tunnel
 from vgd_kernel.features.servers.member import Member, MemberResources
 from vgd_kernel.features.servers.membership import SCHEDULER, Address, Membership
 from vgd_kernel.features.servers.records import AuthorityRecords, SecretRecords
-from vgd_kernel.features.servers.term import PATIENCE, NoTerm, Term
+from vgd_kernel.features.servers.term import TIMEOUT_LEASES, NoTerm, Term
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.cluster.card import WorkerCard
@@ -106,7 +106,7 @@ class GroupRunner:
             PlatformError: There is no leader, and the local replica cannot be read.
         """
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(PATIENCE * self.member.lease_s):
+            async with asyncio.timeout(TIMEOUT_LEASES * self.member.lease_s):
                 while True:
                     if self.platform is not None and self.is_leading:
                         return self.platform

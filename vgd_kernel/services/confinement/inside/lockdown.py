@@ -32,8 +32,8 @@ class Lockdown:
         if HAS_KERNEL_SANDBOX:
             self._set_capabilities = landlock.c_library().capset
 
-    def rehearse(self, folder: str) -> None:
-        """Run the steps of `apply` that restrict nothing, to warm them up."""
+    def warm_up(self, folder: str) -> None:
+        """Run the steps of `apply` that restrict nothing, so that workers start faster."""
         _set_home(folder)
         _sizes()
         if HAS_KERNEL_SANDBOX:

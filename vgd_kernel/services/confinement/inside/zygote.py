@@ -160,7 +160,7 @@ def warm_up(lockdown: Lockdown, folder: str) -> None:
     with platform_end, worker_end:
         link = Link(worker_end.fileno(), worker_end.fileno())
         for _ in range(WARM_UP_ROUNDS):
-            lockdown.rehearse(folder)
+            lockdown.warm_up(folder)
             jobs = Jobs(link)
             for kind, value in _JOBS:
                 platform_end.sendall(link.codec.write(kind, 0, value))

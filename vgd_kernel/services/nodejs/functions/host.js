@@ -24,7 +24,7 @@ const whenSettled = call => resolved.then(() => nextTick(call));
 function reply(outcome, text) {
   isInCall = false;
   if (refreshed.size) refreshed.clear();
-  border.tellNow('reply', outcome, text);
+  border.notifyNow('reply', outcome, text);
 }
 
 function endCallback() {
@@ -34,7 +34,7 @@ function endCallback() {
   } finally {
     isEndDue = false;
     refreshed.clear();
-    border.tellNow('effects', effects);
+    border.notifyNow('effects', effects);
   }
 }
 
@@ -57,7 +57,7 @@ const host = {
   realm: () => vm.runInContext('eval', vm.createContext(vm.constants?.DONT_CONTEXTIFY)),
   sidecar: {
     stir,
-    tell: text => (isInCall ? border.tellWithNext : border.tell)('question', text, !isInCall),
+    notify: text => (isInCall ? border.notifyWithNext : border.notify)('question', text, !isInCall),
     explain: policy?.explain,
     runAs: owners.runAs,
     closeAllOf: owners.closeAllOf,
@@ -111,7 +111,7 @@ const channel = border.listen({
 process.on('beforeExit', () => {
   if (isStopping) border.exit(0);
   channel.ref();
-  border.tellNow('rested', calls);
+  border.notifyNow('rested', calls);
 });
 for (const event of ['uncaughtException', 'unhandledRejection'])
   process.on(event, error => {

@@ -47,7 +47,7 @@ function lookup(name, options, callback = options) {
     else if (options.all) callback(null, all);
     else callback(null, all[0].address, all[0].family);
   });
-  border.tell('resolve', count, String(name));
+  border.notify('resolve', count, String(name));
 }
 
 /** Take the answer to a lookup. */

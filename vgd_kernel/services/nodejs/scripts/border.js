@@ -55,7 +55,7 @@ function schedule() {
 }
 
 /** Call a Python handler. The call is encoded now, so an invalid value throws only here. */
-function tell(...call) {
+function notify(...call) {
   packer.frame(call);
   if (packer.at > BATCH_BYTES) flush();
   schedule();
@@ -76,8 +76,8 @@ function wait() {
   isWaiting = true;
 }
 
-/** Like `tell`, for low-priority calls: written with the next call, or after a delay. */
-function tellLater(...call) {
+/** Like `notify`, for low-priority calls: written with the next call, or after a delay. */
+function notifyLater(...call) {
   packer.frame(call);
   if (packer.at > BATCH_BYTES) flush();
   wait();
@@ -89,8 +89,8 @@ function beforeLateFlush(call) {
   wait();
 }
 
-/** Like `tell`, but flushes immediately. */
-function tellNow(...call) {
+/** Like `notify`, but flushes immediately. */
+function notifyNow(...call) {
   packer.frame(call);
   flush();
 }
@@ -125,7 +125,7 @@ function exitAfterTurn() {
 
 function heartbeat(numbers) {
   if (codec.heldCount && ++beats % COLLECT_EVERY === 0) gc();
-  tell('heartbeat', codec.exchange(numbers));
+  notify('heartbeat', codec.exchange(numbers));
 }
 
 /** Take the calls of Python: `handlers[name](...arguments)`. */
@@ -177,9 +177,9 @@ module.exports = {
   flush,
   listen,
   setHurry: isOn => (isHurried = isOn),
-  tell,
-  tellNow,
-  /** As `tell`, for a caller that is about to use `tellNow` or `ask`. */
-  tellWithNext: (...call) => packer.frame(call),
-  tellLater
+  notify,
+  notifyNow,
+  /** As `notify`, for a caller that is about to use `notifyNow` or `ask`. */
+  notifyWithNext: (...call) => packer.frame(call),
+  notifyLater
 };

@@ -129,8 +129,8 @@ export class DeploymentHost implements Deployer {
   }
 
   private async groups(): Promise<string[]> {
-    const belonging = parseMembership(await this.options.api.request('GET', ['spaces']));
-    return groupsWith(belonging, 'deployments:change');
+    const membership = parseMembership(await this.options.api.request('GET', ['spaces']));
+    return groupsWith(membership, 'deployments:change');
   }
 
   /** Restores the group of the last deployment, if the user can still deploy there. */

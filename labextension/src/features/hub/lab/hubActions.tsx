@@ -23,7 +23,7 @@ export class LabHubActions implements HubActions {
     private readonly app: JupyterFrontEnd,
     private readonly api: Api,
     private readonly themes: IThemeManager | null,
-    private readonly belonging: () => Membership
+    private readonly membership: () => Membership
   ) {
     this.copier = new FileCopier(app.serviceManager.contents, api);
   }
@@ -54,7 +54,7 @@ export class LabHubActions implements HubActions {
   }
 
   openFile(space: string, path: string): void {
-    const { permissions } = this.belonging().spaces.find(({ name }) => name === space) ?? {};
+    const { permissions } = this.membership().spaces.find(({ name }) => name === space) ?? {};
     if (permissions && path.endsWith('.flow.json')) {
       this.showCanvas({ space, kind: 'flow', name: path, permissions });
       return;
@@ -65,7 +65,7 @@ export class LabHubActions implements HubActions {
   }
 
   copyToGroup(space: string, path: string): Promise<string> {
-    return this.copier.copyToGroup(space, this.belonging().user, path);
+    return this.copier.copyToGroup(space, this.membership().user, path);
   }
 
   private async openCopy(space: string, path: string): Promise<void> {

@@ -1,4 +1,4 @@
-"""Extracts the cells from in-memory rows: a sheet, or a small or irregular text file."""
+"""Builds table columns from the raw rows of a spreadsheet or a small or irregular text file."""
 
 from __future__ import annotations
 

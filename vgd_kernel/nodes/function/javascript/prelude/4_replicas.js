@@ -137,17 +137,17 @@ function assign(self, place, key, input) {
 function reportSlot(slot, changes) {
   const { place, key, journal } = slot,
     value = valueIn(slot),
-    tell = (...change) => changes.push([place.number, key, ...change]);
+    addChange = (...change) => changes.push([place.number, key, ...change]);
   if (slot.leads) {
     slot.announced = slot.use;
-    return tell('ahead', slot.use >= SET, slot.use === REPLACED);
+    return addChange('ahead', slot.use >= SET, slot.use === REPLACED);
   }
-  if (slot.wasDeleted) tell('delete');
+  if (slot.wasDeleted) addChange('delete');
   if (!Object.hasOwn(place.values, key)) return place.slots.delete(key);
   if (slot.wasDeleted) slot.isLinked = false;
   slot.wasDeleted = false;
   if (plain(value)) {
-    if (slot.use >= SET) tell('scalar', value);
+    if (slot.use >= SET) addChange('scalar', value);
     slot.use = 0;
     return;
   }
@@ -155,14 +155,14 @@ function reportSlot(slot, changes) {
   if (patches) {
     if (patches.length) {
       slot.text = null;
-      tell('patch', patches, journal.isLossy);
+      addChange('patch', patches, journal.isLossy);
     }
     journal.isLossy = false;
     return;
   }
   const text = crossing(value);
   if (slot.use >= SET || text !== slot.text)
-    tell(slot.use >= SET ? 'set' : 'changed', text, lossOf(value));
+    addChange(slot.use >= SET ? 'set' : 'changed', text, lossOf(value));
   agree(slot, text);
 }
 // Returns the changes to the values that this turn used.
@@ -193,7 +193,7 @@ function storeChanges() {
   const changes = usedSlots.size || usedSeeds.size || watched.size ? takeChanges() : [];
   turnStart = lastSlotCount;
   if (!changes.length) return;
-  if (sidecar) sidecar.tell(JSON.stringify(['changes', [changes]]));
+  if (sidecar) sidecar.notify(JSON.stringify(['changes', [changes]]));
   else written.unshift(JSON.stringify(['', 'c', changes]));
 }
 // In the sidecar, each node requests updates once per call or callback.

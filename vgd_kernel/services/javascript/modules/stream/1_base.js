@@ -57,12 +57,12 @@ const mark = (stream, changes) => statesOf(stream).forEach(state => Object.assig
 const noteError = (stream, error) => {
   if (error) for (const state of statesOf(stream)) state.errored ??= error;
 };
-function tellError(stream, error) {
+function emitErrorEvent(stream, error) {
   if (statesOf(stream).some(state => state.errorEmitted)) return;
   mark(stream, { errorEmitted: true });
   stream.emit('error', error);
 }
-function tellClose(stream) {
+function emitCloseEvent(stream) {
   mark(stream, { closeEmitted: true });
   if (statesOf(stream).some(state => state.emitClose)) stream.emit('close');
 }
@@ -76,9 +76,9 @@ function close(stream, error, call) {
     call?.(failed);
     soon(() => {
       try {
-        if (failed) tellError(stream, failed);
+        if (failed) emitErrorEvent(stream, failed);
       } finally {
-        tellClose(stream);
+        emitCloseEvent(stream);
       }
     });
   };
@@ -96,8 +96,8 @@ function fail(stream, error, sync = false) {
     return;
   }
   noteError(stream, error);
-  if (sync) soon(() => tellError(stream, error));
-  else tellError(stream, error);
+  if (sync) soon(() => emitErrorEvent(stream, error));
+  else emitErrorEvent(stream, error);
 }
 const ending = {
   destroy(error, call) {

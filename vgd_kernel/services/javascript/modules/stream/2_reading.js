@@ -62,16 +62,16 @@ function end(stream, state) {
   else {
     state.needReadable = false;
     state.emittedReadable = true;
-    tellReadable(stream, state);
+    emitReadable(stream, state);
   }
 }
 function announce(stream, state) {
   state.needReadable = false;
   if (state.emittedReadable) return;
   state.emittedReadable = true;
-  soon(() => tellReadable(stream, state));
+  soon(() => emitReadable(stream, state));
 }
-function tellReadable(stream, state) {
+function emitReadable(stream, state) {
   if (!state.destroyed && !state.errored && (state.length || state.ended)) {
     stream.emit('readable');
     state.emittedReadable = false;
@@ -98,7 +98,7 @@ function readMore(stream, state) {
 function flow(stream) {
   while (stream._readableState.flowing && stream.read() !== null);
 }
-function tellEnd(stream, state) {
+function emitEnd(stream, state) {
   if (state.endEmitted) return;
   state.ended = true;
   soon(() => {
@@ -195,13 +195,13 @@ const reading = {
     if (requested !== 0) state.emittedReadable = false;
     const full = state.length >= Math.max(1, state.highWaterMark);
     if (requested === 0 && state.needReadable && (full || state.ended)) {
-      if (!state.length && state.ended) tellEnd(this, state);
+      if (!state.length && state.ended) emitEnd(this, state);
       else announce(this, state);
       return null;
     }
     let count = howMuch(state, requested);
     if (count === 0 && state.ended) {
-      if (!state.length) tellEnd(this, state);
+      if (!state.length) emitEnd(this, state);
       return null;
     }
     const more = state.needReadable || state.length - count < state.highWaterMark || !state.length,
@@ -224,7 +224,7 @@ const reading = {
     } else state.length -= count;
     if (!state.length) {
       if (!state.ended) state.needReadable = true;
-      if (requested !== count && state.ended) tellEnd(this, state);
+      if (requested !== count && state.ended) emitEnd(this, state);
     }
     if (piece !== null && !state.errored && !state.closeEmitted) {
       state.dataEmitted = true;

@@ -10,25 +10,25 @@ function finished(stream, options, back) {
     writes = options.writable ?? (writer ? writer.writable !== false : stream.writable === true);
   const hasRead = () => !reads || (reader ? reader.endEmitted : ended),
     hasWritten = () => !writes || (writer ? writer.finished : done),
-    tellsClose = statesOf(stream).some(state => state.autoDestroy && state.emitClose);
+    emitsClose = statesOf(stream).some(state => state.autoDestroy && state.emitClose);
   let ended = false,
     done = false,
     over = false;
-  const tell = error => {
+  const settle = error => {
     if (over) return;
     over = true;
     back.call(stream, error);
   };
   const check = () => {
     const both = (reads || !reader) && (writes || !writer);
-    if (hasRead() && hasWritten() && !(tellsClose && both && !stream.closed)) tell();
+    if (hasRead() && hasWritten() && !(emitsClose && both && !stream.closed)) settle();
   };
   const closed = () => {
-    if (stream.errored) tell(stream.errored);
-    else if (hasRead() && hasWritten()) tell();
-    else tell(premature());
+    if (stream.errored) settle(stream.errored);
+    else if (hasRead() && hasWritten()) settle();
+    else settle(premature());
   };
-  const heard = {
+  const handlers = {
     end() {
       ended = true;
       check();
@@ -37,19 +37,19 @@ function finished(stream, options, back) {
       done = true;
       check();
     },
-    error: tell,
+    error: settle,
     close: closed
   };
-  if (options.error === false) delete heard.error;
-  for (const [event, call] of Object.entries(heard)) stream.on(event, call);
+  if (options.error === false) delete handlers.error;
+  for (const [event, call] of Object.entries(handlers)) stream.on(event, call);
   const stop = () => {
     over = true;
-    for (const [event, call] of Object.entries(heard)) stream.removeListener(event, call);
+    for (const [event, call] of Object.entries(handlers)) stream.removeListener(event, call);
   };
   if (stream.closed || (stream.errored && stream.destroyed)) soon(closed);
   else if (statesOf(stream).length && (reads || writes) && hasRead() && hasWritten()) soon(check);
   if (options.signal) {
-    const end = () => tell(abortError(options.signal));
+    const end = () => settle(abortError(options.signal));
     if (options.signal.aborted) soon(end);
     else options.signal.addEventListener('abort', end, { once: true });
   }

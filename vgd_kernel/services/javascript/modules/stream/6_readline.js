@@ -15,14 +15,14 @@ class Interface extends EventEmitter {
         /\r?\n/
       );
       this.#rest = lines.pop();
-      for (const line of lines) this.#tell(line);
+      for (const line of lines) this.#emitLine(line);
     });
     input.on('end', () => {
-      if (this.#rest) this.#tell(this.#rest);
+      if (this.#rest) this.#emitLine(this.#rest);
       this.close();
     });
   }
-  #tell(line) {
+  #emitLine(line) {
     this.emit('line', line);
     this.#lines.push(line);
     this.#waiting?.();
