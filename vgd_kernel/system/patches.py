@@ -190,19 +190,18 @@ class _LazyIriGrammar(ModuleType):
     def __getattr__(self, name: str) -> Any:
         if name.startswith("__"):  # the import system looks these up
             raise AttributeError(name)
-        self.remove()
+        self.close()
         load = partial(importlib.import_module, _IRI_GRAMMAR)
         if name == "is_valid_syntax":
             return lambda term, value: load().is_valid_syntax(term, value)
         return getattr(load(), name)
 
-    def remove(self) -> None:
+    def close(self) -> None:
         if sys.modules.get(_IRI_GRAMMAR) is self:
             sys.modules.pop(_IRI_GRAMMAR, None)
 
 
-@contextmanager
-def lazy_iri_grammar() -> Iterator[None]:
+def lazy_iri_grammar() -> AbstractContextManager[Any]:
     """Put a stub of ``rfc3987_syntax`` in `sys.modules` until jsonschema has imported from it.
 
     Condition: neither is imported yet, and jsonschema would use it. Reason: that module takes 2 s
@@ -212,10 +211,7 @@ def lazy_iri_grammar() -> Iterator[None]:
     is_imported = "jsonschema" in sys.modules or _IRI_GRAMMAR in sys.modules
     if not is_imported and find_spec(_IRI_GRAMMAR) and not find_spec("rfc3987"):  # it is preferred
         sys.modules.setdefault(_IRI_GRAMMAR, stub)
-    try:
-        yield
-    finally:
-        stub.remove()
+    return closing(stub)
 
 
 def defer_iri_grammar() -> None:

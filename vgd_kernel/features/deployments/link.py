@@ -122,8 +122,7 @@ class Link:
         Args:
             card: The worker.
             identity: The server's identity; without one, only local workers are accepted.
-            heartbeat_timeout_s: The heartbeat timeout, which also serves as the connect timeout, within
-                limits.
+            heartbeat_timeout_s: Also serves as the connect timeout, within limits.
 
         Raises:
             WorkerLostError: Nothing listens there, or it is another worker.

@@ -25,7 +25,7 @@ from vgd_kernel.model.document.graphs import GraphShape
 from vgd_kernel.model.llm.questions import Question
 from vgd_kernel.model.message import SHARED_KEYS, UNDEFINED, Message, clone
 
-InboxItem = dict[str, Any]
+Letter = dict[str, Any]
 Action = Callable[[Any], Awaitable[Any]]
 
 _GATHERING = frozenset({"batch", "join", "sort"})
@@ -36,7 +36,7 @@ def _last(before: Message, after: Message) -> Message:
     return after
 
 
-def _post(inbox: list[InboxItem], change: dict[str, Any]) -> list[InboxItem]:
+def _post(inbox: list[Letter], change: dict[str, Any]) -> list[Letter]:
     """Return the inbox without the first letters to a step, and with those that it has sent."""
     if "step" not in change:
         return list(change["sent"])
@@ -49,7 +49,7 @@ class FlowState(TypedDict, total=False):
     """The state of a drawn graph; see the module."""
 
     msg: Annotated[dict[str, Any], _last]
-    inbox: Annotated[list[InboxItem], _post]
+    inbox: Annotated[list[Letter], _post]
 
 
 class FlowMessage(TypedDict, total=False):
@@ -189,15 +189,13 @@ class DrawnGraph:
         return await self._steps.answer(question, answer)
 
     def _command(
-        self, id: str, update: dict[str, Any], letters: list[InboxItem], more: Sequence[str] = ()
+        self, id: str, update: dict[str, Any], letters: list[Letter], more: Sequence[str] = ()
     ) -> Command[Any]:
         is_routed = len(self._shape.edges[id]) > 1
         targets = [] if is_routed else [self._names[letter["to"]] for letter in letters]
         return Command(update=update, goto=list(dict.fromkeys([*targets, *more])))
 
-    def _letters(
-        self, id: str, sent: list[tuple[int, Message]], read: InboxItem
-    ) -> list[InboxItem]:
+    def _letters(self, id: str, sent: list[tuple[int, Message]], read: Letter) -> list[Letter]:
         """Return the letters for what a step has sent after it read a letter."""
         ports, forks = self._shape.edges[id], read["forks"]
         pairs = [(target, msg) for port, msg in sent if ports for target in ports[port]]
@@ -206,7 +204,7 @@ class DrawnGraph:
             forks = {**{step: msg for step, msg in forks.items() if step != id}, id: base}
         return [{"to": target, "from": id, "msg": msg, "forks": forks} for target, msg in pairs]
 
-    def _joined(self, id: str, letters: list[InboxItem]) -> list[InboxItem]:
+    def _joined(self, id: str, letters: list[Letter]) -> list[Letter]:
         """Return one letter for those of branches that meet; others stay as they are."""
         if len(letters) < 2 or self._facts[id][0] in _GATHERING:
             return letters
@@ -228,7 +226,7 @@ def node_name(text: str) -> str:
     return f"{name}_node" if name.startswith("__") else name
 
 
-def _join(earlier: InboxItem, later: InboxItem) -> InboxItem:
+def _join(earlier: Letter, later: Letter) -> Letter:
     """Return the letter of two branches; their last common fork says what each has changed."""
     forks = {step: msg for step, msg in earlier["forks"].items() if step in later["forks"]}
     base: Message = next(reversed(forks.values()), {})

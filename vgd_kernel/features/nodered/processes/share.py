@@ -58,8 +58,8 @@ class Share:
         self._viewer: Viewer | None = None
         link.handlers |= {
             "start": self._start, "deploy": self._deploy, "park": self._park, "stop": self.stop,
-            "inject": self._inject, "context": self._context, "debug": self._events.set_debug_wanted,
-            "reading": self._reading, "beat": self._beat, "inspect": self._inspect,
+            "inject": self._inject, "context": self._context, "reading": self._reading,
+            "debug": self._events.set_debug_wanted, "beat": self._beat, "inspect": self._inspect,
         }  # fmt: skip
 
     async def _start(
