@@ -58,3 +58,25 @@ def test_a_canvas_runs_its_flow_during_a_cell_and_the_flow_survives_an_interrupt
     assert receive("execute_result")["data"]["text/plain"] == "42"
     assert sum("'traits'" in str(message["content"]) for message in messages) == 1
     receive("comm_msg", "from the node")
+
+
+def test_the_handlers_of_the_kernel_are_restored_when_the_last_canvas_is_closed(kernel):
+    code = """
+from vgd_kernel.model import FlowDocument
+from vgd_kernel.notebook.widget import FlowWidget
+
+def handlers(kernel=get_ipython().kernel):
+    return dict(kernel.control_handlers), dict(kernel.shell_handlers), kernel._publish_status
+
+before = handlers()
+for _ in range(2):
+    first, second = (FlowWidget(FlowDocument([]), palette=[]) for _ in range(2))
+    assert first.model_id.endswith("-control") and second.model_id.endswith("-control")
+    first.close()
+    first.close()
+    assert handlers() != before
+    second.close()
+    assert handlers() == before
+"""
+    reply = kernel.execute_interactive(code, timeout=120)["content"]
+    assert reply["status"] == "ok", reply

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from contextvars import ContextVar
-from functools import cache
 from typing import Any
 from uuid import uuid4
 
@@ -38,16 +39,15 @@ def create_comm(**options: Any) -> Any:
     return sys.modules["ipykernel.comm"].Comm(**options)
 
 
-def new_canvas_id() -> str:
-    """Return an id for a canvas's widget. A suffix makes the browser use the control channel."""
-    return uuid4().hex + ("-control" if _listen_on_control() else "")
+@contextmanager
+def canvas_id() -> Iterator[str]:
+    """Yield an id for a canvas's widget. A suffix makes the browser use the control channel.
 
-
-@cache
-def _listen_on_control() -> bool:
-    """Accept comm messages on the control channel of ipykernel 6; return whether they are."""
+    ipykernel 6 accepts comm messages on that channel for as long as one of these contexts is open.
+    """
     kernel = _kernel_before(7)
-    if kernel is None or "comm_msg" in kernel.control_handlers:
-        return False
-    patches.process.apply(patches.control_channel_comms, kernel, is_control_message)
-    return True
+    with patches.canvases:
+        if kernel is not None and "comm_msg" not in kernel.control_handlers:
+            patches.canvases.apply(patches.control_channel_comms, kernel, is_control_message)
+        is_patched = patches.control_channel_comms in patches.canvases
+        yield uuid4().hex + ("-control" if is_patched else "")

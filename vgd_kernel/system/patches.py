@@ -56,6 +56,9 @@ class Scope:
     def __exit__(self, *_: object) -> None:
         self.release()
 
+    def __contains__(self, patch: object) -> bool:
+        return patch in self._applied
+
     def apply(self, patch: Callable[..., AbstractContextManager[None]], *arguments: Any) -> None:
         """Apply a patch, unless it is already applied or the scope has no users."""
         with self._lock:
@@ -66,6 +69,9 @@ class Scope:
 
 runs = Scope()
 """Held by every run, and by every thread while it is in a flow's folder."""
+
+canvases = Scope()
+"""Held by every canvas of a kernel, until it is closed."""
 
 process = Scope(users=1)
 """Never released; for servers, workers and jobs, whose processes belong to VisualGridDev."""
@@ -243,7 +249,7 @@ def interruptible_sleep(thread_prefix: str) -> AbstractContextManager[None]:
 def control_channel_comms(kernel: Any, is_control_message: ContextVar[bool]) -> Iterator[None]:
     """Accept comm messages on a kernel's control channel, which has its own thread, as Spyder does.
 
-    Condition: a canvas is shown in ipykernel 6. Reason: that version has no subshells, so the
+    Condition: a canvas is open in ipykernel 6. Reason: that version has no subshells, so the
     canvas would wait for the running cell. It needs this between runs too, to start the next one.
     """
     publish_status, open_comm = kernel._publish_status, kernel.shell_handlers["comm_open"]
