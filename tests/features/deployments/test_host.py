@@ -82,6 +82,29 @@ async def records(flow, count):
     return found
 
 
+async def test_a_worker_that_shuts_down_finishes_the_messages_in_progress():
+    release, finished = asyncio.Event(), []
+
+    class Slow(Show):
+        def start(self, ctx: Context) -> Receive:
+            async def receive(msg: Message) -> None:
+                await release.wait()
+                finished.append(msg["payload"])
+
+            return receive
+
+    host = FlowHost(Registry({"show": Slow}), {}, {})
+    await host.start(order())
+    host.send("f", "screen", {"payload": 1})
+    stopping = asyncio.create_task(host.stop_all(drain=True))
+    for _ in range(100):
+        await asyncio.sleep(0)
+    release.set()
+    await stopping
+    await host.close()
+    assert finished == [1]
+
+
 async def test_a_follower_gets_what_was_before_and_what_comes(host):
     flow = await host.start(order())
     assert host.send("f", "screen", {"payload": 1}) == "s"

@@ -47,6 +47,9 @@ if TYPE_CHECKING:
 STOP_LIMIT_S = 5.0
 """A run that takes longer to stop is abandoned; Node-RED waits 15 s for a node to close."""
 
+DRAIN_LIMIT_S = 2.0
+"""A worker that shuts down waits this long for the messages that its flows are processing."""
+
 UNKNOWN_KEY_S = 3.0
 """A key that is still unknown after this long is not a worker that connected ahead of its wiring.
 """
@@ -462,13 +465,23 @@ class FlowHost:
             if flow.order.when_alone == "once":
                 await self.stop(name)
 
-    async def stop_all(self) -> None:
-        """Stop every flow, leaving its saved files in place."""
+    async def stop_all(self, *, drain: bool = False) -> None:
+        """Stop every flow, leaving its saved files in place.
+
+        Args:
+            drain: Stop each flow at a moment when it has no message in progress, if one comes
+                within `DRAIN_LIMIT_S`. Sources such as *inject* would not send it again.
+        """
+
+        async def stop(name: str) -> None:
+            async with self._locks[name]:
+                if drain and (flow := self._flows.get(name)):
+                    await flow.run.settled(DRAIN_LIMIT_S)
+                await self._stop(name)
+
         await self._delayed.close()
         await self._saving.wait(STOP_LIMIT_S)
-        for name in tuple(self._flows):
-            async with self._locks[name]:
-                await self._stop(name)
+        await asyncio.gather(*map(stop, tuple(self._flows)))
 
     async def close(self) -> None:
         """Stop everything."""

@@ -295,7 +295,7 @@ async def host_flows(
             try:
                 yield endpoint
             finally:
-                await host.stop_all()  # while servers still receive the last records and state
+                await host.stop_all(drain=True)  # while servers still receive records and state
     finally:
         await host.close()
 
