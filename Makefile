@@ -123,4 +123,5 @@ $(STAMPS)/install: $(STAMPS)/python $(STAMPS)/npm pyproject.toml $(SOURCES) serv
 	output=$$(npm run --silent build 2>&1) || { echo "$$output"; exit 1; }; \
 	$(PIP) --no-deps --no-build-isolation -e .
 	@$(BIN)/python tests/tools/node_red.py
+	@$(BIN)/python -m compileall -q -j0 vgd_kernel server_ext
 	@touch $@

@@ -59,6 +59,7 @@ gc.disable()  # until the tests are collected: imports make little garbage
 
 def pytest_collection_finish() -> None:
     gc.enable()
+    gc.set_threshold(20_000)  # the default of 700 allocations costs 5 % of the tests' time
     gc.freeze()  # else each full collection looks through all modules and tests again
 
 

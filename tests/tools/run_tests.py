@@ -42,7 +42,7 @@ ARTIFACTS = Path("tests/artifacts")
 BUDGET_S = {"unit": 6 * 60, "integration": 20 * 60}
 """A longer run gets a warning, but does not fail: the machine may be slow or busy."""
 
-AT_ONCE = {"unit": 6, "integration": min((os.cpu_count() or 1) + 2, 8)}
+AT_ONCE = {"unit": 7, "integration": min((os.cpu_count() or 1) + 2, 8)}
 """Parts that run side by side. The unit tier has so few that all start together."""
 
 PROGRESS_S = 10.0
@@ -53,16 +53,16 @@ SHARED_PAGE = "shared page"
 """Stands for the browser tests that use one JupyterLab, for as long as they run in one part."""
 
 GROUPS = {
-    "unit": {"tests/test_main_job.py": 1, "tests/features": 2, "tests": 2},
+    "unit": {"tests/test_main_job.py": 1, "tests/nodered": 1, "tests/features": 2, "tests": 2},
     "integration": {
+        "tests/features": 2,
         SHARED_PAGE: 3,
         "tests/integration": 4,
         "tests/integration/test_notebooks.py": 1,
-        "tests/features": 2,
-        "tests/e2e": 3,
         "tests": 2,
         "tests/integration/test_hub.py": 1,
         "tests/install": 1,
+        "tests/e2e": 2,
     },
 }
 """For each tier, paths with their number of parts; those with the longest parts come first.
