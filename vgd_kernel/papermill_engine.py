@@ -9,16 +9,19 @@ papermill imports this module through an entry point, so it must stay cheap to i
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 from papermill.engines import NBClientEngine, papermill_engines
 from papermill.iorw import papermill_io
+from papermill.log import logger
 from traitlets.config import Config
 
 _FLOW_MIME = "application/vnd.visualgriddev.flow+json"
 _WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
+_OVERRIDES = r"Warning: The flow .* differs from its code\.\n.*(?:\n  .*)+"
 
 
 class NotebookEngine(NBClientEngine):  # type: ignore[misc]  # papermill has no types
@@ -32,7 +35,18 @@ class NotebookEngine(NBClientEngine):  # type: ignore[misc]  # papermill has no 
         session = dict(config.get("Session", {}))
         session["metadata"] = {**session.get("metadata", {}), "vgd": origin}
         config["Session"] = Config(session)
-        return super().execute_notebook(nb, kernel_name, *args, **{**options, "config": config})
+        result = super().execute_notebook(nb, kernel_name, *args, **{**options, "config": config})
+        if not options.get("log_output"):
+            _log_overrides(result)
+        return result
+
+
+def _log_overrides(notebook: Mapping[str, Any]) -> None:
+    """Repeat the kernel's warnings about canvas changes, which are only in the cell outputs."""
+    for cell in notebook["cells"]:
+        for output in cell.get("outputs", ()):
+            for warning in re.findall(_OVERRIDES, "".join(output.get("text", ""))):
+                logger.warning("%s", warning)
 
 
 def _location(path: object) -> dict[str, Any]:

@@ -148,13 +148,16 @@ class Hand:
     def delete(self, id: str) -> None:
         """Delete a node and the wires to it, as the canvas does."""
         self._see()
+        self._remove(id)
+        self._send()
+
+    def _remove(self, id: str) -> None:
         nodes = roots(self.doc)[0]
         for other in nodes:
             wires = nodes[other].get("wires")
             if any(id in port for port in wires or ()):
                 nodes[other]["wires"] = [[each for each in port if each != id] for port in wires]
         del nodes[id]
-        self._send()
 
     def ask(self, question: str, **args: Any) -> Any:
         answer = asyncio.run(self.flow.canvas.questions.frame({"question": question, "args": args}))
@@ -167,7 +170,9 @@ class Hand:
         self._see()
         nodes, _, meta = roots(self.doc)
         for conflict in json.loads(meta["conflicts"]):
-            if side == "theirs":
+            if side == "theirs" and "theirs" not in conflict:
+                self._remove(conflict["id"])
+            elif side == "theirs":
                 nodes[conflict["id"]][conflict["field"]] = conflict["theirs"]
         del meta["conflicts"]
         self._send()

@@ -55,7 +55,7 @@ if TYPE_CHECKING:
 
 Role = Literal[
     "calls tools", "tool", "conversation", "reply", "public", "input", "stream", "collector",
-    "graph", "runs notebook",
+    "graph", "runs notebook", "combines inputs",
 ]  # fmt: skip
 """A behavior that a feature's node type declares to the core.
 
@@ -70,6 +70,7 @@ Role = Literal[
 - ``graph``: it runs other nodes as its steps, which are placed with it
   (`vgd_kernel.model.document.graphs`).
 - ``runs notebook``: a kernel runs the file in its field ``notebook``, which follows renames.
+- ``combines inputs``: it makes one result of what arrives on several wires.
 """
 
 BUILTIN_MODULES = ("vgd_kernel.nodes.", "vgd_kernel.features.")

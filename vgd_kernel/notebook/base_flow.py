@@ -39,6 +39,7 @@ from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook import cell_runs
 from vgd_kernel.notebook.drawn.flow_edits import FlowEdits
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, running_cell, this_notebook
+from vgd_kernel.notebook.drawn.overrides import listing
 from vgd_kernel.notebook.front_ends import NOT_SAVED, MarimoCell, reconnect
 from vgd_kernel.notebook.node_ref import (
     Gathered,
@@ -483,6 +484,7 @@ class BaseFlow(FlowDocument):
         self.take_edits()
         if self._tracker is not None:
             self._tracker.refuse()
+            self._tracker.store.log_overrides()
 
     def take_edits(self) -> None:
         """Apply the canvas changes to the flow, including those from earlier sessions."""
@@ -626,7 +628,10 @@ class BaseFlow(FlowDocument):
     def svg(self) -> str:
         """Return the flow as an SVG image."""
         self.take_edits()
-        return draw(self, self.registry)
+        return draw(self, self.registry, overrides=self._overrides())
+
+    def _overrides(self) -> Sequence[tuple[str, str]]:
+        return self._tracker.overrides() if self._tracker is not None else ()
 
     @property
     def canvas(self) -> Canvas:
@@ -657,7 +662,7 @@ class BaseFlow(FlowDocument):
 
     def __repr__(self) -> str:
         nodes = sum("wires" in entry for entry in self)
-        return f'<Flow "{self.name}": {nodes} nodes>'
+        return f'<Flow "{self.name}": {nodes} nodes>' + listing(self._overrides())
 
     # Running
 

@@ -39,7 +39,10 @@ def saved_output(flow: Flow) -> dict[str, Any]:
         data |= flow._tracker.store.for_output()
         if summary := flow._tracker.summary():
             data["kept"] = summary
-    picture = draw(FlowDocument.adopt({entry["id"]: entry for entry in entries}), flow.registry)
+    if overrides := flow._overrides():
+        data["overrides"] = [list(each) for each in overrides]
+    document = FlowDocument.adopt({entry["id"]: entry for entry in entries})
+    picture = draw(document, flow.registry, overrides=overrides)
     return {FLOW_MIME: data, "image/svg+xml": picture, "text/plain": repr(flow)}
 
 

@@ -34,6 +34,7 @@ import { Comparison } from './history/Comparison.js';
 import { Conflicts } from './history/Conflicts.js';
 import { CellDialog } from './changes/CellDialog.js';
 import { ChangesComparison } from './changes/ChangesComparison.js';
+import { OverrideList } from './changes/Overrides.js';
 import { useFocusRecovery } from './focus.js';
 import { ContextMenu } from './menu/ContextMenu.js';
 import { useLongPress } from './menu/useLongPress.js';
@@ -223,6 +224,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
         </div>
         <Memoized when={settled}>
           <DataPanel graph={graph} />
+          <OverrideList />
         </Memoized>
         {view.menu ? <ContextMenu menu={view.menu} /> : null}
         {view.dialog?.kind === 'import' ? <ImportDialog initial={view.dialog.text} /> : null}

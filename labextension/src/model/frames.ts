@@ -132,10 +132,17 @@ export interface NoticeFrame {
   readonly message: string;
 }
 
+/** One difference between the canvas and the code, in words. */
+export interface Override {
+  readonly node: string;
+  readonly text: string;
+}
+
 /** The canvas changes in a notebook that are not in its code. */
 export interface ChangesFrame {
   readonly kind: 'kept';
   readonly edits: number;
+  readonly overrides: readonly Override[];
   /** Identifies the flow within its notebook. */
   readonly key: string;
   /** Why the notebook's changes cannot be read or are unclear, as a sentence; else empty. */
@@ -232,6 +239,7 @@ export function parseFrame(data: unknown): Frame | null {
       return {
         kind: 'kept',
         edits: count(data['edits']),
+        overrides: parseOverrides(data['overrides']),
         key: textOf(data['key']),
         missing: textOf(data['missing']),
         choices: 'choices' in data ? list(data['choices']).map(each => textOf(each)) : null,
@@ -240,6 +248,12 @@ export function parseFrame(data: unknown): Frame | null {
     default:
       return null;
   }
+}
+
+export function parseOverrides(data: unknown): Override[] {
+  return list(data)
+    .map(list)
+    .map(([node, text]) => ({ node: textOf(node), text: textOf(text) }));
 }
 
 export function parseProblems(data: unknown): ProblemNote[] {

@@ -177,4 +177,16 @@ describe('the edits of a canvas that are stored in the notebook', () => {
     expect(shown.doc.getSnapshot().byId.get('b')?.['name']).toBe('Coded');
     expect(screen.queryByTestId('conflicts')).toBeNull();
   });
+
+  it('names each override and marks its node', async () => {
+    const text = 'Drawn: minutes > 45 (code: minutes > 20)';
+    const shown = showNotebook({ overrides: [['b', text]] });
+    expect((await screen.findByTestId('overrides')).textContent).toContain(text);
+    expect((await screen.findByTestId('override-b')).title).toBe(text);
+    expect(screen.queryByTestId('override-a')).toBeNull();
+    tell(shown, { edits: 0, key: 'first' });
+    await waitFor(() => {
+      expect(screen.queryByTestId('overrides')).toBeNull();
+    });
+  });
 });

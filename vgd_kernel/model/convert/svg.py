@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
 from html import escape
 from textwrap import wrap
 from typing import Any
@@ -18,10 +18,13 @@ from vgd_kernel.model.registry import Registry
 NODE_HEIGHT = 34
 """Height of a node with up to two ports, in pixels; Node-RED draws 30."""
 
+OVERRIDES_HEADING = "Canvas changes override the code. To copy them, use print(flow.edits.code())."
+
 _MARGIN = 24
 _PORT_GAP = 14
 _CHARACTER = 7.2
 _UNKNOWN = "#f5f5f5"
+_CHANGED = "#b45309"
 _FONT = "'Helvetica Neue', Helvetica, Arial, sans-serif"
 
 
@@ -99,19 +102,27 @@ class _Box:
     known: bool
     disabled: bool
     note: Note | None
+    is_changed: bool = False
 
     def port(self, index: int) -> tuple[float, float]:
         offset = (index - (self.outputs - 1) / 2) * _PORT_GAP
         return self.x + self.width / 2, self.y + offset
 
 
-def draw(document: FlowDocument, registry: Registry, *, tab: str = "") -> str:
+def draw(
+    document: FlowDocument,
+    registry: Registry,
+    *,
+    tab: str = "",
+    overrides: Sequence[tuple[str, str]] = (),
+) -> str:
     """Return an SVG of one tab, or by default of all tabs, one below the other.
 
     Args:
         document: The flow.
         registry: Provides colors and ports. Unknown types are drawn dashed.
         tab: The ID of one tab.
+        overrides: Node IDs to mark, each with a line for the list of canvas changes below the flow.
 
     Returns:
         A complete ``<svg>`` element with a white background, at least 160 by 60 pixels.
@@ -119,8 +130,10 @@ def draw(document: FlowDocument, registry: Registry, *, tab: str = "") -> str:
     tabs = [tab] if tab else _tabs(document)
     parts: list[str] = []
     top, right = 0.0, 160.0
+    changed = {id for id, _ in overrides}
     for current in tabs:
         boxes = _boxes(document, registry, current)
+        boxes = [replace(box, is_changed=True) if box.id in changed else box for box in boxes]
         if not boxes:
             continue
         titles = [str(e.get("label", "")) for e in document if e["id"] == current]
@@ -131,6 +144,18 @@ def draw(document: FlowDocument, registry: Registry, *, tab: str = "") -> str:
         right = max(right, width)
     if not parts:
         parts.append('<text x="16" y="34" font-size="13" fill="#666">empty flow</text>')
+    if overrides:
+        top, right = max(top, 60.0), max(right, 540.0)
+        room = int((right - 2 * _MARGIN) / _NOTE_CHARACTER)
+        lines = [
+            line for _, text in overrides for line in wrap(text, room, subsequent_indent="\xa0" * 4)
+        ]
+        for index, line in enumerate([OVERRIDES_HEADING, *lines]):
+            look = 'fill="#222"' if index else f'fill="{_CHANGED}" font-weight="600"'
+            at = f'x="{_MARGIN}" y="{_number(top + 12)}"'
+            parts.append(f'<text {at} font-size="12" {look}>{_text(line)}</text>')
+            top += LINE + 2
+        top += PADDING
     size = f'width="{_number(right)}" height="{_number(max(top, 60.0))}"'
     view = f'viewBox="0 0 {_number(right)} {_number(max(top, 60.0))}"'
     return (
@@ -237,7 +262,8 @@ def _note(box: _Box, note: Note) -> str:
 def _node(box: _Box) -> str:
     left, top = box.x - box.width / 2, box.y - box.height / 2
     dash = "" if box.known else ' stroke-dasharray="5 4"'
-    look = f'fill="{escape(box.color)}" stroke="#8a8a8a"{dash}'
+    stroke = f'stroke="{_CHANGED}" stroke-width="3"' if box.is_changed else 'stroke="#8a8a8a"'
+    look = f'fill="{escape(box.color)}" {stroke}{dash}'
     parts = [
         f'<rect x="{_number(left)}" y="{_number(top)}" width="{_number(box.width)}" '
         f'height="{_number(box.height)}" rx="6" {look}/>',

@@ -3,7 +3,8 @@
 A change on only one side is taken. If both sides changed a field, lists of IDs (wires, links,
 scopes, group members) and multiline strings are merged. Anything else is a conflict, in which the
 result keeps ours. An entry that one side removed and the other changed is kept, as a conflict.
-References to removed entries are dropped.
+References to removed entries are dropped. A wire that both sides replaced differently, for example
+by inserting one step each, is a conflict; see `wires`.
 
 Position and size are merged as one value and never conflict, because they do not affect behavior
 and would bury the real conflicts. Ours wins, since the user who reviews the result chose it.
@@ -20,6 +21,7 @@ from vgd_kernel.model.document.canonical import canonical_entry
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.revisions.difference import MISSING, EntryNames, same
 from vgd_kernel.model.revisions.lines import merge_texts
+from vgd_kernel.model.revisions.wires import contested
 
 _IDS = ("links", "scope", "nodes")
 _PLACES = ("x", "y", "w", "h")
@@ -74,13 +76,20 @@ def merge(
     base: Iterable[Mapping[str, Any]],
     ours: Iterable[Mapping[str, Any]],
     theirs: Iterable[Mapping[str, Any]],
+    *,
+    check_wires: bool = True,
 ) -> Merged:
-    """Merge two flows that were derived from ``base``."""
+    """Merge two flows that were derived from ``base``.
+
+    Without ``check_wires``, wires never conflict. That is for callers that have checked them.
+    """
     old, mine, other = ({entry["id"]: entry for entry in side} for side in (base, ours, theirs))
     conflicts: list[Conflict] = []
     merged: dict[str, Entry] = {}
+    rewired = contested(old, mine, other) if check_wires else set()
     for id in _order(mine, other):
-        entry = _entry(old.get(id), mine.get(id), other.get(id), conflicts)
+        sides = old.get(id), mine.get(id), other.get(id)
+        entry = _entry(*sides, conflicts, is_rewired=id in rewired)
         if entry is not None:
             merged[id] = entry
     gone = {*old, *mine, *other} - set(merged)
@@ -123,13 +132,15 @@ def _entry(
     ours: Mapping[str, Any] | None,
     theirs: Mapping[str, Any] | None,
     conflicts: list[Conflict],
+    *,
+    is_rewired: bool,
 ) -> Entry | None:
     if ours is None or theirs is None:
         left = ours if theirs is None else theirs
         assert left is not None, "the id comes from one of the two sides"
         if base is None:
             return dict(left)
-        if same(_own(left), _own(base)):
+        if same(left, base) or (same(_own(left), _own(base)) and not is_rewired):
             return None
         mine, other = (MISSING if side is None else side for side in (ours, theirs))
         conflicts.append(Conflict(str(left["id"]), "", base, mine, other))
@@ -139,10 +150,13 @@ def _entry(
     entry: Entry = {}
     moved = any(not same(ours.get(key), sides[0].get(key)) for key in _PLACES)
     for key in keys:
+        values = [side.get(key, MISSING) for side in sides]
         if key in _PLACES:
             value = (ours if moved else theirs).get(key, MISSING)
+        elif key == "wires" and is_rewired and not same(*values[1:]):
+            conflicts.append(Conflict(str(ours["id"]), key, *values))
+            value = values[1]
         else:
-            values = [side.get(key, MISSING) for side in sides]
             value = _field(str(ours["id"]), key, values, conflicts)
         if value is not MISSING:
             entry[key] = value

@@ -69,6 +69,7 @@ class Join(Node):
         icon="join",
         reaches="nothing",
         shares="nothing",
+        roles=("combines inputs",),
         tags=("combine", "merge", "collect", "reduce", "sequence", "loop end", "aggregate"),
         form={
             "mode": hint(

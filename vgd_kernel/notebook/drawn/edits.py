@@ -105,7 +105,7 @@ def merged(code: Mapping[str, Entry], edits: Mapping[str, Edit]) -> Merged:
     for target in _targets(edits.values()):
         if target not in ours:  # a later cell builds it: until then no wire leads there
             base.setdefault(target, {"id": target, "type": ""})
-    return merge(base.values(), ours.values(), code.values())
+    return merge(base.values(), ours.values(), code.values(), check_wires=False)
 
 
 def is_in_code(edit: Edit, code: Mapping[str, Any]) -> bool:
@@ -129,7 +129,7 @@ def built(code: Mapping[str, Any], change: Change) -> Entry:
     for key in _REFERENCES & fields & code.keys():
         sides = [{"id": "", "type": "", key: side.get(key, [])}
                  for side in (change.before, code, change.after)]  # fmt: skip
-        entry[key] = merge(*([side] for side in sides)).entries[0][key]
+        entry[key] = merge(*([side] for side in sides), check_wires=False).entries[0][key]
     return entry
 
 
@@ -143,6 +143,14 @@ def moved(edits: Edits, ids: Mapping[str, str], configs: Mapping[str, str]) -> E
         ids.get(id, id): replace(edit, code=side(edit.code), canvas=side(edit.canvas))
         for id, edit in edits.items()
     }
+
+
+def placed(edit: Edit | None, code: Mapping[str, Any] | None, x: float, y: float) -> Edit | None:
+    """Return an edit that also moves its node."""
+    if edit is not None and edit.code is None:
+        return replace(edit, canvas={**(edit.canvas or {}), "x": x, "y": y})
+    result = redrawn(edit, code, {"x": x, "y": y}, fields=("x", "y"))
+    return result and replace(result, passed=edit.passed if edit else frozenset())
 
 
 def rebased(edit: Edit, field: str, code: Mapping[str, Any]) -> Edit | None:

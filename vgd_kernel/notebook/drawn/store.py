@@ -37,6 +37,7 @@ from vgd_kernel.notebook.drawn.notebook import (
     running_cell,
     this_notebook,
 )
+from vgd_kernel.notebook.drawn.overrides import listing
 from vgd_kernel.notebook.drawn.ownership import (
     Claimant,
     Ownership,
@@ -95,6 +96,7 @@ class EditStore:
         self._delivery: Delivery | None = None  # of the draft, if there is one
         self._is_reported = self._is_unidentified = False
         self._posted: Mapping[str, Any] = {}
+        self._logged = ""
         self._save_timer = Debouncer(tracker.settle, quiet_s=_QUIET_S, latest_s=_LATEST_S)
         self._output_timer = Debouncer(
             self._show, quiet_s=_OUTPUT_QUIET_S, latest_s=_OUTPUT_LATEST_S
@@ -287,6 +289,7 @@ class EditStore:
         session = self._origin.get("session")
         if cell is not None and session and cell.origin.get("session") == session:
             self._origin, self._notebook = cell.origin, this_notebook() or self._notebook
+        self.log_overrides()
         if not self.problem or self._is_reported:
             return
         self._is_reported = True
@@ -295,6 +298,15 @@ class EditStore:
         elif result is not None and result.success:
             result.error_in_exec = error = FlowError(self.problem)
             notebook_shell().showtraceback((FlowError, error, None), exception_only=True)
+
+    def log_overrides(self) -> None:
+        """Name the overrides in the log of an unattended run, whenever they have changed."""
+        if not self._is_unattended or self._tracker.conflicts:
+            return
+        text = listing(self._tracker.overrides())
+        if text and text != self._logged:
+            _warn(f'The flow "{self._tracker.flow.name}" differs from its code.{text}')
+        self._logged = text
 
     # Storing
 
@@ -407,12 +419,14 @@ class EditStore:
             "key": self.record.key,
             "missing": self.error or self.question,
         }
+        if overrides := self._tracker.overrides():
+            frame["overrides"] = [list(each) for each in overrides]
         if self.question:
             frame["choices"] = list(self.choices)
         if self._delivery == "none":
             frame["needsRun"] = True
         if self._is_unattended and not self.problem:
-            frame = NOT_SAVED
+            frame = NOT_SAVED | ({"overrides": frame["overrides"]} if overrides else {})
         if again or frame != self._posted.get("frame"):
             self._posted = {**self._posted, "frame": frame}
             self._post(frame)

@@ -18,8 +18,9 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from vgd_kernel.model.errors import FlowError, PlatformError, UnknownNodeError
 from vgd_kernel.model.flow import Change, Entry, FlowDocument, document_lock
-from vgd_kernel.model.revisions.difference import MISSING
+from vgd_kernel.model.revisions.difference import MISSING, EntryNames, same
 from vgd_kernel.model.revisions.three_way import Conflict
+from vgd_kernel.model.revisions.wires import wires_in
 from vgd_kernel.model.security.literal_secrets import literals_in, replace_literals
 from vgd_kernel.model.security.redaction import REDACTED
 from vgd_kernel.model.security.secret_stripping import without_secrets
@@ -31,6 +32,7 @@ from vgd_kernel.notebook.drawn.edits import (
     is_in_code,
     merged,
     moved,
+    placed,
     rebased,
     redacted,
     redrawn,
@@ -38,7 +40,10 @@ from vgd_kernel.notebook.drawn.edits import (
     without,
 )
 from vgd_kernel.notebook.drawn.identity import Fingerprint, fingerprint, follow, state_of
+from vgd_kernel.notebook.drawn.overrides import Override, overrides
 from vgd_kernel.notebook.drawn.record import Sheet
+from vgd_kernel.notebook.drawn.rewiring import Dispute, History, Rewiring
+from vgd_kernel.notebook.drawn.spacing import Spacing
 from vgd_kernel.notebook.drawn.store import EditStore
 from vgd_kernel.services.secrets.intake import Intake
 
@@ -71,6 +76,9 @@ class EditTracker:
         self.edits: Edits = {}
         self.conflicts: list[Conflict] = []
         self._old: list[Fingerprint] = []
+        self._order: list[str] = []  # the nodes of the code that the edits were made on
+        self._adapted: Edits | None = None  # the edits as shown; stored with the next canvas change
+        self._disputes: dict[tuple[str, str], Dispute] = {}
         self._seen: set[str] = set()  # nodes of the code that were compared with old ones
         self._marks: dict[str, tuple[Mapping[str, Any], Fingerprint]] = {}
         self._passed: dict[str, set[str]] = {}  # states of nodes that the code left behind
@@ -90,13 +98,46 @@ class EditTracker:
         if self._stale:
             self._stale = False
             self._find_nodes()
+            self._adapted = self.edits
             if self.edits or self._differs:
-                result = merged(self.code.by_id(), self._ready())
-                self._differs, self.conflicts = bool(self.edits), result.conflicts
+                entries = self._merge()
                 with self._changing_itself():
-                    self.flow.replace(result.entries)
+                    self.flow.replace(entries)
                 self.show_conflicts()
         self.store.flush()
+
+    def _merge(self) -> list[Entry]:
+        """Return the merged flow, and update the conflicts."""
+        code, rewiring = self.code.by_id(), self._rewiring()
+        self._disputes = {dispute.place: dispute for dispute in rewiring.disputes}
+        self._adapted = edits = rewiring.edits()
+        rewired = [dispute for dispute in rewiring.disputes if not dispute.steps]
+        result = merged(code, _ready(rewiring.decided(rewired, "canvas").edits()))
+        entries = {entry["id"]: entry for entry in result.entries}
+        adapted = {id for id in edits if edits[id] != self.edits.get(id)}
+        history = History.of(self._order, code)
+        if edits and (adapted or rewiring.disputes or history.new or history.removed):
+            drawn = {id for id, edit in edits.items() if {"x", "y"} & {*(edit.canvas or ())}}
+            for id, (x, y) in Spacing(result.entries, drawn, adapted).moves().items():
+                entries[id] |= {"x": x, "y": y}
+                edit = placed(edits.pop(id, None), code.get(id), x, y)
+                edits |= {id: edit} if edit else {}
+        self._differs, self.conflicts = bool(self.edits), list(result.conflicts)
+        for id, field in self._disputes:
+            ours = entries[id][field] if field else entries[id]
+            theirs = code[id][field] if field else MISSING
+            self.conflicts.append(Conflict(id, field, ours, ours, theirs))
+        return list(entries.values())
+
+    def _rewiring(self) -> Rewiring:
+        code = self.code.by_id()
+        return Rewiring(code, self.edits, History.of(self._order, code))
+
+    def _rebase(self) -> None:
+        """Base the edits on the code as it is now, before the user changes what is shown."""
+        if self._adapted is not None:
+            self.edits, self._adapted = self._adapted, None
+            self._order = list(dict.fromkeys([*self._order, *self._marks]))
 
     def refuse(self) -> None:
         """Raise an error if the flow has unresolved conflicts or unusable edits.
@@ -113,7 +154,15 @@ class EditTracker:
     def _question(self, conflict: Conflict, others: int) -> str:
         entry = next(e for e in (self.code, self.flow) if conflict.id in e).entry(conflict.id)
         name = entry.get("name") or entry.get("label") or conflict.id
-        if conflict.field:
+        if dispute := self._disputes.get((conflict.id, conflict.field)):
+            names = EntryNames(self.flow.by_id())
+            source, target = (names.of(id).removeprefix(_OLD) for id in dispute.wire[::2])
+            act = "inserted it on" if dispute.steps else "changed"
+            seen = (
+                f'the canvas {act} the wire from "{source}" to "{target}", but the code has '
+                "since connected these nodes differently"
+            )
+        elif conflict.field:
             ours, theirs = _short(conflict.ours), _short(conflict.theirs)
             seen = f'field "{conflict.field}": the code has {theirs}, but the canvas has {ours}'
         else:
@@ -130,9 +179,16 @@ class EditTracker:
 
     def waiting(self) -> list[str]:
         """Return the nodes with edits that no cell has built yet, or none builds any more."""
-        edits = self.edits.items()
+        edits = (self.edits if self._adapted is None else self._adapted).items()
         ids = [id for id, edit in edits if edit.code is not None and id not in self.code]
         return [id.removeprefix(_OLD) for id in ids]
+
+    @document_lock
+    def overrides(self) -> list[Override]:
+        """Return in words how the flow differs from the code."""
+        if not self.edits:
+            return []
+        return overrides(self.code.by_id(), self.flow.by_id(), self.flow.registry)
 
     def summary(self) -> dict[str, Any] | None:
         """Return how many nodes were edited, or None when there are none."""
@@ -180,18 +236,25 @@ class EditTracker:
     def decide(self, side: Literal["canvas", "code"], node: str = "") -> None:
         """Resolve the conflicts of one node ID, or of all nodes, in favor of a side."""
         for conflict in [c for c in self.conflicts if node in ("", c.id)]:
-            edit = self.edits.get(conflict.id)
-            code = self.code.entry(conflict.id)
-            if edit is not None:
+            self._rebase()
+            if (conflict.id, conflict.field) in self._disputes:
+                self._resolve(conflict, side)
+            elif edit := self.edits.get(conflict.id):
                 choose = rebased if side == "canvas" else without
-                self._put(conflict.id, choose(edit, conflict.field, code))
+                self._put(conflict.id, choose(edit, conflict.field, self.code.entry(conflict.id)))
         self._stale = True
         self.settle()
+
+    def _resolve(self, conflict: Conflict, side: Literal["canvas", "code"]) -> None:
+        self._rebase()
+        dispute = self._disputes.pop((conflict.id, conflict.field))
+        self.edits, self._stale = self._rewiring().decided([dispute], side).edits(), True
+        self.store.schedule_save()
 
     @document_lock
     def drop(self) -> None:
         """Discard the edits, which reverts the flow to the code's version."""
-        self.edits, self._old, self._stale = {}, [], True
+        self.take(Sheet(self.flow.name))
         self.store.forget()
         self.settle()
 
@@ -207,7 +270,7 @@ class EditTracker:
         """Make the edited flow the code's version, after the edits were written to its source."""
         with self._changing_itself():
             self.code.replace(self.flow.entries())
-        self.edits, self._old, self._stale = {}, [], True
+        self.take(Sheet(self.flow.name))
         self.store.forget()
         self.settle()
 
@@ -225,6 +288,7 @@ class EditTracker:
 
         The canvas writes the chosen value into the node before it reports this.
         """
+        self._rebase()
         left = {(conflict.get("id"), conflict.get("field")) for conflict in open}
         known = {(conflict.id, conflict.field) for conflict in self.conflicts}
         decided = [c for c in self.conflicts if (c.id, c.field) not in left]
@@ -237,7 +301,13 @@ class EditTracker:
                 self.edits[id] = replace(edit, code=edit.code | base)
                 self._stale = True
         for conflict in decided:
-            self._redraw(conflict.id, {conflict.field} if conflict.field else ())
+            id, field = conflict.id, conflict.field
+            if (id, field) not in self._disputes:
+                self._redraw(id, {field} if field else ())
+            elif id in self.flow and (not field or same(self.flow.entry(id)[field], conflict.ours)):
+                self._resolve(conflict, "canvas")
+            else:
+                self._resolve(conflict, "code")
 
     # Storage
 
@@ -248,10 +318,19 @@ class EditTracker:
             while name in self.code:
                 name += "'"
             names[old] = name
-        edited = {id for id in names if id in self.edits}
-        marks = [mark._replace(id=names[mark.id]) for mark in self._old if mark.id in edited]
+        targets = {wire.target for wire in wires_in(self._sides())}
+        old = [mark for mark in self._old if mark.id in self.edits or mark.id in targets]
+        removed = History.of(self._order, self.code.by_id()).removed
+        first, last = (  # only nodes at the end count as not built yet
+            [mark._replace(id=names[mark.id]) for mark in old if (mark.id in removed) == is_removed]
+            for is_removed in (True, False)
+        )
         edits = moved(self._redacted(), names, {})
-        return Sheet(self.flow.name, [*self.marks(), *marks], edits)
+        return Sheet(self.flow.name, [*first, *self.marks(), *last], edits)
+
+    def _sides(self) -> Iterator[Entry]:
+        for id, edit in self.edits.items():
+            yield from ({**side, "id": id} for side in (edit.code, edit.canvas) if side)
 
     def _redacted(self) -> Edits:
         """Return the edits without secrets."""
@@ -304,6 +383,7 @@ class EditTracker:
         ids = {mark.id: _OLD + mark.id for mark in sheet.marks}
         self._old = [mark._replace(id=ids[mark.id]) for mark in sheet.marks]
         self.edits = moved(sheet.edits, ids, {})
+        self._order, self._adapted = list(ids.values()), None
         self._seen, self._stale = set(), True
 
     @document_lock
@@ -323,6 +403,7 @@ class EditTracker:
         plain = [mark._replace(id=mark.id.removeprefix(_OLD)) for mark in self._old]
         ids = {_OLD + old: new for old, new in follow(plain, fresh).items()}
         self._old = [mark for mark in self._old if mark.id not in ids]
+        self._order = [ids.get(id, id) for id in self._order]
         configs = {
             old.removeprefix(_OLD): new
             for old, new in ids.items()
@@ -333,14 +414,6 @@ class EditTracker:
             self.edits[id] = unredacted(self.edits[id], self.code.entry(id), self.flow.registry)
             if is_in_code(self.edits[id], self.code.entry(id)):
                 self._put(id, None)
-
-    def _ready(self) -> Edits:
-        """Return the edits without nodes on tabs that no cell has built yet."""
-        return {
-            id: edit
-            for id, edit in self.edits.items()
-            if edit.code is not None or not str((edit.canvas or {}).get("z")).startswith(_OLD)
-        }
 
     def marks(self) -> list[Fingerprint]:
         """Return the fingerprints of the nodes that the code built."""
@@ -391,9 +464,12 @@ class EditTracker:
         return canvas is not None and canvas.widget.sync.receiving
 
     def _redraw(self, id: str, fields: Collection[str]) -> None:
+        self._rebase()
         code = self.code.entry(id) if id in self.code else None
         canvas = self.flow.entry(id) if id in self.flow else None
         undecided = {conflict.field for conflict in self.conflicts if conflict.id == id}
+        if any(dispute.wire.source == id for dispute in self._disputes.values()):
+            undecided.add("wires")
         self._stale = self._stale or bool(undecided)  # the question may have another answer now
         before = self.edits.get(id)
         if before is not None and before.canvas is None and canvas is not None:  # it is back
@@ -423,6 +499,15 @@ class EditTracker:
         if self.flow._canvas is not None:
             sync = self.flow._canvas.widget.sync
             sync.show_conflicts([conflict.to_json() for conflict in self.conflicts])
+
+
+def _ready(edits: Edits) -> Edits:
+    """Return the edits without nodes on tabs that no cell has built yet."""
+    return {
+        id: edit
+        for id, edit in edits.items()
+        if edit.code is not None or not str((edit.canvas or {}).get("z")).startswith(_OLD)
+    }
 
 
 def _short(value: Any) -> str:

@@ -2,6 +2,7 @@
 
 import type { CSSProperties, JSX } from 'react';
 import { packageOf } from '../../model/packages.js';
+import { OverrideBadge } from '../changes/Overrides.js';
 import { useEditor, useLive } from '../context.js';
 import { untouchedNodes } from '../form/untouched.js';
 import { FreshnessBadge } from './Freshness.js';
@@ -38,6 +39,7 @@ export function NodeBadges(props: {
     <>
       <Heat id={id} />
       <span className="vgd-badges">
+        <OverrideBadge id={id} />
         <FreshnessBadge id={id} />
         {count > 0 ? (
           <span className="vgd-badge" title={detail} data-testid={`count-${id}`}>

@@ -11,6 +11,8 @@ import type { IRenderMime } from '@jupyterlab/rendermime-interfaces';
 import { Widget } from '@lumino/widgets';
 import { createElement } from 'react';
 import { createRoot } from 'react-dom/client';
+import type { Entry } from '../../model/entry.js';
+import type { Override } from '../../model/frames.js';
 import type { Palette } from '../../model/palette.js';
 import { reasonOf } from '../../model/reason.js';
 import { Connection } from './connection.js';
@@ -64,8 +66,8 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
 
   renderModel(model: IRenderMime.IMimeModel): Promise<void> {
     this.saved = readSaved(model);
-    const { title, entries, widget } = this.saved;
-    this.still = entries && new ReadOnlyFlow(title, entries);
+    const { title, entries, overrides, widget } = this.saved;
+    this.still = entries && savedView(title, entries, overrides);
     this.connection?.look(widget);
     this.draw();
     return Promise.resolve();
@@ -92,7 +94,8 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
         const lost = this.connection?.lost;
         if (lost) {
           const { entries } = lost.session.doc.getSnapshot();
-          this.still = new ReadOnlyFlow(this.saved?.title ?? '', entries);
+          const overrides = lost.session.live.kept()?.overrides ?? [];
+          this.still = savedView(this.saved?.title ?? '', entries, overrides);
         }
         this.draw();
       },
@@ -167,4 +170,15 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
       () => undefined // without the server extension, nodes are drawn from their type names only
     );
   }
+}
+
+function savedView(
+  title: string,
+  entries: readonly Entry[],
+  overrides: readonly Override[]
+): ReadOnlyFlow {
+  const flow = new ReadOnlyFlow(title, entries);
+  const noActions = { edits: 0, key: '', missing: '', choices: null, needsRun: false };
+  flow.live.take({ kind: 'kept', ...noActions, overrides });
+  return flow;
 }

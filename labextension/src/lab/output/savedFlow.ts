@@ -2,6 +2,7 @@
 
 import type { IRenderMime } from '@jupyterlab/rendermime-interfaces';
 import { isObject, textOf, type Entry } from '../../model/entry.js';
+import { parseOverrides, type Override } from '../../model/frames.js';
 import { checkEntries } from '../../model/parse.js';
 
 export const FLOW_MIME = 'application/vnd.visualgriddev.flow+json';
@@ -18,6 +19,7 @@ export interface SavedFlow {
   /** Null if only the image can be shown; `reason` says why. */
   readonly entries: readonly Entry[] | null;
   readonly reason: string;
+  readonly overrides: readonly Override[];
   /** The image's data URL, or empty. */
   readonly picture: string;
   /** The widget id of the flow in its kernel; empty if the notebook ran headless. */
@@ -34,6 +36,7 @@ export function readSaved({ data }: IRenderMime.IMimeModel): SavedFlow {
     title: textOf(fields['title']),
     height: height > 0 ? height : HEIGHT_PX,
     ...entriesOf(fields),
+    overrides: parseOverrides(fields['overrides']),
     picture: svg ? pictureOf(svg) : '',
     widget: isObject(view) ? textOf(view['model_id']) : ''
   };

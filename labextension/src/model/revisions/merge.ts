@@ -6,6 +6,7 @@
 import { canonicalKeys } from '../canonical.js';
 import { sameJson, textOf, type Entry, type Json } from '../entry.js';
 import { mergeTexts } from './lines.js';
+import { contested } from './wires.js';
 
 /** A field that both sides changed differently. An absent value means that it was removed. */
 export interface Conflict {
@@ -40,8 +41,9 @@ export function merge(
   const other = byId(theirs);
   const conflicts: Conflict[] = [];
   const merged: Entry[] = [];
+  const rewired = contested(old, mine, other);
   for (const id of orderOf(mine, other)) {
-    const entry = mergeEntry(old.get(id), mine.get(id), other.get(id), conflicts);
+    const entry = mergeEntry(old.get(id), mine.get(id), other.get(id), conflicts, rewired.has(id));
     if (entry) merged.push(entry);
   }
   const left = new Set(merged.map(entry => entry.id));
@@ -94,12 +96,13 @@ function mergeEntry(
   base: Entry | undefined,
   ours: Entry | undefined,
   theirs: Entry | undefined,
-  conflicts: Conflict[]
+  conflicts: Conflict[],
+  isRewired: boolean
 ): Entry | null {
   if (!ours || !theirs) {
     const left = ours ?? theirs;
     if (!left || !base) return left ?? null;
-    if (sameJson(own(left), own(base))) return null;
+    if (sameJson(left, base) || (sameJson(own(left), own(base)) && !isRewired)) return null;
     conflicts.push(conflictOf(left.id, '', [base, ours, theirs]));
     return left;
   }
@@ -108,9 +111,11 @@ function mergeEntry(
   const moved = PLACES.some(key => !sameJson(ours[key], base?.[key]));
   for (const key of canonicalKeys(sides.flatMap(side => Object.keys(side ?? {})))) {
     const values: Sides = [base?.[key], ours[key], theirs[key]];
-    const value = PLACES.includes(key)
-      ? (moved ? ours : theirs)[key]
-      : mergeField(ours.id, key, values, conflicts);
+    let value = ours[key];
+    if (PLACES.includes(key)) value = (moved ? ours : theirs)[key];
+    else if (key === 'wires' && isRewired && !sameJson(value, theirs[key])) {
+      conflicts.push(conflictOf(ours.id, key, values));
+    } else value = mergeField(ours.id, key, values, conflicts);
     if (value !== undefined) entry[key] = value;
   }
   return { ...entry, id: ours.id, type: textOf(entry['type']) };

@@ -32,6 +32,7 @@ class AppendTables(TableStep):
     spec = step_spec(
         "append tables",
         icon="merge",
+        roles=("combines inputs",),
         tags=("append", "union", "union all", "concat", "concatenate", "bind rows"),
     )
     matches_ids: ClassVar[bool] = True

@@ -89,6 +89,7 @@ class JoinTables(TableStep):
     spec = step_spec(
         "join tables",
         icon="merge",
+        roles=("combines inputs",),
         tags=(
             "merge",
             "lookup",

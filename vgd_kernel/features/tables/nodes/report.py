@@ -91,6 +91,7 @@ class Report(Node):
             "path": hint(),
             "wait": hint(section="Messages"),
         },
+        roles=("combines inputs",),
         tags=("page", "html", "pdf", "dashboard", "mail", "export", "print", "document", "output"),
         best_for=("pdf",),
         browse={"path": Browse("new")},

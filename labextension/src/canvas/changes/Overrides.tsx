@@ -1,0 +1,39 @@
+/** Names the stored canvas changes that override the code: below the flow, and on their nodes. */
+
+import type { JSX } from 'react';
+import { useEditor, useLive } from '../context.js';
+
+export function OverrideList(): JSX.Element | null {
+  const { live } = useEditor();
+  const overrides = useLive(live, store => store.kept()?.overrides, 'kept');
+  if (!overrides?.length) return null;
+  return (
+    <details className="vgd-overrides" data-testid="overrides" open>
+      <summary>Canvas changes override the code</summary>
+      <ul tabIndex={0} aria-label="Overrides">
+        {overrides.map(({ node, text }) => (
+          <li key={`${node} ${text}`}>{text}</li>
+        ))}
+      </ul>
+    </details>
+  );
+}
+
+export function OverrideBadge({ id }: { id: string }): JSX.Element | null {
+  const { live } = useEditor();
+  const text = useLive(
+    live,
+    store =>
+      store
+        .kept()
+        ?.overrides.flatMap(each => (each.node === id ? [each.text] : []))
+        .join('\n'),
+    'kept'
+  );
+  if (!text) return null;
+  return (
+    <span className="vgd-badge vgd-badge-override" title={text} data-testid={`override-${id}`}>
+      edited
+    </span>
+  );
+}

@@ -1,0 +1,133 @@
+"""Describes in words where stored canvas changes override the code."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from vgd_kernel.model.convert.svg import OVERRIDES_HEADING
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.registry import Registry, has_role
+from vgd_kernel.model.revisions.difference import MISSING, EntryNames, FieldDifference, differences
+from vgd_kernel.model.revisions.wires import Wire, wires_in
+from vgd_kernel.model.security.redaction import REDACTED
+from vgd_kernel.model.security.secret_stripping import without_secrets
+from vgd_kernel.notebook.drawn.rewiring import contracted
+
+_NOT_SETTINGS = frozenset({"id", "x", "y", "w", "h", "wires"})
+_MAX_LENGTH, _CONTEXT = 80, 20
+"""How much of a value is shown, and how much of that precedes its first difference."""
+
+
+class Override(NamedTuple):
+    """One difference from the code, such as ``long rides: minutes > 45 (code: minutes > 20)``."""
+
+    node: str
+    text: str
+
+
+def overrides(
+    code: Mapping[str, Entry], canvas: Mapping[str, Entry], registry: Registry
+) -> list[Override]:
+    """Return the differences that can affect a result, without secrets."""
+    changes = differences(code.values(), canvas.values())
+    ids = {change.id for change in changes}
+    old, new = (
+        {id: without_secrets(e, registry) if id in ids else e for id, e in side.items()}
+        for side in (code, canvas)
+    )
+    names = EntryNames(old | new)
+    before, after = wires_in(code.values()), wires_in(canvas.values())
+
+    def listed(ids: list[str]) -> str:
+        return ", ".join(map(names.of, ids)) or "nothing"
+
+    def describe() -> Iterator[tuple[str, str]]:
+        for change in changes:
+            id = change.id
+            if change.kind == "removed":
+                yield id, "deleted"
+            elif change.kind == "added":
+                sources = sorted({wire.source for wire in after if wire.target == id})
+                targets = sorted({wire.target for wire in after if wire.source == id})
+                where = [f"after {listed(sources)}"] * bool(sources)
+                where += [f"before {listed(targets)}"] * bool(targets)
+                yield id, " ".join(["added", *where, *_settings(new[id], registry)])
+            for field in (each.field for each in change.fields if each.field not in _NOT_SETTINGS):
+                sides = (names.in_field(field, side[id].get(field, MISSING)) for side in (old, new))
+                yield id, _field(FieldDifference(field, *sides))
+        # wires that only lead through added or deleted steps need no line of their own
+        lost = contracted(before, code.keys() - canvas) ^ contracted(after, canvas.keys() - code)
+        for id, port in sorted({wire[:2] for wire in lost}):
+            was, now = (
+                listed(sorted(wire.target for wire in wires if wire[:2] == (id, port)))
+                for wires in (before, after)
+            )
+            output = f"output {port + 1} " if len(canvas[id].get("wires", ())) > 1 else ""
+            if was != now:
+                yield id, f"{output}sends to {now} (code: {was})"
+        for id, entry in canvas.items():
+            if has_role(entry, "combines inputs") and not entry.get("order"):
+                was, now = (listed(_inputs(id, before & after, side)) for side in (code, canvas))
+                if was != now:
+                    yield id, f"inputs from top to bottom: {now} (code: {was})"
+
+    return [Override(id, f"{names.of(id)}: {text}") for id, text in describe()]
+
+
+def listing(changes: Sequence[tuple[str, str]]) -> str:
+    """Return the overrides as lines to append to a text; empty if there are none."""
+    lines = "".join(f"\n  {text}" for _, text in changes)
+    return lines and f"\n{OVERRIDES_HEADING}{lines}"
+
+
+def _inputs(id: str, wires: set[Wire], flow: Mapping[str, Entry]) -> list[str]:
+    sources = sorted(wire.source for wire in wires if wire.target == id)
+    return sorted(sources, key=lambda each: (flow[each].get("y", 0), flow[each].get("x", 0)))
+
+
+def _settings(entry: Entry, registry: Registry) -> list[str]:
+    """Return the settings of an added node that are not the defaults, in parentheses."""
+    cls = registry.get(entry["type"])
+    defaults = cls().to_raw() if cls else {}
+    settings = [
+        _setting(field, value)
+        for field, value in entry.items()
+        if field not in {*_NOT_SETTINGS, "type", "name", "z", "vgd"}
+        and value != defaults.get(field, "")
+    ]
+    return [f"({_short('; '.join(settings))})"] if settings else []
+
+
+def _field(change: FieldDifference) -> str:
+    if change.field == "vgd":
+        return "pinned data or options changed"
+    before, after = change.before, change.after
+    if before == after:
+        return f"{change.field} changed {REDACTED}"
+    if change.lines:
+        before, after = ([line for sign, line in change.lines if sign == each] for each in "-+")
+    was, now = _words(before), _words(after)
+    common = next((at for at, letter in enumerate(was) if now[at : at + 1] != letter), len(was))
+    if common > _MAX_LENGTH - _CONTEXT:
+        was, now = (f"…{text[common - _CONTEXT :]}" for text in (was, now))
+    return f"{_setting(change.field, _short(now))} (code: {_short(was)})"
+
+
+def _setting(field: str, value: Any) -> str:
+    return _words(value) if field == "expression" else f"{field} = {_words(value)}"
+
+
+def _words(value: Any) -> str:
+    """Return a value on one line. A rule reads as its parts: ``status == completed``."""
+    if value is MISSING or value is None or value in ("", [], {}):
+        return "not set"
+    if isinstance(value, list):
+        return ", ".join(map(_words, value))
+    if isinstance(value, dict):
+        return " ".join(_words(part) for part in value.values() if part not in ("", [], None))
+    return " ".join(str(value).split())
+
+
+def _short(text: str) -> str:
+    return text if len(text) <= _MAX_LENGTH else f"{text[: _MAX_LENGTH - 1]}…"
