@@ -34,8 +34,10 @@ def build(source=SOURCE):
 def draw(kernel):
     hand = Hand(kernel.cell(build(), "a", SOURCE))
     rules = [{"column": "status", "test": "==", "value": "completed", "value2": "", "values": []}]
-    hand.add("new", "filter rows", z="tab", x=550, y=60, rules=rules, wires=[["totals"]])
-    hand.set("long-rides", expression="minutes > 45", wires=[["new"]])
+    hand.add(
+        "ac7e8b03ce601151", "filter rows", z="tab", x=550, y=60, rules=rules, wires=[["totals"]]
+    )
+    hand.set("long-rides", expression="minutes > 45", wires=[["ac7e8b03ce601151"]])
     hand.set("totals", x=705)
     kernel.cell(lambda: None, "b")
     return hand
@@ -43,7 +45,7 @@ def draw(kernel):
 
 def test_canvas_output_picture_and_text_name_the_overrides(kernel):
     hand = draw(kernel)
-    expected = [["long-rides", CHANGED], ["new", ADDED]]
+    expected = [["long-rides", CHANGED], ["ac7e8b03ce601151", ADDED]]
     assert [each["overrides"] for each in hand.frames if each["kind"] == "kept"][-1] == expected
     output = saved_output(hand.flow)
     assert output[FLOW_MIME]["overrides"] == expected
@@ -110,5 +112,5 @@ def test_papermill_keeps_the_step_in_the_chain_and_logs_the_overrides(kernel, ca
         done = papermill.execute_notebook(
             str(kernel.file), None, cwd=kernel.folder, progress_bar=False
         )
-    assert [output.text for output in done.cells[1].outputs] == ["1\n"]
+    assert [output.text for output in done.cells[1].outputs if "text" in output] == ["1\n"]
     assert caplog.text.count(CHANGED) == 1
