@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 import asyncio
 import json
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
@@ -24,7 +24,6 @@ from vgd_kernel.model.document.node_names import display_name
 from vgd_kernel.model.errors import FlowSyntaxError, MessageError, Problem
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord
-from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.model.values.serialize import Numbers, to_jsonable, to_line
 from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.system.signals import on_stop_request
@@ -53,7 +52,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help=(
             "stop when the flow is idle; waits for messages held by a timer (delay, trigger), but "
-            "not for messages waiting for other messages (join)"
+            "not for messages waiting for other messages (join). The exit code is 1 if no node "
+            "ran, or one still waits for an input"
         ),
     )
     parser.add_argument(
@@ -79,10 +79,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the flow. Returns 1 if a node had an uncaught error, otherwise 0.
+    """Run the flow. Returns 1 if its verdict has a failure, otherwise 0.
 
-    A skipped node, a source that could not start and a message that cannot be written as JSON also
-    return 1. The rest of the flow runs in any case.
+    A message that cannot be written as JSON also returns 1. The rest of the flow runs in any case.
     """
     document = read_flow(arguments.file)
     problems = check_flow(document, types_for(document, flow_file(arguments.file), may_run=True))
@@ -128,8 +127,8 @@ class Printer:
     """Prints the events of a run: debug messages to standard output, logs to standard error.
 
     Attributes:
-        failed: A node did not start, or a message made a node fail, was taken by none, or could
-            not be written without loss.
+        failed: The run has failed, or a message was taken by no node or could not be written
+            without loss.
     """
 
     def __init__(self, *, as_json: bool, numbers: Numbers = "null") -> None:
@@ -143,7 +142,6 @@ class Printer:
         if isinstance(event, DebugMessage):
             self._debug(event)
         elif isinstance(event, LogRecord) and event.level in ("warn", "error"):
-            self.failed = self.failed or (event.level == "error" and bool(event.msgid))
             where = f' node "{event.name or event.node}"' if event.node else ""
             line = f"vgd: {event.level}:{where} {redact(event.text)}"
             if event.level == "error" or not self._is_repeated(line):
@@ -171,13 +169,14 @@ class Printer:
         self.failed = True
         say(f"vgd: error: {redact(text)}", error=True)
 
-    def conclude(self, faults: Sequence[Fault]) -> None:
-        """Print the nodes that did not run. The reasons for skipping were printed earlier."""
-        for fault in faults:
-            if fault.kind != "left-out":
-                self.fail(str(fault))
-        left_out = [each for each in faults if each.kind == "left-out"]
-        if names := [f'"{display_name(each.node, each.name, each.type)}"' for each in left_out]:
+    def conclude(self, run: Run, *, is_final: bool) -> None:
+        """Take a run's verdict, and print the failures that were not printed as they happened."""
+        failures = run.verdict(is_final=is_final).failures
+        self.failed = self.failed or bool(failures)
+        for failure in failures:
+            if failure.kind not in ("error", "skipped"):
+                self.fail(failure.text)
+        if names := [f'"{each.name}"' for each in failures if each.kind == "skipped"]:
             self.fail(f"These nodes were skipped: {', '.join(names)}.")
 
     def _debug(self, event: DebugMessage) -> None:
@@ -230,9 +229,9 @@ async def _run(
         if not arguments.inject:
             flow_run.start_first_steps()
         await _wait(flow_run, stopped, arguments)
-        printer.conclude(flow_run.start_failures())
     finally:
         await flow_run.stop()
+        printer.conclude(flow_run, is_final=arguments.until_idle or flow_run.is_batch)
         printer.summarize_warnings()
         ensure_exit(arguments, int(printer.failed))
 

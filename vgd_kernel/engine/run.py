@@ -53,6 +53,7 @@ from vgd_kernel.engine.planning.readers import Readers
 from vgd_kernel.engine.reporting.reports import Observer, OnError, Reports
 from vgd_kernel.engine.reporting.routing import Routing
 from vgd_kernel.engine.reporting.tracer import Tracer
+from vgd_kernel.engine.reporting.verdict import RunFacts, UnhandledErrors, Verdict, decide
 from vgd_kernel.engine.scheduling.activity import Activity
 from vgd_kernel.engine.scheduling.barrier import AfterHandled, Barriers
 from vgd_kernel.engine.scheduling.burst_end import BurstEnd
@@ -129,7 +130,8 @@ class Run:
         self._has_started = self._has_started_steps = False
         self.on_deployed: list[Callable[[FlowDocument], None]] = []
         self.on_halt: list[Callable[[], None]] = []
-        self._stopping = False
+        self._stopping = self._has_run = False
+        self._facts_at_halt: RunFacts | None = None
         self._stopped = asyncio.Event()
         self._watch = Watch(options.node_time_limit_s, max_entries=2 * options.max_queued)
         self._starter = Starter(self._watch, options.max_queued)
@@ -477,6 +479,7 @@ class Run:
             UnknownNodeError: No such node runs.
         """
         config = self._node(node_id).plan.config
+        self._world.activity.resume()
         if msg and config is not None and config.merges_sent_properties:
             msg = {"_msgid": msg.get("_msgid"), GIVEN_KEY: msg}
         self.send(node_id, msg)
@@ -505,7 +508,7 @@ class Run:
             first = {"_msgid": self.id[:16], **(msg or {})}
             for id in self.first_steps():
                 if only is None or id in only:
-                    self.send(id, clone(first))
+                    self.inject(id, clone(first))
 
     def uncount(self, node_id: str) -> None:
         """Decrement a node's received count for a message that a hook blocked.
@@ -555,6 +558,43 @@ class Run:
         A run with any has not done all of its work. See `wait_started` for those still starting.
         """
         return [fault for fault in self.faults() if fault.kind in ("left-out", "not-started")]
+
+    @property
+    def is_batch(self) -> bool:
+        """Whether no node listens or repeats, so that the run ends when it is idle."""
+        return not diagnosis.listeners(self._world)
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether nothing is queued, running or due in this process. Any thread may ask."""
+        return self._world.activity.idle
+
+    @property
+    def unhandled(self) -> UnhandledErrors:
+        """The errors that fail the run."""
+        return self._world.reports.unhandled
+
+    def verdict(self, *, is_final: bool = False) -> Verdict:
+        """Return the run's state and why it fails, if it does; see `decide`.
+
+        A stopped run keeps the state in which it was stopped.
+        """
+        errors = tuple(self.unhandled.records.values())
+        return decide(self._facts_at_halt or self._facts(), errors, is_final=is_final)
+
+    def _facts(self) -> RunFacts:
+        world, faults = self._world, self.start_failures()
+        self._has_run = self._has_run or any(n.extra or any(n.sent) for n in self._nodes.values())
+        is_busy = not self.is_idle or bool(self.debugger.held() or self.commons.open_questions())
+        return RunFacts(
+            is_busy=is_busy,
+            is_listening=bool(diagnosis.listeners(world) - {fault.node for fault in faults}),
+            has_run=self._has_run,
+            has_startup_code=not self._has_run and diagnosis.has_startup_code(world),
+            faults=faults,
+            waiting={} if is_busy else diagnosis.waiting(world),
+            duration_s=world.activity.duration_s,
+        )
 
     async def wait_started(self) -> None:
         """Wait until every node is ready or has failed; at most `START_LIMIT_S`."""
@@ -705,6 +745,7 @@ class Run:
 
     def halt(self) -> None:
         """Deliver no more messages; `stop` must follow."""
+        self._facts_at_halt = self._facts_at_halt or self._facts()
         calls, self.on_halt = self.on_halt, []
         for call in calls:
             call()

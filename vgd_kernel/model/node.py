@@ -44,6 +44,7 @@ from vgd_kernel.model.errors import (
     field_problem,
     wanted,
 )
+from vgd_kernel.model.field_modes import layout_of, with_implied_modes, without_other_modes
 from vgd_kernel.model.form import Browse, Form
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.security.guard import Reach
@@ -75,6 +76,11 @@ Role = Literal[
 
 BUILTIN_MODULES = ("vgd_kernel.nodes.", "vgd_kernel.features.")
 """The module name prefixes of built-in types."""
+
+_OWN_TYPES = frozenset(
+    {"notebook variable", "python", "sandbox", "trace", "wire out", "wire shift"}
+)
+"""The types in `vgd_kernel.nodes` that Node-RED does not have."""
 
 _WITHOUT_FILES = frozenset({"common", "function", "network", "parser", "sequence"})
 """Categories whose built-in nodes do not leave relative paths to libraries, unless they say so."""
@@ -292,6 +298,21 @@ class Node(BaseModel):
         return dict(raw)
 
     @classmethod
+    def follows_node_red(cls) -> bool:
+        """Return whether Node-RED has this type, so that it runs with invalid fields as it would.
+
+        Any other node is skipped if a field is invalid.
+        """
+        is_core = cls.__module__.startswith(BUILTIN_MODULES[0]) and cls.spec.type not in _OWN_TYPES
+        return is_core or cls.spec.gives_way
+
+    @classmethod
+    def _completed(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
+        """Return an entry in the current format, with the modes that its fields imply."""
+        entry = cls.upgrade(raw)
+        return entry if cls.follows_node_red() else with_implied_modes(layout_of(cls), entry)
+
+    @classmethod
     def _with_variables(cls, entry: Any, lookup: Callable[[str], Any]) -> Any:
         """Return an entry with the variables substituted that its fields name."""
         return entry
@@ -312,9 +333,15 @@ class Node(BaseModel):
         Raises:
             NodeConfigError: One or more fields are invalid.
         """
-        entry = cls.upgrade(raw)
+        data = {k: v for k, v in cls._completed(raw).items() if k not in DOCUMENT_FIELDS}
         try:
-            return cls.model_validate({k: v for k, v in entry.items() if k not in DOCUMENT_FIELDS})
+            try:
+                return cls.model_validate(data)
+            except ValidationError:
+                if cls.follows_node_red():
+                    raise
+                # a form does not validate the fields that it hides, and they have no effect
+                return cls.model_validate(without_other_modes(layout_of(cls), data))
         except ValidationError as error:
             raise cls._refused(raw, error) from None
 
@@ -325,7 +352,7 @@ class Node(BaseModel):
 
     @classmethod
     def load(cls, raw: Mapping[str, Any]) -> Self:
-        """Parse an entry for a run, as leniently as Node-RED does.
+        """Parse an entry as leniently as Node-RED does; see `follows_node_red` for runs.
 
         A missing field gets its value from `absent`. An invalid path, expression or number is kept
         until it is used. Any other invalid field is treated as missing.
@@ -333,7 +360,7 @@ class Node(BaseModel):
         Raises:
             NodeConfigError: A required field is invalid.
         """
-        entry = cls.upgrade({**cls.absent, **raw})
+        entry = cls._completed({**cls.absent, **raw})
         data = {key: value for key, value in entry.items() if key not in DOCUMENT_FIELDS}
         while True:
             try:

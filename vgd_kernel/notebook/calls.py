@@ -221,6 +221,7 @@ class Calls:
     def _watch(self, output: str | None) -> None:
         if not self._watching:
             self._watching = True
+            self._run.unhandled.has_caller = self._has_caller
             self._run.observe(self._observe)
             self._run.answer_calls(CALLER, self._answer)
         if output is not None and output not in self._tapped:
@@ -235,6 +236,14 @@ class Calls:
             response = clone(msg)
             response.pop("_linkSource", None)
             answer.set_result(response)
+
+    def _has_caller(self, error: LogRecord) -> bool:
+        """Return whether an error belongs to a call that fails."""
+        is_discarded = error.text.startswith(_NOT_A_MESSAGE)
+        answer = self._open.get(error.msgid or (error.origin.cause if is_discarded else ""))
+        if answer is None or answer.cancelled():
+            return False
+        return not answer.done() or answer.exception() is not None
 
     def _observe(self, event: Event) -> None:
         if isinstance(event, LogRecord) and event.level == "error":

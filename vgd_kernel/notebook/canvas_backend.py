@@ -160,7 +160,7 @@ class CanvasBackend:
         if run.part is not None:
             part, node = run.part
             label = self.flow.entry(node).get("name") or node
-            message = f'Running {_PARTS[part]} "{label}"'
+            message = f'{_PARTS[part]} "{label}"'
         self._state(running=True, message=message)
         run.stream(self.post, self.stopped)
 

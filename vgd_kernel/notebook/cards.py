@@ -12,7 +12,10 @@ from vgd_kernel.model.values.serialize import to_line
 
 COLORS = {
     "running": "#2e7d32",
+    "listening": "#2e7d32",
+    "finished": "#2e7d32",
     "succeeded": "#2e7d32",
+    "ready": "#757575",
     "stopped": "#757575",
     "cancelled": "#757575",
     "skipped": "#757575",
@@ -91,7 +94,7 @@ def _row(columns: Sequence[str], row: Sequence[Any]) -> str:
 
 
 def _dot(state: str) -> str:
-    color = COLORS.get(state, PENDING)
+    color = COLORS.get(state.partition(" in ")[0], PENDING)
     return f'<span style="color:{color}">&#9679;</span> ' if state else ""
 
 

@@ -20,6 +20,7 @@ class FrameCache:
         self._displays: dict[str, Mapping[str, Any]] = {}
         self._debugger: Mapping[str, Any] | None = None
         self._engines: Mapping[str, Any] = {}
+        self._verdict: Mapping[str, Any] | None = None
         self._latest: dict[str, Mapping[str, Any]] = {}
 
     def take(self, frame: Mapping[str, Any]) -> None:
@@ -32,7 +33,7 @@ class FrameCache:
                 others = [event for event in self._events if event.get("kind") != "display"]
                 self._events = deque(others, maxlen=_MAX_EVENTS)
             elif not frame.get("running"):
-                self._engines = {}
+                self._engines, self._verdict = {}, None
             self._state = frame
         elif frame.get("kind") == "live":
             for id, node in (frame.get("nodes") or {}).items():
@@ -43,6 +44,7 @@ class FrameCache:
                     self._displays[event["node"]] = event
             self._debugger = frame.get("debugger", self._debugger)
             self._engines = frame.get("engines", self._engines)
+            self._verdict = frame.get("verdict", self._verdict)
         elif frame.get("kind") in ("kept", "tables", "freshness", "proposal"):
             self._latest[frame["kind"]] = frame
 
@@ -53,6 +55,8 @@ class FrameCache:
         live = {"kind": "live", "replay": True, "nodes": self._nodes, "events": events}
         if self._debugger is not None:
             live["debugger"] = self._debugger
+        if self._verdict is not None:
+            live["verdict"] = self._verdict
         if self._engines:
             live["engines"] = self._engines
         others = [dict(frame) for frame in (*self._latest.values(), self._state) if frame]

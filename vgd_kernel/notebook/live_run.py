@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import itertools
 import json
 import time
 import warnings
@@ -23,6 +24,7 @@ from vgd_kernel.engine.delivery.lineage import Ancestor
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.measurement.live_frames import FRAMES_PER_SECOND
 from vgd_kernel.engine.measurement.metrics import NodeMetrics
+from vgd_kernel.engine.reporting.verdict import Verdict
 from vgd_kernel.feature import extended
 from vgd_kernel.model import FlowDocument, Message, Registry, clone
 from vgd_kernel.model.builder.symbols import NodeId, id_or_name
@@ -35,15 +37,16 @@ from vgd_kernel.model.services import RESUMED_SINCE, StepMemory
 from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord
 from vgd_kernel.model.telemetry.faults import Fault, failures, summarize
 from vgd_kernel.model.units.times import Duration, to_seconds
-from vgd_kernel.notebook import node_values
+from vgd_kernel.notebook import job_flows, node_values
 from vgd_kernel.notebook.base_run import BaseRun
 from vgd_kernel.notebook.calls import STOPPED, AnswerPieces, Calls, OnError
 from vgd_kernel.notebook.cards import card, label_of
-from vgd_kernel.notebook.job_flows import JobFlow
+from vgd_kernel.notebook.drawn.notebook import notebook_shell
 from vgd_kernel.notebook.live_debugger import LiveDebugger
 from vgd_kernel.notebook.loop import CALL_TIMEOUT_S, engine_loop
 from vgd_kernel.notebook.messages import Listener, Messages, payload_frame
 from vgd_kernel.notebook.pinning import report_pins, with_usable_pins
+from vgd_kernel.notebook.script_warnings import print_failures
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.services.inspection.node_data import NodeData, RetainedMessage
 from vgd_kernel.services.pins import read_pin
@@ -106,7 +109,7 @@ class LiveRun(ExtendedRun):
         self._tapped: dict[str | None, BoundedBuffer[Message]] = {}
         self._listeners: list[tuple[str | None, Listener]] = []
         self._calls = Calls(document, run)
-        self._outcome = JobFlow()
+        self._calls.on_call = self._note_call
         run.observe(self._observe)
 
     @classmethod
@@ -135,10 +138,8 @@ class LiveRun(ExtendedRun):
                 cannot run.
         """
         events: BoundedBuffer[Event] = BoundedBuffer(MAX_EVENTS)
-        outcome = JobFlow()
 
         def keep(event: Event) -> None:
-            outcome.observe(event)
             events.append(event, event.msg if isinstance(event, DebugMessage) else None)
 
         inspector = inspection or Inspection()
@@ -176,9 +177,10 @@ class LiveRun(ExtendedRun):
         if path is not None:
             _BY_STATE_FILE[path] = run
         run.part, run._registry, run._pins = part, types, pins
-        run._outcome, run._calls.on_call = outcome, run._note_call
         if history is not None and part is None:
-            outcome.register(run.engine, frozen)
+            job_flows.register(run)
+        if notebook_shell() is None:
+            engine_loop().call(print_failures, run.engine)
         try:
             engine_loop().wait(run.engine.wait_listening())
         except BaseException:  # after an interrupt, the caller has no run to stop
@@ -188,7 +190,6 @@ class LiveRun(ExtendedRun):
 
     def _note_call(self) -> None:
         self._was_sent_to = True
-        self._outcome.supervise()
 
     def _start_first_steps(self) -> None:
         """Start the steps to which no wire leads, once, unless the caller has sent a message."""
@@ -205,6 +206,10 @@ class LiveRun(ExtendedRun):
         """Whether the flow is still running."""
         return self._running
 
+    def verdict(self) -> Verdict:
+        """Return whether the flow is ready, running, listening, finished or failed, and why."""
+        return engine_loop().call(self._run.verdict) if self._running else self._run.verdict()
+
     def send(self, node: str | NodeId, msg: Message | Any = None) -> None:
         """Send a message to a node.
 
@@ -220,7 +225,6 @@ class LiveRun(ExtendedRun):
         """
         if not self._running:
             raise MessageError(STOPPED)
-        self._outcome.supervise()
         self._was_sent_to = True
         id = self.document.find(node)["id"]
         if msg is not None and not isinstance(msg, dict):
@@ -420,7 +424,7 @@ class LiveRun(ExtendedRun):
     def _so_far(self, id: str | None) -> list[Message]:
         if id in self._tapped:
             return list(self._tapped[id])
-        debugs = [event for event in self.events() if isinstance(event, DebugMessage)]
+        debugs = [event for event in tuple(self._events) if isinstance(event, DebugMessage)]
         return [event.msg for event in debugs if id in (None, event.node)]
 
     def _tap(self, id: str) -> None:
@@ -565,12 +569,15 @@ class LiveRun(ExtendedRun):
         return payload_frame(self.values(node))
 
     def events(self) -> tuple[Event, ...]:
-        """Return the last 10,000 events: debug messages, log entries and status changes."""
+        """Return the last 10,000 events: debug messages, log entries and status changes.
+
+        The errors so far then count as handled, and no longer fail a job.
+        """
+        self._run.unhandled.acknowledge()
         return tuple(self._events)
 
     def logs(self) -> list[LogRecord]:
-        """Return the log lines among the last 10,000 events, oldest first."""
-        self._outcome.supervise()
+        """Return the log lines among the last 10,000 events, oldest first; see `events`."""
         return [event for event in self.events() if isinstance(event, LogRecord)]
 
     def counters(self) -> Mapping[str, NodeCounters]:
@@ -674,7 +681,15 @@ class LiveRun(ExtendedRun):
             frame = frames.next_frame(whole=True)
             if frame is not None:  # with the charts that were drawn before the canvas opened
                 frame["events"] += [each.to_json() for each in self.inspection.retention.displays()]
-            while True:
+            shown: Verdict | None = None
+            for number in itertools.count():
+                # a verdict looks at every node, so a busy or quiet run gets one a second
+                is_due = shown is None or (shown.state == "running") == self._run.is_idle
+                if is_due or number % FRAMES_PER_SECOND == 0 or (frame and self._run.is_idle):
+                    before, shown = shown, self._run.verdict()
+                    if before is None or shown.to_json() != before.to_json():
+                        frame = frame or {"kind": "live", "nodes": {}, "events": []}
+                        frame["verdict"] = shown.to_json()
                 if frame is not None:
                     post(frame)
                 await asyncio.sleep(1 / FRAMES_PER_SECOND)
@@ -709,8 +724,14 @@ class LiveRun(ExtendedRun):
         """Stop the flow."""
         await self.astop()
 
+    def _state(self) -> str:
+        if self._running and not self._run.is_idle:  # a node may be blocking the engine's thread
+            return "running"
+        verdict = self.verdict()
+        has_ended = verdict.state in ("finished", "failed")
+        return str(verdict).lower() if self._running or has_ended else "stopped"
+
     def __repr__(self) -> str:
-        state = "running" if self._running else "stopped"
         counted = self._run.counters().values()
         received = sum(node.received for node in counted)
         errors = sum(node.errors for node in counted)
@@ -718,7 +739,7 @@ class LiveRun(ExtendedRun):
         left_out = sum(problem.severity == "error" for problem in self._run.problems)
         more = f"; {left_out} skipped, see flow.check()" if left_out else ""
         counts = f"{received} message{'s' * (received != 1)}, {errors} error{'s' * (errors != 1)}"
-        return f"<LiveRun {name} {state}: {counts}{more}>"
+        return f"<LiveRun {name} {self._state()}: {counts}{more}>"
 
     def _repr_html_(self) -> str:
         by_node = engine_loop().call(self._run.metrics)
@@ -729,17 +750,18 @@ class LiveRun(ExtendedRun):
             if node.received
         )
         faults = failures(engine_loop().call(self._run.faults)) if self._running else []
-        state = "degraded" if faults else "running" if self._running else "stopped"
-        failed = [e for e in self.events() if isinstance(e, LogRecord) and e.level == "error"]
+        state = self._state()
+        state = "degraded" if faults and state != "failed" else state
+        failed = [e for e in tuple(self._events) if isinstance(e, LogRecord) and e.level == "error"]
         about = f"{label_of(self.document, failed[-1].node)}: {failed[-1].text}" if failed else ""
         about = about or "\n".join(str(p) for p in self._run.problems if p.severity == "error")
-        about = about or summarize(faults)
+        about = about or summarize(faults) or self.verdict().reason
         columns = ("node", "received", "errors", "p50")
         name = self._run.options.name or "flow"
         return card(
             name,
             state=state,
-            has_error=bool(about) and state == "running",
+            has_error=bool(about) and state not in ("degraded", "stopped"),
             about=about,
             columns=columns,
             rows=rows,

@@ -279,6 +279,11 @@ class FakeContext(CooperationMixin):
     def watch_inputs(self, missing: Callable[[], str]) -> None:
         """Do nothing: no run asks for a verdict."""
 
+    @property
+    def may_lack_inputs(self) -> bool:
+        """False: no node comes before this one."""
+        return False
+
     def press(self) -> Callable[[], None]:
         """Apply backpressure until the returned function is called."""
         self.set_room(False)

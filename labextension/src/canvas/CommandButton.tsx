@@ -3,6 +3,7 @@
 import type { JSX } from 'react';
 import { isEnabled, isOffered, keyText, labelOf } from './commands/command.js';
 import { commandOf } from './commands/index.js';
+import { restarts } from './commands/run.js';
 import { useEditor, useLive } from './context.js';
 import { ToolButton } from './ToolButton.js';
 
@@ -15,6 +16,7 @@ interface CommandButtonProps {
 export function CommandButton({ id, news = false }: CommandButtonProps): JSX.Element | null {
   const { scope, live } = useEditor();
   useLive(live, store => store.state(), 'state');
+  useLive(live, store => store.verdict(), 'state');
   useLive(live, store => store.recording(), 'recording');
   const command = commandOf(id);
   const now = scope();
@@ -23,7 +25,7 @@ export function CommandButton({ id, news = false }: CommandButtonProps): JSX.Ele
   const label = labelOf(command, now);
   const { running, where, edited } = live.state();
   const again = running && edited && command.button?.appliesEditsTo === where;
-  const text = id === 'run' && running && where === 'kernel' ? 'Restart' : command.button?.text;
+  const text = id === 'run' && restarts(now) ? 'Restart' : command.button?.text;
   const pressed = command.toggled?.(now);
   const tone = command.button?.tone;
   return (

@@ -13,25 +13,28 @@ export function RunState(): JSX.Element | null {
   );
   const errors = causesOf(problems).filter(({ severity }) => severity === 'error').length;
   const [failed, ...moreFailed] = useLive(live, store => store.failures(), 'failures').keys();
+  const verdict = useLive(live, store => store.verdict(), 'state');
   const place = where === 'deployment' ? 'Deployed' : 'Running';
   // a refusal repeats the problems, which the Problems panel already lists
   const refused = !degraded && problems.some(problem => message.includes(problem.text));
   const status = refused ? 'Not started' : message;
-  const text = [status || (running ? place : ''), running && edited ? 'modified' : '']
-    .filter(Boolean)
-    .join(' · ');
+  const state = verdict?.text ?? (running && !status ? place : '');
+  const text = [state, status, running && edited ? 'modified' : ''].filter(Boolean).join(' · ');
+  // a failure that neither button explains, such as a step that still waits
+  const reason = errors === 0 && failed === undefined ? verdict?.reason : '';
   if (!text && errors === 0 && failed === undefined) return null;
   return (
     <span
       className="vgd-run-state"
       data-running={waits ? 'waiting' : degraded ? 'degraded' : running}
       data-testid="run-state"
-      data-failed={refused || failed !== undefined || errors > 0}
+      data-failed={refused || failed !== undefined || errors > 0 || Boolean(verdict?.reason)}
+      data-verdict={verdict?.state}
       role="status"
-      title={status}
+      title={[status, verdict?.reason].filter(Boolean).join('\n')}
     >
       <i className="vgd-dot" />
-      <span>{text}</span>
+      <span>{reason ? `${text} · ${reason}` : text}</span>
       {errors > 0 ? (
         <button
           type="button"

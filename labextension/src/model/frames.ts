@@ -95,6 +95,16 @@ export interface TabEngine {
   readonly reason: string;
 }
 
+/** The state of a run in a kernel; see `vgd_kernel/engine/reporting/verdict.py`. */
+export interface Verdict {
+  /** `ready`, `running`, `listening`, `finished` or `failed`. */
+  readonly state: string;
+  /** Such as "Finished in 0.4 s". */
+  readonly text: string;
+  /** Why the run does not succeed; else empty. */
+  readonly reason: string;
+}
+
 export interface LiveFrame {
   readonly kind: 'live';
   readonly nodes: Readonly<Record<string, Partial<NodeLive>>>;
@@ -104,6 +114,8 @@ export interface LiveFrame {
   readonly dropped: number;
   /** Present when it changed. */
   readonly debugger?: DebuggerState;
+  /** Present when it changed. */
+  readonly verdict?: Verdict;
   /** By tab; present when it changed, and empty if Python runs all tabs. */
   readonly engines?: ReadonlyMap<string, TabEngine>;
   /** The frame repeats what this view may have seen already. */
@@ -196,6 +208,7 @@ export function parseFrame(data: unknown): Frame | null {
         dropped: count(data['dropped']),
         ...('debugger' in data ? { debugger: parseDebugger(data['debugger']) } : {}),
         ...(isObject(data['engines']) ? { engines: parseEngines(data['engines']) } : {}),
+        ...(isObject(data['verdict']) ? { verdict: parseVerdict(data['verdict']) } : {}),
         replay: data['replay'] === true
       };
     case 'state':
@@ -296,6 +309,10 @@ function parseMetrics(data: unknown): Record<string, NodeMetrics> {
     };
   }
   return metrics;
+}
+
+function parseVerdict({ state, text, reason }: Readonly<Record<string, unknown>>): Verdict {
+  return { state: textOf(state), text: textOf(text), reason: textOf(reason) };
 }
 
 function parseEngines(data: Record<string, unknown>): Map<string, TabEngine> {

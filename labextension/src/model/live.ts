@@ -25,7 +25,8 @@ import type {
   RunEvent,
   StateFrame,
   TabEngine,
-  TablesFrame
+  TablesFrame,
+  Verdict
 } from './frames.js';
 import { joinChunk } from './chunks.js';
 import type { ValueSource } from './value.js';
@@ -123,6 +124,8 @@ export interface LiveStore {
   moment(): ReplayState | null;
   setMoment(moment: ReplayState | null): void;
   state(): StateFrame;
+  /** The verdict of the run in the kernel; null if there is none. Its topic is `state`. */
+  verdict(): Verdict | null;
   /** The edits that are stored in a notebook; null where no code builds the flow. */
   kept(): ChangesFrame | null;
   freshness(): FreshnessFrame;
@@ -198,6 +201,7 @@ export class Live implements LiveStore {
   private recorded: RecordingState = NO_RECORDING;
   private shownMoment: ReplayState | null = null;
   private current: StateFrame = IDLE;
+  private lastVerdict: Verdict | null = null;
   private edits: ChangesFrame | null = null;
   private marks = NO_FRESHNESS;
   private proposalId = '';
@@ -270,6 +274,7 @@ export class Live implements LiveStore {
   displays = (): readonly DisplayEvent[] => this.shownList;
   sinceDisplay = (node: string): SinceDisplay => this.since.get(node) ?? NOTHING_SINCE;
   pinned = (): readonly Pinned[] => this.pins;
+  verdict = (): Verdict | null => (this.current.where === 'kernel' ? this.lastVerdict : null);
   debugger = (): DebuggerState => this.debugging;
   recording = (): RecordingState => this.recorded;
   moment = (): ReplayState | null => this.shownMoment;
@@ -352,6 +357,10 @@ export class Live implements LiveStore {
       this.measured.set(id, metrics);
       this.notify(`node:${id}`);
     }
+    if (frame.verdict && this.current.running) {
+      this.lastVerdict = frame.verdict;
+      this.notify('state');
+    }
     if (frame.engines) this.setEngines(frame.engines);
     if (frame.debugger) this.setDebugger(frame.debugger);
     if (!frame.replay || this.log.length === 0) this.append(frame.events, frame.dropped);
@@ -397,6 +406,7 @@ export class Live implements LiveStore {
     if (this.current.running && (!frame.running || frame.where !== this.current.where)) {
       this.setEngines(new Map());
     }
+    if (!frame.running) this.lastVerdict = null;
     const before = this.problems;
     this.current = frame;
     this.problems = new Map();

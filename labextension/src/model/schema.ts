@@ -145,6 +145,31 @@ export function isShown(field: Field, values: Readonly<Record<string, Json | und
   });
 }
 
+/**
+ * Returns the values with each missing mode that is the only one in which all of them apply. A run
+ * does the same; see `vgd_kernel/model/field_modes.py`.
+ */
+export function withImpliedModes<Values extends Readonly<Record<string, Json | undefined>>>(
+  fields: readonly Field[],
+  values: Values
+): Values {
+  const possible = new Map<string, readonly Json[]>();
+  for (const { key, when, initial } of fields) {
+    const text = JSON.stringify(values[key] ?? '');
+    if (['""', '[]', '{}', JSON.stringify(initial)].includes(text)) continue;
+    for (const [mode, allowed] of Object.entries(when)) {
+      const before = possible.get(mode) ?? allowed;
+      possible.set(
+        mode,
+        before.filter(value => allowed.includes(value))
+      );
+    }
+  }
+  const implied = [...possible].filter(([mode, all]) => all.length === 1 && !(mode in values));
+  if (implied.length === 0) return values;
+  return { ...Object.fromEntries(implied.map(([mode, [only]]) => [mode, only])), ...values };
+}
+
 /** The types that a typed value may have, given its neighbors. */
 export function typesOf(
   field: Field & { kind: 'typed' },

@@ -1,4 +1,4 @@
-"""Finds a run's faults, and the failed nodes that block a message's path."""
+"""Finds a run's faults, its waiting nodes, and the failed nodes that block a message's path."""
 
 from __future__ import annotations
 
@@ -57,6 +57,51 @@ def _left_out_fault(world: World, id: str, missing: Mapping[str, tuple[Problem, 
     if config := next(filter(missing.get, used), None):
         cause = f"{cause.rstrip('.')}. {Fault.of_problem(missing[config][0])}"
     return Fault(id, fault.type, str(entry.get("name") or fault.name), fault.kind, cause)
+
+
+def listeners(world: World) -> set[str]:
+    """Return the IDs of the nodes that listen or repeat."""
+    plans = world.plan.nodes.items()
+    return {id for id, plan in plans if plan.config and plan.config.listens_or_repeats()}
+
+
+def has_startup_code(world: World) -> bool:
+    """Return whether a node has On Start code, which runs without a message."""
+    plans = world.plan.nodes.values()
+    return any(plan.entry.get("initialize") and plan.config for plan in plans)
+
+
+def waiting(world: World) -> dict[str, str]:
+    """Return a sentence for each node that still waits for an input, by ID."""
+    return {
+        id: f'Node "{world.nodes[id].display_name}" still waits for {text}.'
+        for id, missing in world.commons.missing_inputs.items()
+        if id in world.nodes and (text := missing())
+    }
+
+
+def follows_untaken_branch(world: World, id: str) -> bool:
+    """Return whether a node before this one is disabled, or kept a message from coming here."""
+    sources: dict[str, list[tuple[str, int]]] = {}
+    for source, entry in world.plan.flow.nodes.items():
+        for port, target in wires_of(entry):
+            sources.setdefault(target, []).append((source, port))
+
+    def sent(source: str, port: int) -> int:
+        return sum(world.nodes[source].sent[port : port + 1]) if source in world.nodes else 0
+
+    upstream = [id]
+    for target in upstream:
+        for source, port in sources.get(target, ()):
+            if source not in world.nodes:
+                return True
+            node = world.nodes[source]
+            received = node.extra + sum(sent(*wire) for wire in sources.get(source, ()))
+            if source != id and sent(source, port) < received:
+                return True
+            if source not in upstream:
+                upstream.append(source)
+    return False
 
 
 def obstacle(world: World, start: str, is_end: IsEnd, *, is_certain: bool = True) -> Fault | None:

@@ -19,6 +19,7 @@ from vgd_kernel.engine.delivery.emit import Emit, make_emit
 from vgd_kernel.engine.delivery.links import Answer, catches_may_return
 from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.execution import diagnosis
+from vgd_kernel.engine.execution.diagnosis import follows_untaken_branch
 from vgd_kernel.engine.execution.graph_steps import GraphSteps
 from vgd_kernel.engine.execution.sandbox_guard import guard_for
 from vgd_kernel.engine.execution.shared_state import CooperationMixin, SharedRunState
@@ -298,7 +299,12 @@ class NodeContext(CooperationMixin):
         """Register a function that names the input that the node still waits for."""
         watched = self._world.commons.missing_inputs
         watched[self.id] = missing
-        self.on_close(lambda: watched.__delitem__(self.id))
+        self.on_close(partial(watched.__delitem__, self.id))
+
+    @property
+    def may_lack_inputs(self) -> bool:
+        """Whether a branch to this node was not taken, or a later run may bring its inputs."""
+        return self.commons.persister is not None or follows_untaken_branch(self._world, self.id)
 
     @property
     def has_room(self) -> bool:

@@ -5,7 +5,7 @@ the nodes whose counters or status changed, and its cost is proportional to thos
 (`CounterTracker`). About once a second it also has ``"metrics": {ID: {...}}`` (`NodeMetrics`) for
 the nodes whose metrics changed. A large value is sent as a `preview` with a ``ref`` number, by
 which the client requests the rest (`ValueCache`). ``"engines": {TAB: {"engine", "reason"}}``
-replaces the previous `Run.engines`.
+replaces the previous `Run.engines`. A run in a kernel adds its ``verdict`` when that changes.
 
 The kernel's widget and the server's WebSocket send the same frames, at most `FRAMES_PER_SECOND`.
 """

@@ -358,6 +358,8 @@ class ConfigCache:
             config = cls.parse(entry)
         except NodeConfigError as error:
             problems += error.problems
+            if not cls.follows_node_red() and any(p.severity == "error" for p in error.problems):
+                raise
             return cls.load(entry)
         if not cls.absent.keys() <= entry.keys():
             config = cls.load(entry)

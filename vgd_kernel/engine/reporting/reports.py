@@ -13,6 +13,7 @@ from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.reporting.readiness import Readiness
 from vgd_kernel.engine.reporting.routing import MAX_CATCHES, Routing
 from vgd_kernel.engine.reporting.tracer import Tracer
+from vgd_kernel.engine.reporting.verdict import UnhandledErrors
 from vgd_kernel.engine.scheduling.clock import Clock
 from vgd_kernel.model.document.node_names import display_name
 from vgd_kernel.model.errors import FlowError, Problem, ThrownError
@@ -48,6 +49,7 @@ class Reports:
     Attributes:
         statuses: The last status of each node that has set one.
         routing: The listening nodes.
+        unhandled: The errors that fail the run.
         readiness: The health of the nodes.
         completed: Called when a node finishes a message, while there are hooks.
         caught: Called with each error that a catch node handled.
@@ -69,6 +71,7 @@ class Reports:
         self.statuses: dict[str, StatusChanged] = {}
         self.started = False  # as in Node-RED, status nodes get nothing during startup
         self.routing = routing
+        self.unhandled = UnhandledErrors()
         self.readiness = Readiness(clock.now)
         self.tracer: Tracer | None = None
         self.handled: Callable[[], Message | None] = lambda: None
@@ -105,7 +108,10 @@ class Reports:
         id, name = (node.id, node.display_name) if node is not None else ("", "")
         msgid = str(msg.get("_msgid", "")) if msg is not None else ""
         origin = Origin.of(msg or (self.handled() if node is not None else None))
-        self.publish(LogRecord(level, id, text, msgid, self._clock.time(), origin, name))
+        record = LogRecord(level, id, text, msgid, self._clock.time(), origin, name)
+        if level == "error":
+            self.unhandled.add(record)
+        self.publish(record)
         if level == "error" and not self._observers:
             logger.error("%s: %s (msg %s)", node or "run", text, msgid)
 

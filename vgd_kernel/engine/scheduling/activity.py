@@ -10,6 +10,9 @@ from typing import Any
 from vgd_kernel.engine.folder_use import FolderUse
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
 
+PAUSE_S = 0.2
+"""Messages that a user sends with shorter pauses, as a loop does, are timed together."""
+
 
 class Activity:
     """Counts the work that keeps a run busy, and wakes waiters when the run becomes idle.
@@ -26,6 +29,7 @@ class Activity:
         self._queue = queue
         self._folder = folder
         self._busy = 0
+        self._busy_since_s = self._idle_since_s = loop.time()
         self.closed = False
         self._waiters: list[asyncio.Future[None]] = []
         self.begun = 0
@@ -36,6 +40,16 @@ class Activity:
     def idle(self) -> bool:
         """Nothing is queued, running or due."""
         return not self._busy and not self._queue.pending
+
+    @property
+    def duration_s(self) -> float:
+        """The time from the run's start, or from the last `resume`, until it was last idle."""
+        return max(0.0, self._idle_since_s - self._busy_since_s)
+
+    def resume(self) -> None:
+        """Restart `duration_s`, because a user sends a message, if the run has been resting."""
+        if self.idle and (now_s := self._loop.time()) - self._idle_since_s > PAUSE_S:
+            self._busy_since_s = now_s
 
     def begin(self) -> None:
         """Count one more unit of pending work."""
@@ -49,7 +63,8 @@ class Activity:
 
     def settle(self) -> None:
         """Wake the waiters if the run is idle."""
-        if self._waiters and self.idle:
+        if self.idle:
+            self._idle_since_s = self._loop.time()
             for waiter in self._waiters:
                 if not waiter.done():
                     waiter.set_result(None)

@@ -14,6 +14,7 @@ from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.document.layout import STEP_X, is_placed
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.field_modes import layout_of, with_implied_modes
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
 from vgd_kernel.model.registry import Registry, has_type
@@ -111,6 +112,8 @@ class Editor:
         for key in fields.keys() & shown.keys():
             is_same = fields[key] == shown[key]
             fields[key] = old[key] if is_same else with_secrets(fields[key], shown[key], old[key])
+        if cls and not cls.follows_node_red():
+            fields = with_implied_modes(layout_of(cls), fields)
         entry = defaults_of(cls) | old | fields if old.get("type") != node["type"] else old | fields
         if has_type(entry, "switch") and isinstance(fields.get("rules"), list):
             entry["outputs"] = len(fields["rules"])  # as its form does

@@ -7,6 +7,7 @@ from typing import Annotated, Any, Protocol
 
 from pydantic import Field
 
+from vgd_kernel.model import installed
 from vgd_kernel.model.builder.names import did_you_mean, nearest, snake_case
 from vgd_kernel.model.errors import FlowError
 
@@ -36,17 +37,32 @@ def list_node_types(client: Workspace) -> Any:
 
 
 def describe_node_type(client: Workspace, type: str) -> Any:
-    """Return the help, the ports and the JSON Schema of the fields of a node type."""
+    """Return the help, the ports and the JSON Schema of the fields of a node type.
+
+    A field that an entry leaves out has its default, except for those in "when_omitted".
+    """
     palette = client.palette()
     for kind in palette:
         if kind["type"] == type:
-            return {key: kind[key] for key in ("help", "inputs", "outputs", "config", "schema")}
+            facts = {key: kind[key] for key in ("help", "inputs", "outputs", "config", "schema")}
+            omitted = _when_omitted(type, kind["defaults"])
+            return facts | ({"when_omitted": omitted} if omitted else {})
     types = {snake_case(kind["type"]): repr(kind["type"]) for kind in palette}
     advice = did_you_mean(nearest(snake_case(type[:80]), types))
     raise FlowError(
         f"Unknown node type {type!r:.80}. Use list_node_types to see the available types. "
         f"{advice}".strip()
     )
+
+
+def _when_omitted(type: str, defaults: dict[str, Any]) -> dict[str, Any]:
+    """Return the values that Node-RED assumes for missing fields, where a new node's differ."""
+    cls, assumed = installed().get(type), {}
+    for key, default in defaults.items() if cls and cls.follows_node_red() else ():
+        others = {name: value for name, value in defaults.items() if name != key}
+        if cls and (value := cls.load(others).to_raw().get(key)) != default:
+            assumed[key] = value
+    return assumed
 
 
 def read_open_flow(client: Workspace, canvas: CanvasId = "") -> Any:

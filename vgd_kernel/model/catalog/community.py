@@ -226,6 +226,10 @@ class Guest(NodeWithCredentials):
     needed_credentials: ClassVar[tuple[str, ...]] = ()
     defers_done: ClassVar[bool] = True
 
+    @classmethod
+    def follows_node_red(cls) -> bool:
+        return True
+
     def makes_parts(self) -> Literal["stream"]:
         """A community node may send any number of messages for one input."""
         return "stream"

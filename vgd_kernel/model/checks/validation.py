@@ -17,9 +17,9 @@ from vgd_kernel.model.catalog.npm_packages import package_of
 from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX
 from vgd_kernel.model.checks.agents import check_agents
 from vgd_kernel.model.checks.configs import check_configs
+from vgd_kernel.model.checks.ignored_fields import ignored_fields
 from vgd_kernel.model.checks.links import check_links
 from vgd_kernel.model.checks.loops import check_loops
-from vgd_kernel.model.checks.misspelled_fields import misspelled_fields
 from vgd_kernel.model.checks.reachability import check_reach
 from vgd_kernel.model.checks.secrets import check_secrets
 from vgd_kernel.model.checks.types import check_types
@@ -178,7 +178,7 @@ def _check_node(
     if cls is None:
         yield unknown_type(entry, registry)
         return
-    yield from misspelled_fields(cls, entry, entry["id"])
+    yield from ignored_fields(cls, entry)
     config = cls.parse(entry)
     if service is not None:
         need_libraries(cls.spec, entry["id"])

@@ -113,6 +113,10 @@ class PlatformContext(Context, Protocol):
         ...", and fails the run. It is empty if the node has nothing incomplete.
         """
 
+    @property
+    def may_lack_inputs(self) -> bool:
+        """Whether a branch to this node was not taken, or a later run may bring its inputs."""
+
     def at_run_end(self, call: Callable[[], Awaitable[None] | None]) -> None:
         """Call something when the run has stopped, even if this node is closed earlier."""
 

@@ -211,6 +211,8 @@ class Joiner:
         self._groups: dict[Any, Group] = {}
         self._timers: dict[Any, Timer] = {}
         self._due: dict[Any, float] = {}
+        self._has_sent = False
+        self._ctx.watch_inputs(self._missing)
         for record in ctx.keep(self._held):
             group = self._groups[record["id"]] = Group.from_record(record)
             group.waiting = record["waiting"]
@@ -224,6 +226,11 @@ class Joiner:
             waiting = group.waiting if heard else []
             due = {"due": self._due[id]} if id in self._timers else {}
             yield {"id": id, "waiting": list(waiting), **due, **group.to_record()}
+
+    def _missing(self) -> str:
+        """Name what is missing if nothing was ever joined. The rest of a stream is no failure."""
+        is_stuck = self._groups and not self._has_sent and not self._ctx.may_lack_inputs
+        return "more messages to join" if is_stuck else ""
 
     def receiver(self) -> Receive:
         """Return the message handler.
@@ -383,6 +390,7 @@ class Joiner:
         else:
             group.msg.pop("parts", None)
         group.msg.pop("complete", None)
+        self._has_sent = True
         self._ctx.send(clone(result))
         self._ctx.done_all(waiting)
 

@@ -9,13 +9,17 @@ export function runAll(scope: Scope): void {
   });
 }
 
+/** Whether Run would interrupt a flow that works or listens in the kernel. */
+export function restarts({ live }: Scope): boolean {
+  const { running, where } = live.state();
+  const state = live.verdict()?.state ?? 'running';
+  return running && where === 'kernel' && (state === 'running' || state === 'listening');
+}
+
 export const RUN: readonly EditorCommand[] = [
   {
     id: 'run',
-    label: ({ live }) => {
-      const { running, where } = live.state();
-      return running && where === 'kernel' ? 'Restart with changes' : 'Run flow';
-    },
+    label: scope => (restarts(scope) ? 'Restart with changes' : 'Run flow'),
     group: 'Run',
     icon: 'run',
     button: { text: 'Run', tone: 'accent', essential: true, appliesEditsTo: 'kernel' },

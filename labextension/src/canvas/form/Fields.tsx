@@ -14,7 +14,14 @@ import {
   type KeyboardEvent
 } from 'react';
 import { isObject, sameJson, textOf, typedText, type Json } from '../../model/entry.js';
-import { isShown, typeOf, typesOf, type Choice, type Field } from '../../model/schema.js';
+import {
+  isShown,
+  typeOf,
+  typesOf,
+  withImpliedModes,
+  type Choice,
+  type Field
+} from '../../model/schema.js';
 import type { FieldErrors } from '../../model/validate.js';
 import { BrowseField } from '../files/BrowseField.js';
 import { CodeInput } from './CodeInput.js';
@@ -42,7 +49,8 @@ export interface FieldsProps {
   readonly onChange: (change: Draft) => void;
 }
 
-export function Fields(props: FieldsProps): JSX.Element {
+export function Fields(given: FieldsProps): JSX.Element {
+  const props = { ...given, values: withImpliedModes(given.fields, given.values) };
   const shown = props.fields.filter(field => isShown(field, props.values));
   const sections = [...new Set(shown.map(field => field.section))].filter(Boolean);
   return (

@@ -2,9 +2,8 @@
 
 When all nodes have started, every inject node that does not inject on start is triggered. The run
 ends when the flow is idle, or after ``run_for_s`` seconds. Its results are what `vgd_kernel.result`
-and notebook nodes recorded, and the last value of each named debug node. An uncaught error fails
-the run. So does a node that was left out or a source that could not start, after the rest of the
-flow has finished.
+and notebook nodes recorded, and the last value of each named debug node. Its verdict decides
+whether it fails, after the rest of the flow has finished.
 
 A stopped run delivers no more messages. Code that awaits is canceled, other code gets a
 `KeyboardInterrupt`, and both have `STOP_GRACE_S` for their ``finally`` blocks.
@@ -26,6 +25,7 @@ from vgd_kernel.cli.shutdown import exit_soon, leave_tasks
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.engine.reporting.verdict import Verdict
 from vgd_kernel.features.jobs.run_history.retry import Retry
 from vgd_kernel.features.jobs.run_history.stored import StoredRun
 from vgd_kernel.features.jobs.run_history.writer import HistoryWriter
@@ -37,10 +37,9 @@ from vgd_kernel.features.jobs.running.results import add_result, read_results
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.document.wiring import wires_of
-from vgd_kernel.model.python.code_analysis import with_import_advice
 from vgd_kernel.model.python.environment import PythonEnvironments
 from vgd_kernel.model.security.confinement import Policy
-from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
+from vgd_kernel.model.telemetry.events import DebugMessage, Event, StatusChanged
 from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.services.heavy.pool import make_sleep_interruptible
 from vgd_kernel.services.interrupts import STOP_GRACE_S, interrupt_all
@@ -74,7 +73,7 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
 
     Raises:
         FlowInvalidError: No node could be started.
-        TargetError: A node was left out, could not start, or failed and nothing took its error.
+        TargetError: The run's verdict has a failure.
     """
     file, folder, values = Path(task["target"]), Path(task["folder"]), dict(task["parameters"])
     original = read_flow(Path(task.get("source", file)))
@@ -83,8 +82,8 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
     history.facts["is_job"] = True  # its nodes may run further flows
     retry = _plan_retry(folder, original, history) if task.get("is_retry") else None
     for problem in check_flow(document, types_for(document, None, "jobs", may_run=True)):
-        if problem.severity == "error":
-            say(f"vgd: error: {problem}", error=True)
+        if problem.severity == "error" or problem.code == "config":
+            say(f"vgd: {problem.severity}: {problem}", error=True)
     watcher = _Watcher(folder)
     directory = RunFolder(Path.cwd(), checks_inputs=True)  # the process is in the flow's folder
     services: dict[type, Any] = {Policy: read_settings(Path.cwd()).sandbox.policy("jobs")}
@@ -101,17 +100,17 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
     signal.signal(INTERRUPT, stop.interrupt)
     try:
         reports.on_stop = stop.request
-        runner.run(_run(document, options, values, watcher, reports, stop, history, retry))
+        verdict = runner.run(
+            _run(document, options, values, watcher, reports, stop, history, retry)
+        )
     except KeyboardInterrupt:
         stop.clean_up(runner)
         raise
     finally:
         leave_tasks(runner)
         watcher.record_last_values()
-    if watcher.failures:
-        first, *others = watcher.failures.values()
-        more = f" (and {len(others)} more)" if others else ""
-        raise TargetError(f"{file.name}: {first}{more}")
+    if verdict.failures:
+        raise TargetError(f"{file.name}: {verdict.reason}")
     return read_results(folder)
 
 
@@ -125,10 +124,9 @@ def _plan_retry(folder: Path, document: FlowDocument, history: HistoryWriter) ->
 
 
 class _Watcher:
-    """Logs a flow's events, and collects its failures and debug values."""
+    """Logs a flow's events, and collects its debug values."""
 
     def __init__(self, folder: Path) -> None:
-        self.failures: dict[str, str] = {}  # the first of each node
         self.text = ""
         self.names: dict[str, str] = {}
         self._folder = folder
@@ -144,9 +142,6 @@ class _Watcher:
                     self._recorded_bytes += add_result(self._folder, name, to_jsonable(value))
                 else:
                     self._last_values[name] = to_jsonable(value)
-            case LogRecord(level="error", node=node, text=text, name=name):
-                name = self.names.get(node) or name or node
-                self.failures.setdefault(node, f'node "{name}": {with_import_advice(text)}')
             case StatusChanged(node=node, text=text) if text:
                 self.text = f"{self.names.get(node, node)}: {text}"
 
@@ -213,7 +208,7 @@ async def _run(
     stop: _Stop,
     history: HistoryWriter,
     retry: Retry | None,
-) -> None:
+) -> Verdict:
     watcher.names = {entry["id"]: str(entry.get("name") or entry["type"]) for entry in document}
     confined = under_policy(document, "jobs")
     run = stop.run = await start_run(confined, installed(), options, history=history)
@@ -222,16 +217,18 @@ async def _run(
         starts = None if retry is None else retry.start(run)
         _trigger_injects(run, document, values.get("payload"), starts)
         seconds = float(values.get("run_for_s") or 0) if retry is None else 0
+        is_final = retry is None and (not seconds or run.is_batch)  # a retry may reuse everything
+        history.must_run = is_final
         if seconds:
             await asyncio.sleep(seconds)
         else:
             await run.wait_started()
             await run.idle()
-        watcher.failures |= {fault.node: str(fault) for fault in run.start_failures()}
     finally:
         reporter.cancel()
         if not stop.is_interrupted.is_set():
             await run.stop()
+    return run.verdict(is_final=is_final)
 
 
 def _trigger_injects(

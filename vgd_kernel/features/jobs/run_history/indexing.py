@@ -63,9 +63,10 @@ class RunState:
     faults: Mapping[str, str] = field(default_factory=dict)
 
     @classmethod
-    def of(cls, run: Run) -> Self:
-        """Return the state of a run now."""
-        faults = {fault.node: str(fault) for fault in run.start_failures() if fault.node}
+    def of(cls, run: Run, *, is_final: bool = False) -> Self:
+        """Return the state of a run now. Its faults are its verdict's failures, except errors."""
+        failures = run.verdict(is_final=is_final).failures
+        faults = {each.node: each.text for each in failures if each.kind != "error"}
         return cls(run.counters(), run.statuses(), run.handler_times(), run.at_work(), faults)
 
 
@@ -115,7 +116,7 @@ class Indexer:
             node["result"] = self._result(node, record, with_digest=is_final)
             if (display := record.display) is not None:
                 node["display"] = self._once("display", display, self._display)
-        states = {nodes[id]["state"] for id in broken}
+        states = {nodes[id]["state"] for id in broken} | ({"failed"} if state.faults else set())
         return {
             "format": FORMAT,
             "state": "failed" if "failed" in states else "interrupted" if states else "succeeded",

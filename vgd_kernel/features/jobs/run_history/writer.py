@@ -58,6 +58,7 @@ class HistoryWriter:
         run_folder: The folder of the job's run.
         retried: The run that this one continues; the nodes that do not run again are taken from it.
         facts: Further keys of the index.
+        must_run: The run has failed if it ends without any node having run.
     """
 
     def __init__(self, run_folder: Path, document: FlowDocument, registry: Registry) -> None:
@@ -68,6 +69,7 @@ class HistoryWriter:
         self._ended: list[_Entry] = []
         self.retried: StoredRun | None = None
         self.facts: dict[str, Any] = {}
+        self.must_run = False
 
     def added_to(self, options: RunOptions) -> RunOptions:
         """Return options with which a run is recorded, and stops when its history is on disk."""
@@ -166,7 +168,7 @@ class _Entry:
     def end(self, *, untap: bool) -> None:
         """Have the final index written. This may be called from a signal handler."""
         try:
-            self._final = self._state()
+            self._final = self._state(is_final=self._writer.must_run)
             stores = self._run.contexts.stores.items()
             self._contexts = {
                 name: {scope: dict(values) for scope, values in store.values.items() if values}
@@ -187,8 +189,8 @@ class _Entry:
             logger.exception("The run history is incomplete.")
         self._wake.set()
 
-    def _state(self) -> RunState:
-        state = RunState.of(self._run)
+    def _state(self, *, is_final: bool = False) -> RunState:
+        state = RunState.of(self._run, is_final=is_final)
         counters = {id: _since(now, self._before.get(id)) for id, now in state.counters.items()}
         return replace(state, counters=counters)
 

@@ -10,7 +10,7 @@ from pydantic import Field
 from vgd_kernel.features.libp2p.model import Libp2p, PeerOptions
 from vgd_kernel.features.libp2p.nodes._libp2p import COLOR
 from vgd_kernel.model import Context, NodeSpec, text_field
-from vgd_kernel.model.fields import Flag, Text
+from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.credentials import NodeWithCredentials
@@ -58,14 +58,14 @@ class Libp2pPeer(NodeWithCredentials):
 
     listen: list[Text] = Field(default=["/ip4/127.0.0.1/tcp/0"], title="Listen on")
     bootstrap: list[Text] = Field(default=[], title="Bootstrap addresses")
-    mdns: Flag = Field(default=False, title="Discover peers with mDNS")
+    mdns: bool = Field(default=False, title="Discover peers with mDNS")
     identity: Text = text_field("", title="Identity", description="Defaults to this node's ID.")
     dht: Literal["server", "client", "off"] = Field(default="server", title="Role")
     dht_protocol: Text = text_field(
         "/ipfs/kad/1.0.0", title="Protocol", description="Must be the same for all peers in a DHT."
     )
     namespaces: list[Text] = Field(default=["vgd"], title="Value namespaces")
-    relay: Flag = Field(default=False, title="Relay for other peers")
+    relay: bool = Field(default=False, title="Relay for other peers")
     ice_servers: list[Text] = Field(
         default=[], title="STUN servers", description="For WebRTC: stun:HOST:PORT."
     )

@@ -10,6 +10,7 @@ from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._table import counted
 from vgd_kernel.model import Context
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.runtime.platform_context import platform
 
 _QUOTED_OR_NUMBER = re.compile(r'("[^"]*")|(?:rows? )?\d+(?:[.,] ?\d+| and [\d,]+ more)*')
 
@@ -32,6 +33,13 @@ def summarize(warnings: Iterable[str]) -> list[str]:
     for first, *others in groups.values():
         lines += [f"{first} ({len(others):,} more like this.)"] if others[1:] else [first, *others]
     return lines
+
+
+def expect_inputs(ctx: Context, count: Callable[[], int], advice: str) -> None:
+    """Fail a run that ends while tables wait for others, unless a branch was not taken."""
+    inner = platform(ctx)
+    inner.watch_inputs(lambda: "another table" if count() and not inner.may_lack_inputs else "")
+    warn_of_leftovers(ctx, count, "table", advice)
 
 
 def warn_of_leftovers(ctx: Context, count: Callable[[], int], noun: str, advice: str) -> None:

@@ -8,7 +8,7 @@ from typing import Any, ClassVar
 from vgd_kernel.features.tables.nodes._planning import hold
 from vgd_kernel.features.tables.nodes._step import TableStep, add_warnings, step_spec
 from vgd_kernel.features.tables.nodes._table import Table
-from vgd_kernel.features.tables.nodes._warnings import warn_of_leftovers
+from vgd_kernel.features.tables.nodes._warnings import expect_inputs
 from vgd_kernel.features.tables.nodes.join_tables import LONG_WAIT_S, MAX_WAITING, appended
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Message, Receive
@@ -57,7 +57,7 @@ class AppendTables(TableStep):
         """Collect a table from each wire."""
         import_in_background("pandas")
         rounds = Rounds()
-        warn_of_leftovers(ctx, rounds.count_waiting, "table", "Check that every input sends one.")
+        expect_inputs(ctx, rounds.count_waiting, "Check that every input sends one.")
 
         async def work(msg: Message) -> Message | None:
             sender, wires = msg.pop(SENDER, None), [id for id, _ in platform(ctx).senders]

@@ -25,7 +25,7 @@ from vgd_kernel.features.tables.nodes._table import (
     literal,
     quoted,
 )
-from vgd_kernel.features.tables.nodes._warnings import warn_of_leftovers
+from vgd_kernel.features.tables.nodes._warnings import expect_inputs
 from vgd_kernel.features.tables.preview import Arrival, FieldError, Preview
 from vgd_kernel.model import Context, Label, Message, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError, QueueFullError
@@ -201,7 +201,7 @@ class JoinTables(TableStep):
         senders: set[str | None] = set()
         waiting = pairing.waiting[:1] if self.lookup else pairing.waiting
         advice = "Check that both inputs send a table."
-        warn_of_leftovers(ctx, lambda: sum(map(len, waiting)), "table", advice)
+        expect_inputs(ctx, lambda: sum(map(len, waiting)), advice)
 
         async def work(msg: Message) -> None:
             nonlocal has_second

@@ -1,0 +1,59 @@
+"""Checks for fields that a node would ignore: unknown ones, and those of another mode."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Iterator
+from difflib import get_close_matches
+
+from vgd_kernel.model.checks.misspelled_fields import misspelled_fields
+from vgd_kernel.model.checks.view import Entry, make_problem
+from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.field_modes import layout_of, other_modes, rows_of, with_implied_modes
+from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
+
+EDITOR_FIELDS = frozenset({
+    "credentials", "icon", "info", "inputLabels", "inputs", "outputLabels", "outputs", "_users",
+})  # fmt: skip
+"""Keys that an editor may store in any entry."""
+
+
+def ignored_fields(cls: type[Node], entry: Entry) -> Iterator[Problem]:
+    """Yield a warning for each field of an entry that has no effect.
+
+    Node-RED's editor leaves fields of other modes and versions, so its types only get the check for
+    misspellings.
+    """
+    if cls.follows_node_red():
+        yield from misspelled_fields(cls, entry, entry["id"])
+        return
+    accepts_any = cls.model_config.get("extra") == "allow"
+    values = with_implied_modes(layout_of(cls), cls.upgrade(entry))
+    for path, layout, row in rows_of(layout_of(cls), values):
+        others = () if path else (*DOCUMENT_FIELDS, *EDITOR_FIELDS, *cls.model_fields)
+        for key in () if accepts_any else row:
+            if key not in layout.defaults and key not in others:
+                yield _unknown(entry, path, key, layout.defaults.keys())
+        for key, (mode, current, allowed) in other_modes(layout, row).items():
+            if not layout.is_written(key, row.get(key)):
+                continue
+            yield make_problem(
+                entry,
+                path + key,
+                f'This field has no effect while "{mode}" is {json.dumps(current)}',
+                "",
+                f'Set "{mode}" to {" or ".join(map(json.dumps, allowed))}, or clear the field.',
+                code="config",
+            )
+
+
+def _unknown(entry: Entry, path: str, key: str, known: Collection[str]) -> Problem:
+    close = get_close_matches(str(key), known, n=1, cutoff=0.7)
+    return make_problem(
+        entry,
+        f"{path}{key}",
+        "This node type has no such field",
+        f'"{close[0]}"' if close else f"one of {', '.join(known)}",
+        "Correct the name. Until then, the field is ignored.",
+        code="config",
+    )

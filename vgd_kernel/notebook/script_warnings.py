@@ -1,0 +1,29 @@
+"""Prints a run's failures in a script, which has no canvas or cell output to show them."""
+
+from __future__ import annotations
+
+import logging
+
+from vgd_kernel.engine import Run
+from vgd_kernel.engine.reporting.verdict import Failure
+from vgd_kernel.model.telemetry.events import Event, LogRecord
+
+logger = logging.getLogger(__name__)
+
+
+def print_failures(run: Run) -> None:
+    """Log a warning for each skipped node now, and later for a node's first unhandled error.
+
+    Python prints them to standard error unless the program has configured logging.
+    """
+
+    def warn(failure: Failure) -> None:
+        logger.warning('Warning in flow "%s": %s', run.options.name or "flow", failure.text)
+
+    def observe(event: Event) -> None:
+        if isinstance(event, LogRecord) and run.unhandled.records.get(event.node) is event:
+            warn(Failure.of_error(event))
+
+    for failure in run.verdict().failures:
+        warn(failure)
+    run.observe(observe)
