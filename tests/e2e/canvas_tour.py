@@ -121,7 +121,7 @@ def run(editor: Locator, name: str) -> None:
     """Run the edited flow, whose result shows that the kernel has every edit."""
     find = editor.get_by_test_id
     find("tool-run").click()
-    expect(find("run-state")).to_contain_text("Running")
+    expect(find("run-state")).to_contain_text("Ready")
     fit(editor)
     find("press-start").click()
     expect(find("count-work")).to_have_text("1")

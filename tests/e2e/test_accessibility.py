@@ -129,7 +129,7 @@ def watching(page: Page, editor: Locator) -> Iterator[str]:
             editor.get_by_test_id(test).first.click()
 
     press("tool-run")
-    expect(editor.get_by_test_id("run-state")).to_contain_text("Running")
+    expect(editor.get_by_test_id("run-state")).to_have_attribute("data-running", "true")
     open_panel(editor, "debug")
     press("press-start")
     message = editor.get_by_test_id("debug-message")

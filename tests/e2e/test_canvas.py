@@ -136,19 +136,22 @@ def test_a_run_its_errors_and_the_death_of_its_kernel_show_on_the_canvas(
 
     # 1. Run from the canvas, and press the inject button.
     editor.get_by_test_id("tool-run").click()
-    expect(state).to_contain_text("Running")
+    expect(state).to_have_text("Ready")
     editor.get_by_test_id("press-start").click()
 
     # 2. Counts stand at the nodes, the message in the debug panel.
     expect(editor.get_by_test_id("count-double")).to_have_text("1")
     editor.get_by_test_id("tool-debug").click()
     expect(editor.get_by_test_id("debug-message")).to_contain_text("10")
+    expect(state).to_have_text(re.compile(r"^Finished in \d+\.\d s$"))
+    expect(editor.get_by_test_id("tool-run")).to_have_text("Run")
     picture(page, "canvas-running")
 
     # 3. Python has the same run, whose error stands on the canvas; stopping it there stops it.
     run_cell(page, 2)
-    expect(output(page, 2)).to_have_text(re.compile(r'^<LiveRun "doubling" running: .*> \[10\]'))
+    expect(output(page, 2)).to_have_text(re.compile(r'^<LiveRun "doubling" finished in .*> \[10\]'))
     expect(editor.get_by_test_id("log-line").first).to_contain_text("NoneType")
+    expect(state).to_have_attribute("data-verdict", "failed")
     picture(page, "canvas-error")
     editor.get_by_test_id("tool-stop").click()
     expect(state).to_have_text("1 node failed")
@@ -156,7 +159,7 @@ def test_a_run_its_errors_and_the_death_of_its_kernel_show_on_the_canvas(
     # 4. A node with a wrong field is marked, and the others run.
     run_cell(page, 3)
     editor.get_by_test_id("tool-run").click()
-    expect(state).to_have_text(re.compile("Running.*1 problem"))
+    expect(state).to_have_text(re.compile("Ready.*1 problem"))
     expect(editor.get_by_test_id("problem-out")).to_be_visible()
     editor.get_by_test_id("press-start").click()
     expect(editor.get_by_test_id("count-double")).to_have_text("1")

@@ -151,7 +151,7 @@ def test_a_document_runs_in_a_kernel_to_be_tried_and_is_debugged(lab: Lab, page:
     editor = open_flow(page, lab, name)
     editor.get_by_test_id("tool-run").click()
     state = editor.get_by_test_id("run-state")
-    expect(state).to_contain_text("Running")
+    expect(state).to_contain_text("Failed")  # the node of an unknown type is skipped
 
     # 1. It is shown and debugged as in a notebook.
     editor.get_by_test_id("press-start").click()

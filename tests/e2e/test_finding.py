@@ -27,7 +27,7 @@ def test_what_is_typed_into_a_form_outlives_the_page_and_runs_with_the_flow(
 
     # 2. The flow runs with it, though the form is not done.
     editor.get_by_test_id("tool-run").click()
-    expect(editor.get_by_test_id("run-state")).to_contain_text("Running")
+    expect(editor.get_by_test_id("run-state")).to_have_attribute("data-running", "true")
     stand_still(page)
     editor.get_by_test_id("press-start").click()
     expect(editor.get_by_test_id("count-out")).to_have_text("1")

@@ -156,7 +156,7 @@ def test_a_run_in_marimo_ends_with_its_cell_or_visitor(site, page, other_page, n
     tour.keep_local(other_page)
     with marimo(site, newest, "run --session-ttl=10", *cells):
         page.goto(site.url)
-        expect(page.get_by_test_id("run-state")).to_contain_text(["Running", "Running"])
+        expect(page.get_by_test_id("run-state")).to_contain_text(["Ready", "Ready"])
         for editor in page.get_by_test_id("flow-editor").all():
             expect(editor).to_have_css("display", "flex")
         other_page.goto(site.url)

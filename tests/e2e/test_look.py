@@ -131,7 +131,7 @@ def test_the_canvas_is_readable_and_complete_at_any_width(lab: Lab, page: Page) 
 
     # 6. A chart has its place: what lies below it goes on, and nothing is put under it.
     editor.get_by_test_id("tool-run").click()
-    expect(editor.get_by_test_id("run-state")).to_contain_text("Running")
+    expect(editor.get_by_test_id("run-state")).to_have_attribute("data-running", "true")
     editor.get_by_test_id("tool-fit").click()
     stand_still(page)
     editor.get_by_test_id("press-start").click()

@@ -52,7 +52,7 @@ FILES = {
 }
 MARCH, APRIL = (5 + 7) * 3, 100 * 3
 
-RUNS = re.compile("Running|Degraded.*port 1880")
+RUNS = re.compile("Listening|Failed|Degraded.*port 1880")
 """Another program of this machine may have the default port, which a run does not need here."""
 
 CONTENTS = "window.jupyterapp.serviceManager.contents"

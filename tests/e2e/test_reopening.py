@@ -129,7 +129,7 @@ def test_a_flow_is_there_without_its_kernel_and_one_button_brings_it_to_life(
     (lab.root / "data.txt").touch()
     expect_live(page)
     page.get_by_test_id("tool-run").click()
-    expect(page.get_by_test_id("run-state")).to_contain_text("Running")
+    expect(page.get_by_test_id("run-state")).to_contain_text("Ready")
 
 
 @pytest.mark.long("e2e/test_kept.py", "web/lab/cell.test.ts")
@@ -188,7 +188,7 @@ def test_a_notebook_without_the_extension_has_the_widget(lab: Lab, other_page: P
     expect(page.get_by_test_id("tool-run")).to_be_visible()
     expect(page.locator(".vgd-output")).to_have_count(0)
     page.get_by_test_id("tool-run").click()
-    expect(page.get_by_test_id("run-state")).to_contain_text("Running")
+    expect(page.get_by_test_id("run-state")).to_contain_text("Ready")
     page.get_by_test_id("press-start").click()
     expect(page.get_by_test_id("count-out")).to_have_text("1")
     tidy(page, lab)

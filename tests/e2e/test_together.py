@@ -42,7 +42,7 @@ def test_two_views_of_one_flow_in_a_notebook_are_one(lab: Lab, page: Page) -> No
     first.scroll_into_view_if_needed()
     first.get_by_test_id("tool-run").click()
     second.scroll_into_view_if_needed()
-    expect(second.get_by_test_id("run-state")).to_contain_text("Running")
+    expect(second.get_by_test_id("run-state")).to_contain_text("Ready")
     second.get_by_test_id("press-start").click()
     for editor in (first, second):
         expect(editor.get_by_test_id("count-out")).to_have_text("1")
@@ -73,7 +73,7 @@ def test_two_people_have_one_notebook_open(lab: Lab, page: Page, other_page: Pag
     expect(mine.get_by_test_id("peer-mark-start")).to_be_visible()
     expect(mine.get_by_test_id("peer-cursor")).to_be_visible()
     mine.get_by_test_id("tool-run").click()
-    expect(theirs.get_by_test_id("run-state")).to_contain_text("Running")
+    expect(theirs.get_by_test_id("run-state")).to_contain_text("Ready")
     mine.get_by_test_id("press-start").click()
     expect(theirs.get_by_test_id("count-out")).to_have_text("1")
 

@@ -125,7 +125,7 @@ def test_a_held_message_is_changed_and_a_node_runs_alone_or_pinned(lab: Lab, pag
     editor.get_by_test_id("give-as-number").click()
     editor.get_by_test_id("give-text").fill("8")
     page.keyboard.press("Control+Enter")
-    expect(editor.get_by_test_id("run-state")).to_contain_text("Running only")
+    expect(editor.get_by_test_id("run-state")).to_contain_text(' s · only "double"')
     expect(editor.get_by_test_id("data-list").get_by_role("listitem").first).to_contain_text("16")
     expect(editor.get_by_test_id("count-out")).to_have_count(0)
     picture(page, "watch-data")

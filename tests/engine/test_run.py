@@ -348,7 +348,8 @@ async def test_a_late_node_is_restarted_late(late, flow, node):
         assert [msg["number"] for msg in bench.got["b"]] == [1, 3]
 
 
-async def test_a_node_with_a_finding_never_starts_late(late, flow, node):
+async def test_a_node_with_a_finding_never_starts_late(late, flow, node, monkeypatch):
+    monkeypatch.setattr(late, "follows_node_red", lambda: True)  # others are skipped
     async with flow([node("a", type="late", number="wrong"), node("b", type="late")]):
         assert late.log == ["a"]
 

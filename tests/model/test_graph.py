@@ -63,9 +63,9 @@ def test_an_unknown_type_is_named() -> None:
     assert found({"id": "a", "type": "subflow:gone"}) == [("unknown-type", "a", "type")]
 
 
-def test_a_field_with_a_typing_error_is_named_and_others_are_left_alone() -> None:
+def test_unknown_fields_are_named_and_those_of_the_editor_are_left_alone() -> None:
     entry = {"id": "a", "type": "limited", "cuont": 3, "info": "", "newer": 1}
-    assert found(entry) == [("config", "a", "cuont")]
+    assert found(entry) == [("config", "a", "cuont"), ("config", "a", "newer")]
 
 
 def test_a_wrong_field_is_named() -> None:

@@ -1,10 +1,19 @@
 """How a run starts and ends: first steps, states, and the verdict that all callers share."""
 
+import asyncio
+import json
+import re
+
 import pytest
 
 from vgd_kernel import Flow
+from vgd_kernel.cli.main import main
+from vgd_kernel.features.jobs.cli import flow_process
+from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model import Node, NodeSpec, installed
+from vgd_kernel.model.errors import CallError
 from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.notebook.loop import engine_loop
 
 
 class Step(Node):
@@ -61,3 +70,107 @@ def test_running_up_to_a_node_starts_the_first_steps_before_it(steps):
     with steps.run_part("c", "to") as run:
         run.wait()
         assert (received(run)["a"], received(run)["c"]) == (1, 1)
+
+
+def node(id, type, *targets, **fields):
+    return {"id": id, "type": type, "wires": [list(targets)], **fields}
+
+
+def code(id, source, *targets):
+    return node(id, "python", *targets, code=source)
+
+
+GO = node("go", "inject", "a", "b", once=True, onceDelay=0.01)
+PASSES, FAILS = code("a", "return msg"), code("a", "1 / 0")
+JOIN = node("join", "join", mode="custom", count="2")
+BRANCH = code("a", "return msg", "join")
+TABLE = code("a", "return {'payload': [{'x': 1}]}", "append")
+OUTCOMES = {
+    "everything ran": ([GO, PASSES], ""),
+    "an error": ([GO, FAILS], "ZeroDivisionError"),
+    "a caught error": ([GO, FAILS, node("catch", "catch")], ""),
+    "a skipped node": ([GO, PASSES, node("x", "no such type")], "skipped"),
+    "a disabled node": ([GO, PASSES, node("x", "no such type", d=True)], ""),
+    "an invalid field": ([GO, node("a", "filter rows", rules=[{"test": "="}])], "skipped"),
+    "a missing input": ([GO, BRANCH, code("c", "return msg", "join"), JOIN], "still waits"),
+    "a branch not taken": ([GO, BRANCH, code("b", "return None", "join"), JOIN], ""),
+    "a missing table": (
+        [GO, TABLE, code("c", "return msg", "append"), node("append", "append tables")],
+        'Node "append" still waits for another table',
+    ),
+    "nothing ran": ([PASSES], "No node ran"),
+}
+
+
+class Reports:
+    def progress(self, *_):
+        pass
+
+
+@pytest.mark.parametrize("outcome", OUTCOMES)
+def test_a_notebook_the_command_a_job_and_its_history_agree(outcome, tmp_path, capsys):
+    entries, reason = OUTCOMES[outcome]
+    flow, file = flow_of(*entries), tmp_path / "a.flow.json"
+    file.write_text(json.dumps(flow.entries()))
+    with flow.run() as run:
+        run.wait()
+        state = "ready" if outcome == "nothing ran" else "failed" if reason else "finished"
+        assert run.verdict().state == state
+        assert f'"test" {state}' in repr(run)
+
+    assert main(["run", str(file), "--until-idle"]) == bool(reason)
+    assert reason in capsys.readouterr().err
+
+    task = {"folder": str(tmp_path), "parameters": {}, "target": str(file)}
+    if reason:
+        with pytest.raises(TargetError, match=reason):
+            flow_process.execute(task, Reports())
+    else:
+        flow_process.execute(task, Reports())
+    index = json.loads(next(tmp_path.glob(".history/1/index*")).read_text())
+    assert index["state"] == ("failed" if reason else "succeeded")
+
+
+def test_a_batch_is_ready_then_runs_then_finishes_and_stays_usable():
+    with flow_of(code("a", "await msg['payload'].wait()\nreturn {'payload': 1}")).run() as run:
+        assert str(run.verdict()) == "Ready"
+        for _ in range(2):
+            gate = asyncio.Event()
+            run.send("a", gate)
+            assert str(run.verdict()) == "Running"
+            engine_loop().call(gate.set)
+            assert run.output("a") == 1
+            assert re.fullmatch(r"Finished in \d+\.\d s", str(run.verdict()))
+            assert run.running
+
+
+def test_a_flow_with_a_source_that_repeats_is_listening():
+    with flow_of(node("go", "inject", repeat="3600")).run() as run:
+        run.wait()
+        assert str(run.verdict()) == "Listening"
+
+
+def test_a_step_that_still_waits_fails_the_run():
+    with flow_of(node("a", "step", waits_for='"b"')).run() as run:
+        run.wait()
+        assert run.verdict().reason == 'Node "a" still waits for "b".'
+
+
+def test_an_error_is_handled_by_a_caller_or_by_reading_the_logs_but_not_by_send(caplog):
+    with flow_of(code("a", "1 / 0", "out"), node("out", "debug")).run() as run:
+        with pytest.raises(CallError):
+            run.call(1, input="a")
+        assert not run.verdict().failures
+        assert not caplog.text
+        run.logs()
+        run.send("a")
+        run.wait()
+        assert run.verdict().state == "failed"
+        assert 'Warning in flow "test": node "a": ZeroDivisionError' in caplog.text
+        run.logs()
+        assert run.verdict().state == "finished"
+
+
+def test_a_script_is_warned_of_skipped_nodes(caplog):
+    with flow_of(PASSES, node("x", "no such type")).run():
+        assert 'Node "x" (no such type) was skipped' in caplog.text

@@ -202,7 +202,7 @@ async def test_each_flow_of_a_scheduled_notebook_is_stored(jobs):
     )
     await jobs.add("a.ipynb", notebook(source))
     run = await jobs.run()
-    assert run["state"] == "succeeded", "a notebook that sends the messages checks the results"
+    assert 'The flow "bad" failed: node "divide": ZeroDivisionError' in run["error"]
     entries = (await jobs.call("GET", RUN + "/history", id=jobs.id, run=run["id"]))["entries"]
     assert [(each["name"], each["state"]) for each in entries] == [
         ("good", "succeeded"), ("bad", "failed"),

@@ -225,6 +225,19 @@ describe('the canvas', () => {
     expect(screen.queryByTestId('run-state')).toBeNull();
   });
 
+  it('shows the verdict of a run, and offers Run again when a batch has ended', () => {
+    const shown = (state: string, text: string, reason = ''): unknown[] => {
+      take({ kind: 'live', nodes: {}, events: [], verdict: { state, text, reason } });
+      return ['run-state', 'tool-run'].map(id => screen.getByTestId(id).textContent);
+    };
+    take({ kind: 'state', running: true, where: 'kernel', problems: [], message: '' });
+    expect(shown('listening', 'Listening')).toEqual(['Listening', 'Restart']);
+    expect(shown('finished', 'Finished in 0.4 s')).toEqual(['Finished in 0.4 s', 'Run']);
+    expect(shown('failed', 'Failed', 'It waits.')).toEqual(['Failed · It waits.', 'Run']);
+    take({ kind: 'state', running: false, where: 'kernel', problems: [], message: '' });
+    expect(screen.queryByTestId('run-state')).toBeNull();
+  });
+
   it('presses the button of an inject node and runs and stops the flow', () => {
     fireEvent.click(screen.getByTestId('press-a'));
     expect(host.press).toHaveBeenCalledWith('a');
