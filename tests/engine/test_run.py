@@ -273,6 +273,10 @@ class LateBench:
             spec = replace(registry.get("pass").spec, type="late")
             number: int = 0
 
+            @classmethod
+            def follows_node_red(cls):
+                return True
+
             def starts_late(self):
                 return True
 
@@ -348,8 +352,7 @@ async def test_a_late_node_is_restarted_late(late, flow, node):
         assert [msg["number"] for msg in bench.got["b"]] == [1, 3]
 
 
-async def test_a_node_with_a_finding_never_starts_late(late, flow, node, monkeypatch):
-    monkeypatch.setattr(late, "follows_node_red", lambda: True)  # others are skipped
+async def test_a_node_with_a_finding_never_starts_late(late, flow, node):
     async with flow([node("a", type="late", number="wrong"), node("b", type="late")]):
         assert late.log == ["a"]
 
