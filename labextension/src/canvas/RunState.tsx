@@ -31,7 +31,7 @@ export function RunState(): JSX.Element | null {
       data-failed={refused || failed !== undefined || errors > 0 || Boolean(verdict?.reason)}
       data-verdict={verdict?.state}
       role="status"
-      title={[status, verdict?.reason].filter(Boolean).join('\n')}
+      title={[verdict?.text, status, verdict?.reason].filter(Boolean).join('\n')}
     >
       <i className="vgd-dot" />
       <span>{reason ? `${text} · ${reason}` : text}</span>
