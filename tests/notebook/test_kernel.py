@@ -125,7 +125,7 @@ def test_commands_know_the_flows_of_the_notebook(kernel: BlockingKernelClient) -
     _, shown = execute(kernel, "_.messages('result')[0]")
     assert shown[0]["application/json"]["payload"] == 4
     _, shown = execute(kernel, "%vgd run halves")
-    assert "running" in shown[0]["text/html"]
+    assert "ready" in shown[0]["text/html"]
     assert execute(kernel, "%vgd stop halves")[0] == "halves: stopped in this kernel\n"
 
 
