@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Self, cast
 from vgd_kernel.model import Message, Node, Registry, installed
 from vgd_kernel.model.builder.defaults import first_tab, free_id, free_position, new_tab
 from vgd_kernel.model.builder.names import resolve_type
-from vgd_kernel.model.builder.symbols import NodeId
+from vgd_kernel.model.builder.symbols import NodeId, id_or_name
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.convert.python_script import python_script, run_script
@@ -29,7 +29,7 @@ from vgd_kernel.model.document.layout import FIRST_X, FIRST_Y, STEP_X, STEP_Y
 from vgd_kernel.model.document.partial_runs import Part, part_of
 from vgd_kernel.model.document.pins import pins_of, without_pin
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError, Problem, UnknownNodeError
-from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.flow import Change, Entry, FlowDocument, document_lock
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.revisions.difference import differences
@@ -37,6 +37,7 @@ from vgd_kernel.model.runtime.notebook_variables import VARIABLE_TYPE, Variables
 from vgd_kernel.model.runtime.reuse import Results
 from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook import cell_runs
+from vgd_kernel.notebook.cells.recorder import recorded
 from vgd_kernel.notebook.drawn.flow_edits import FlowEdits
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, running_cell, this_notebook
 from vgd_kernel.notebook.drawn.overrides import listing
@@ -56,6 +57,7 @@ from vgd_kernel.system.files import write_atomic
 if TYPE_CHECKING:
     from vgd_kernel.notebook.canvas import Canvas
     from vgd_kernel.notebook.canvas_backend import CanvasBackend
+    from vgd_kernel.notebook.cells.program import Program
     from vgd_kernel.notebook.drawn.tracker import EditTracker
     from vgd_kernel.notebook.flow import Flow
     from vgd_kernel.notebook.live_run import LiveRun, State
@@ -79,6 +81,8 @@ class BaseFlow(FlowDocument):
     path: Path | None
     registry: Registry
     _tracker: EditTracker | None = None
+    _program: Program | None = None
+    _is_recorded = True
 
     def __init__(
         self,
@@ -95,7 +99,6 @@ class BaseFlow(FlowDocument):
         super().__init__(entries)
         self._cell = running_cell()  # the cell that created the flow
         self._marimo_cell = MarimoCell.current()
-        self._built_in = self._cell  # the cell that changed it last
         self.name = name
         self.path = None
         self.registry = registry or installed()
@@ -107,6 +110,11 @@ class BaseFlow(FlowDocument):
         self._loaded: Path | None = None
         self._generated: Path | None = None  # `path`, if a feature chose it and not the user
         self._file: tuple[Path, Path] | None = None  # `path` as it was set, and made absolute
+        if self._cell is not None and self._is_recorded:
+            from vgd_kernel.notebook.cells import program
+
+            self._program = program.Program(self)
+            self._program.created()
 
     # Files
 
@@ -147,7 +155,9 @@ class BaseFlow(FlowDocument):
         except FlowSyntaxError as error:
             raise FlowSyntaxError(f"{file}: {error}") from None
         flow.path = flow._loaded = file
-        flow.source_file()
+        source_file = flow.source_file()
+        if flow._program is not None:
+            flow._program.loaded(source_file)
         return flow
 
     def save(self, path: str | Path | None = None) -> Path:
@@ -217,10 +227,16 @@ class BaseFlow(FlowDocument):
         return FlowVariables(self)
 
     def _with_snapshots(self, *, required: bool = False) -> FlowDocument:
-        """Return the flow as it can leave the notebook; see `FlowVariables.with_snapshots`."""
+        """Return the flow as it can leave the notebook; see `FlowVariables.with_snapshots`.
+
+        Nodes that were drawn or renamed have the IDs that running the cells again gives them.
+        """
+        document: FlowDocument = self
         if any(has_type(entry, VARIABLE_TYPE) for entry in self):
-            return self._variables.with_snapshots(required=required)
-        return self
+            document = self._variables.with_snapshots(required=required)
+        if self._program is not None and any(a != b for a, b in self._program.fresh_ids().items()):
+            return FlowDocument(self._program.with_fresh_ids(list(document)))
+        return document
 
     def _take_out(self, entries: list[Entry], file: Path) -> list[Entry]:
         from vgd_kernel.app import secret_store
@@ -282,6 +298,7 @@ class BaseFlow(FlowDocument):
 
     # Nodes
 
+    @recorded
     def add(
         self,
         node: NodeLike | object,
@@ -329,6 +346,7 @@ class BaseFlow(FlowDocument):
             self._placed.add(new_id)
         return NodeRef(cast("Flow", self), new_id)
 
+    @recorded
     def connect(self, source: NodeRef, target: NodeRef) -> None:
         """Wire two nodes, like ``>>``. A target without a position is placed to the right.
 
@@ -356,6 +374,7 @@ class BaseFlow(FlowDocument):
             raise FlowError("gather() takes one or more nodes of this flow.")
         return Gathered(cast("Flow", self), nodes)
 
+    @recorded
     def place(self, type: str, /, *, id: str, **fields: Any) -> NodeRef:
         """Insert an entry with exactly these fields, without validation. Used by `to_python`.
 
@@ -365,6 +384,7 @@ class BaseFlow(FlowDocument):
         self.insert({"id": id, "type": type, **fields})
         return NodeRef(cast("Flow", self), id)
 
+    @recorded
     def group(self, *nodes: NodeRef | str, name: str = "") -> str:
         """Group nodes and return the group's ID. A group also delimits a *langgraph*.
 
@@ -400,6 +420,7 @@ class BaseFlow(FlowDocument):
             self.update(member, {"g": id})
         return id
 
+    @recorded
     def __getitem__(self, id_or_name: str) -> NodeRef:
         """Return a node by id, or by name when only one has it."""
         if id_or_name == "tab" and id_or_name not in self:
@@ -438,8 +459,10 @@ class BaseFlow(FlowDocument):
             return self._raw(self.registry.builtin_name(VARIABLE_TYPE), fields)
         function: Callable[..., Any] = node
         code = function_code(function)
-        fields = {"name": function.__name__.strip("<>"), "code": code, **config}
-        return self._raw(self.registry.builtin_name("python"), fields)
+        fields = {"name": function.__name__.strip("<>"), "code": code}
+        if self._program is not None:
+            self._program.converted(function, fields)
+        return self._raw(self.registry.builtin_name("python"), {**fields, **config})
 
     def _type_name(self, cls: type[Node]) -> str:
         """Return the name under which this flow's registry has a class."""
@@ -508,21 +531,29 @@ class BaseFlow(FlowDocument):
             self._tracker.bring_back(id)
         return super().entry(id)
 
-    def insert(self, entry: Mapping[str, Any], *, index: int = -1) -> None:
-        """Add an entry; see `FlowDocument.insert`."""
-        self._note_cell()
-        super().insert(entry, index=index)
+    @document_lock
+    def apply(self, change: Change) -> None:
+        """Apply a change and notify the observers; see `FlowDocument.apply`."""
+        super().apply(change)
+        if self._program is not None:
+            self._program.changed(change)
 
+    remove = recorded(FlowDocument.remove)
+    replace = recorded(FlowDocument.replace)
+    wire = recorded(FlowDocument.wire)
+
+    @recorded
+    def unwire(self, source: str | NodeRef, target: str | NodeRef, *, port: int = 0) -> None:
+        """Remove the wire between two nodes or IDs. Does nothing if the wire does not exist."""
+        port = port or (source.port if isinstance(source, NodeRef) else 0)
+        super().unwire(id_or_name(source), id_or_name(target), port=port)
+
+    @recorded
     def update(self, id: str, fields: Mapping[str, Any], *, remove: Iterable[str] = ()) -> None:
         """Set or remove fields of an entry; see `FlowDocument.update`."""
-        self._note_cell()
         super().update(id, fields, remove=remove)
         if self._tracker is not None:
             self._tracker.record_fields(id, fields)
-
-    def _note_cell(self) -> None:
-        if self._tracker is None or not self._tracker.is_merging:
-            self._built_in = running_cell() or self._built_in
 
     def is_taken(self, id: str) -> bool:
         """Return whether this ID is in use, in the flow or in what the code built."""

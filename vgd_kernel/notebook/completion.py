@@ -21,7 +21,6 @@ from typing import Any, get_args
 from vgd_kernel.model import FlowDocument, Node, Registry, installed
 from vgd_kernel.model.builder.messages import MessageExpression, Property
 from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, NODE_ATTRIBUTES
-from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.node_methods import described, method_names, signature_text, type_of
@@ -357,12 +356,12 @@ def receiver_before(source: str, names: Mapping[str, Any]) -> Receiver | None:
 
 def expression_method(source: str) -> Any:
     """Return the method of an expression that a source ends in, such as ``col("a").is_in``."""
-    from vgd_kernel.notebook.drawn.cell_values import ComputedError, Values
+    from vgd_kernel.notebook.cells.values import EVALUATION_ERRORS, Values
 
     try:
         code = parse_python(f"({source[_expression_start(source) :]}\n)", mode="eval").body
-        method = Values((), lambda _: None).of(code) if isinstance(code, ast.Attribute) else None
-    except (AttributeError, ComputedError, FlowError, SyntaxError, TypeError, ValueError):
+        method = Values({}).of(code) if isinstance(code, ast.Attribute) else None
+    except (SyntaxError, *EVALUATION_ERRORS):
         return None
     return method if inspect.ismethod(method) else None
 

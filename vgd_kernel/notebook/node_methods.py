@@ -38,9 +38,10 @@ from vgd_kernel.model.builder.symbols import (
     call_code,
     literal,
 )
-from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.revisions.difference import same
+from vgd_kernel.notebook.cells.recorder import Call
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
@@ -180,11 +181,21 @@ def signature_text(method: Any) -> str:
     return f"{call_code(method.__name__, pieces)} -> NodeRef"
 
 
-def node_method(flow: Flow, sources: Sequence[NodeRef], name: str, type: str, returns: Any) -> Any:
-    """Return the method that adds a node of a type to a flow, wired to some outputs."""
+def node_method(receiver: Any, name: str, type: str, returns: Any) -> Any:
+    """Return the method that adds a node of a type to a flow, or after one or more of its nodes."""
+    is_flow = isinstance(receiver, FlowDocument)
+    flow: Flow = receiver if is_flow else receiver.flow
+    sources = () if is_flow else receiver._outputs()
 
     def method(*args: Any, **kwargs: Any) -> Any:
-        return add_node(flow, type, signature_in(flow.registry, type).bind(args, kwargs), sources)
+        def add() -> NodeRef:
+            arguments = signature_in(flow.registry, type).bind(args, kwargs)
+            return add_node(flow, type, arguments, sources)
+
+        if flow._program is None:
+            return add()
+        call = Call(name, type, receiver=receiver, args=args, kwargs=kwargs)
+        return flow._program.record(call, add)
 
     return described(_routine(name, method), name, type, flow.registry, returns)
 

@@ -19,6 +19,7 @@ from vgd_kernel.model.checks.misspelled_fields import misspelled_fields
 from vgd_kernel.model.errors import NodeConfigError, UnknownNodeError
 from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook import node_methods
+from vgd_kernel.notebook.cells.recorder import recorded
 from vgd_kernel.notebook.dependencies import (
     Dependencies,
     namespace_of,
@@ -55,7 +56,7 @@ class _Chain(OutputMethods):
             node_type = node_methods.type_of(registry, name, chained=True)
             if node_type is None:
                 raise node_methods.no_such_method(registry, self, name, chained=True)
-            return node_methods.node_method(self.flow, self._outputs(), name, node_type, NodeRef)
+            return node_methods.node_method(self, name, node_type, NodeRef)
 
     def __dir__(self) -> list[str]:
         names = node_methods.method_names(self.flow.registry, type(self), chained=True)
@@ -116,6 +117,7 @@ class NodeRef(_Chain, NodeId):
             )
         return cls.parse(self.entry)
 
+    @recorded
     def configure(self, /, *args: Any, **kwargs: Any) -> NodeRef:
         """Change the node with the arguments of the method that adds it, and return the node.
 
@@ -136,6 +138,7 @@ class NodeRef(_Chain, NodeId):
         node_methods.configure_node(self, args, kwargs)
         return self
 
+    @recorded
     def set(self, **fields: Any) -> NodeRef:
         """Set fields, named as in the flow file, and return the node; see `configure`.
 
@@ -150,11 +153,13 @@ class NodeRef(_Chain, NodeId):
         self.flow.update(self.id, fields)
         return self
 
+    @recorded
     def move(self, x: float, y: float) -> NodeRef:
         """Move the node's center to a canvas position in pixels, and return the node."""
         self.flow.update(self.id, {"x": x, "y": y})
         return self
 
+    @recorded
     def remove(self) -> None:
         """Remove the node and its wires."""
         self.flow.remove(self.id)
@@ -170,6 +175,7 @@ class NodeRef(_Chain, NodeId):
     def _outputs(self) -> Sequence[NodeRef]:
         return (self,)
 
+    @recorded
     def __rshift__(self, other: NodeLike | NodeRef) -> NodeRef:
         """Wire this output to another node, adding it if necessary, and return that node.
 
@@ -230,7 +236,7 @@ def check_names(cls: type[Node], fields: Collection[str]) -> None:
             warnings.warn(
                 f"{name} is ignored: it is a parameter of {method}() and configure(). add() and "
                 f"set() take the field names of the flow file: {', '.join(parameter.keys)}.",
-                stacklevel=3,
+                stacklevel=4,
             )
 
 
@@ -252,8 +258,13 @@ def function_code(function: Callable[..., Any]) -> str:
         raise refused(
             name, "is not a plain `def`", "an undecorated function defined with `def`", _DEFINE
         )
-    needed = Dependencies(name, home=function.__module__, known=(name,))
-    needed.take(used_by(source), namespace_of(function, {}))
+    return code_of_definition(name, source, function.__module__, namespace_of(function, {}))
+
+
+def code_of_definition(name: str, source: str, module: str, namespace: Mapping[str, Any]) -> str:
+    """Return the code of a ``python`` node for the source of a function; see `function_code`."""
+    needed = Dependencies(name, home=module, known=(name,))
+    needed.take(used_by(source), namespace)
     above = needed.text()
     code = re.sub(rf"def\s+{name}\b", "def handle", source, count=1)
     code = f"{above}\n\n\n{code}" if above else code

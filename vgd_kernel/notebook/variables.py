@@ -21,6 +21,7 @@ from vgd_kernel.model.runtime.notebook_variables import VARIABLE_TYPE, snapshot_
 from vgd_kernel.model.security.confinement import TRUSTED, Policy
 from vgd_kernel.model.security.confinement_rules import allows_class
 from vgd_kernel.nodes.common.notebook_variable import NotebookVariable
+from vgd_kernel.notebook.cells.recorder import Data
 from vgd_kernel.notebook.drawn.notebook import running_cell
 from vgd_kernel.notebook.node_ref import NodeRef
 from vgd_kernel.notebook.pinning import pinned_bytes
@@ -61,6 +62,12 @@ class FlowVariables(Snapshots):
         Raises:
             FlowError: The value is not data.
         """
+        name = self._name_of(value)
+        if self._flow._program is not None:
+            self._flow._program.converted(value, Data(name))
+        return name
+
+    def _name_of(self, value: Any) -> str:
         items = value if type(value) in (list, tuple) else (value,)
         if value is None or any(
             isinstance(item, NodeRef | FlowDocument | ModuleType) for item in items

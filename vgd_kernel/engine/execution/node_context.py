@@ -27,6 +27,7 @@ from vgd_kernel.engine.execution.world import Closer, World
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.timers import QueuedCall
+from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
 from vgd_kernel.model.distribution.placement import placement_of
 from vgd_kernel.model.errors import PlatformError
@@ -488,12 +489,8 @@ def steps_before(nodes: Mapping[str, NodePlan], id: str) -> tuple[str, ...]:
 
 
 def senders(nodes: Mapping[str, NodePlan], id: str) -> list[tuple[str, str]]:
-    """Return id and name of the sender of each wire into a node, from the top of the canvas."""
-    plans = [node for node in nodes.values() for port in node.wires if id in port]
-    plans.sort(key=lambda node: (_place(node, "y"), _place(node, "x")))
-    return [(node.id, node.name) for node in plans]
-
-
-def _place(node: NodePlan, axis: str) -> float:
-    place = node.entry.get(axis)
-    return place if isinstance(place, int | float) else 0
+    """Return id and name of the sender of each wire into a node, in the order of its inputs."""
+    ids = [node.id for node in nodes.values() for port in node.wires if id in port]
+    order = nodes[id].entry.get("order") if id in nodes else None
+    ids = in_input_order(ids, {each: nodes[each].entry for each in ids}, order)
+    return [(each, nodes[each].name) for each in ids]

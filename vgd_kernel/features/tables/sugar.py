@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import operator
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
 from vgd_kernel.features.tables.columns import (
@@ -14,8 +16,17 @@ from vgd_kernel.features.tables.columns import (
     formula_of,
 )
 from vgd_kernel.features.tables.nodes._expression_parser import parse
-from vgd_kernel.model.builder.parameters import Fields, Parameter, Sugar, plain
-from vgd_kernel.model.builder.symbols import NodeArgumentError, literal
+from vgd_kernel.features.tables.nodes.filter_rows import Condition
+from vgd_kernel.model.builder.parameters import (
+    Fields,
+    Parameter,
+    Sugar,
+    number_text,
+    plain,
+    rows_of,
+    text_number,
+)
+from vgd_kernel.model.builder.symbols import NodeArgumentError, as_list, literal
 from vgd_kernel.model.errors import FlowError
 
 _SUMMARY_METHODS = {"filled": "count", "distinct": "n_unique"}
@@ -43,6 +54,81 @@ def _formula(help: str) -> Parameter:
     return Parameter(
         "expression", "Column | str", ("expression",), _write_formula, _read_formula, help
     )
+
+
+_RULE_METHODS = {
+    "contains": "contains", "starts": "starts_with", "ends": "ends_with", "matches": "matches",
+    "empty": "is_empty", "in": "is_in", "between": "is_between",
+}  # fmt: skip
+_COMPARISONS = {
+    "==": operator.eq, "!=": operator.ne, "<": operator.lt, "<=": operator.le, ">": operator.gt,
+    ">=": operator.ge,
+}  # fmt: skip
+
+
+def _condition_of(rule: Fields) -> Column:
+    """Return a rule of *filter rows* as an expression."""
+    test, column = rule["test"].removeprefix("not "), col(rule["column"])
+    if test in _COMPARISONS:
+        return _COMPARISONS[test](column, text_number(rule["value"]))  # type: ignore[no-any-return]  # a Column
+    values = {
+        "empty": [],
+        "in": [[text_number(each) for each in rule["values"]]],
+        "between": [text_number(rule["value"]), text_number(rule["value2"])],
+    }.get(test, [rule["value"]])
+    condition: Column = getattr(column, _RULE_METHODS[test])(*values)
+    return condition if test == rule["test"] else ~condition
+
+
+def _rule_of(condition: Column) -> dict[str, Any]:
+    """Return the rule that `_condition_of` turns into this expression."""
+    names, values, parts = [], [], [parse(formula_of(condition))]
+    while parts:
+        part = parts.pop()
+        if part.form == "column":
+            names.append(part.value)
+        elif isinstance(value := expression_of(part), Column):
+            parts += part.parts[::-1]
+        else:
+            values.append(number_text(value))
+    empty = {"column": next(iter(names), ""), "value": "", "value2": "", "values": []}
+    one, two = (dict(zip(keys, values, strict=False)) for keys in (["value"], ["value", "value2"]))
+    for test in (*_COMPARISONS, *_RULE_METHODS, "not in", "not contains", "not empty"):
+        own = {"values": values} if test.endswith("in") else two if test == "between" else one
+        rule = {**empty, "test": test, **own}
+        if all(isinstance(each, str) for each in values):
+            with suppress(FlowError):
+                if formula_of(_condition_of(rule)) == formula_of(condition):
+                    return rule
+    raise NodeArgumentError(
+        f'{condition!r} is not a rule such as col("units") > 40. Pass it as the expression instead.'
+    )
+
+
+def _write_rules(rules: Any) -> Fields:
+    write = rows_of(Condition)[1]
+    return {
+        "rules": [_rule_of(e) if isinstance(e, Column) else write([e])[0] for e in as_list(rules)]
+    }
+
+
+def _read_rules(entry: Fields) -> Any:
+    def read(rule: Fields) -> Any:
+        with suppress(FlowError, LookupError):
+            if rule["column"] and _rule_of(_condition_of(rule)) == rule:
+                return _condition_of(rule)
+        return rule
+
+    rules = [read(rule) for rule in entry["rules"]]
+    is_plain = all(isinstance(each, dict) for each in rules)
+    return rows_of(Condition)[2](rules) if is_plain else rules
+
+
+_RULES = Parameter(
+    "rules", "str | Column | Sequence[str | Column | ConditionRow]", ("rules",),
+    _write_rules, _read_rules,
+    'The rules of the node\'s form. Each compares a column with constants: col("units") > 40.',
+)  # fmt: skip
 
 
 def _write_new_column(columns: Mapping[str, Any]) -> Fields:
@@ -122,11 +208,18 @@ _AGGREGATIONS = Parameter(
     "The result columns, as name=aggregation.", kind="**",
 )  # fmt: skip
 
+_ORDER = Parameter(
+    "order", "Nodes", ("order",), lambda nodes: {"order": plain(as_list(nodes))},
+    lambda entry: entry["order"],
+    "The order of the inputs, as nodes or IDs. By default, it is their order on the canvas.",
+    refers_to="nodes",
+)  # fmt: skip
+
 SUGAR = {
     "read table": Sugar(example='flow.read_table("sales.csv")'),
     "filter rows": Sugar(
         positional=("expression",),
-        parameters=(_formula("The condition."),),
+        parameters=(_formula("The condition."), _RULES),
         example='node.filter_rows((col("units") > 40) & col("region").is_in(["north", "east"]))',
     ),
     "add column": Sugar(
@@ -197,7 +290,9 @@ SUGAR = {
         parameters=(_AGGREGATIONS,),
         example='node.resample("day", "week", by="region", revenue=col("revenue").sum())',
     ),
-    "append tables": Sugar(example="flow.gather(orders, table).append_tables()"),
+    "append tables": Sugar(
+        parameters=(_ORDER,), example="flow.gather(orders, table).append_tables()"
+    ),
     "check table": Sugar(
         positional=("rules",),
         example='node.check_table([{"test": "unique", "columns": ["id"]}], action="route")',
@@ -211,5 +306,7 @@ SUGAR = {
         columns=("xColumn", "yColumns", "color", "facet", "latitude", "longitude", "region"),
         example='node.plot(kind="bar", x="region", y="revenue")',
     ),
-    "report": Sugar(example='flow.gather(table, chart).report("Sales", path="sales.html")'),
+    "report": Sugar(
+        parameters=(_ORDER,), example='flow.gather(table, chart).report("Sales", path="sales.html")'
+    ),
 }  # fmt: skip

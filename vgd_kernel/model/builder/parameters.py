@@ -287,7 +287,7 @@ def _of_field(key: str, name: str, info: FieldInfo, hint: Fields, sugar: Sugar) 
     if get_origin(kind) is list:
         item = _bare(get_args(kind)[0])
         if isinstance(item, type) and issubclass(item, BaseModel):
-            return parameter(*_rows(item))
+            return parameter(*rows_of(item))
         return parameter(annotation_of(kind), lambda value: plain(as_list(value)))
     return parameter(annotation_of(kind))
 
@@ -360,7 +360,7 @@ def _comma_list(value: Any) -> str:
     return ",".join(items)
 
 
-def _rows(item: type[BaseModel]) -> tuple[str, Callable[[Any], Any], Callable[[Any], Any]]:
+def rows_of(item: type[BaseModel]) -> tuple[str, Callable[[Any], Any], Callable[[Any], Any]]:
     """Return annotation, writer and reader of a list of rows.
 
     A row is a dict, or the value of its first field. Rows of two fields, or of a name and a typed

@@ -368,6 +368,32 @@ class Signature:
             arguments["raw"] = {key: value for key, value in target.items() if key in rest}
         return self._completed(arguments, target)
 
+    def simplified(self, entry: Entry, built: Fields) -> Entry:
+        """Return an entry that means the same and needs less ``raw`` and ``omit`` in code.
+
+        Missing fields get their defaults, and so do those that have no effect in the node's mode.
+        ``built`` is the entry that existing code gives, whose other fields need no new code.
+        """
+        present = self.defaults | entry
+        inactive = {
+            key: self.defaults[key]
+            for key, conditions in self._conditions.items()
+            if key in entry and key in self.defaults
+            and any(present.get(mode) not in values for mode, values in conditions.items())
+        }  # fmt: skip
+        if any(not same(entry[key], default) for key, default in inactive.items()):
+            raw = (self.arguments(entry) or {}).get("raw", {})
+            old = built.keys() and (self.arguments(built) or {}).get("raw", {})
+            entry = entry | {k: v for k, v in inactive.items() if k in raw and k not in old}
+        missing = {
+            k: v for k, v in self.defaults.items() if k not in entry and (k in built or not built)
+        }
+        try:
+            is_same = not missing or self.cls.load(entry) == self.cls.load(missing | entry)
+        except FlowError:
+            is_same = False
+        return entry | missing if is_same else entry
+
     def _completed(self, arguments: dict[str, Any], target: Fields) -> dict[str, Any] | None:
         for _ in range(3):  # a raw field may change what the type fills in for another one
             try:

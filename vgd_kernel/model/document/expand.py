@@ -265,7 +265,9 @@ def _copy(child: Entry, instance: str, ids: Mapping[str, str]) -> Entry:
         elif key == "scope" and child["type"] in LISTENERS and isinstance(value, list):
             node[key] = [ids.get(target, "") for target in value]
         elif isinstance(value, list) and (
-            key == "links" or (key == "tools" and has_role(child, "calls tools"))
+            key == "links"
+            or (key == "order" and all(isinstance(each, str) for each in value))
+            or (key == "tools" and has_role(child, "calls tools"))
         ):
             node[key] = [ids.get(target, target) for target in map(str, value)]
         elif isinstance(value, str) and value in ids:

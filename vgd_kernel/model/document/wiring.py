@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from vgd_kernel.model.flow import FlowDocument
@@ -28,6 +28,20 @@ def wires_of(entry: Mapping[str, Any]) -> Iterator[tuple[int, str]]:
         for target in targets if isinstance(targets, list) else ():
             if isinstance(target, str):
                 yield port, target
+
+
+def in_input_order(
+    senders: Iterable[str], entries: Mapping[str, Mapping[str, Any]], order: Any = None
+) -> list[str]:
+    """Sort the senders of a node as its ``order`` lists them, and the others from the top down."""
+    listed = order if isinstance(order, list) else []
+
+    def rank(id: str) -> tuple[float, ...]:
+        places = (entries[id].get(axis) for axis in "yx")
+        position = [each if isinstance(each, int | float) else 0 for each in places]
+        return listed.index(id) if id in listed else len(listed), *position
+
+    return sorted(senders, key=rank)
 
 
 def links_of(document: FlowDocument) -> dict[str, set[str]]:

@@ -3,18 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-from datetime import timedelta
+import warnings
 from typing import TYPE_CHECKING, Any, Literal
 
-from vgd_kernel.app import secret_store
-from vgd_kernel.model.builder.symbols import Symbol
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.revisions.difference import differences
 from vgd_kernel.notebook.drawn.edits import count
-from vgd_kernel.notebook.drawn.notebook import notebook_shell
 from vgd_kernel.services.inspection import Ask
-from vgd_kernel.system.files import write_atomic
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.drawn.tracker import EditTracker
@@ -86,7 +81,10 @@ class FlowEdits:
 
     def code(self) -> str:
         """Return the source of the cell with the edits written into it; paste it there."""
-        return rewrite(self._tracker)["after"] if self._tracker is not None else ""
+        written = rewrite(self._tracker) if self._tracker is not None else {}
+        if written.get("note"):
+            warnings.warn(written["note"], stacklevel=2)
+        return written.get("after", "")
 
 
 def edit_questions(flow: Flow) -> dict[str, Ask]:
@@ -125,46 +123,36 @@ def edit_questions(flow: Flow) -> dict[str, Ask]:
 
 
 def rewrite(drawn: EditTracker) -> dict[str, str]:
-    """Return the source of a flow's cell, before and after the edits are written into it.
+    """Return the code of a flow's cells, before and after the canvas changes are written into it.
 
-    If they cannot be expressed in simple code, the cell loads ``file``, which is written here.
+    If several cells change, ``# %%`` lines separate them. ``note`` names the variables that the
+    changes replace with values.
 
     Raises:
-        FlowError: There are unresolved conflicts, or no cell built the flow.
+        FlowError: There are unresolved conflicts, no cell built the flow, or a change has no code.
     """
-    from vgd_kernel.notebook.drawn.cell_source import rewritten_cell
+    from vgd_kernel.notebook.cells.program import ChoiceNeeded
 
     drawn.refuse()
-    flow = drawn.flow
-    if flow._built_in is None:
+    flow, program = drawn.flow, drawn.flow._program
+    if program is None or not program.executions:
         raise FlowError(
             "This flow was not built by a cell, so there is no cell to write the changes to. Save "
             "it with flow.save() and load it in a cell."
         )
-    before = flow._built_in.source
-    path = drawn.store.flow_file(before)
-    after, loads_file = rewritten_cell(
-        before, drawn.code.canonical(), [drawn.stored(e["id"], e) for e in flow.canonical()],
-        flow=flow.name, file=path.name, new_flow=flow._new_flow, variables=_variables(flow),
-        taken=_own_names(),
-    )  # fmt: skip
-    if loads_file:
-        entries = secret_store(flow.registry).take_out(flow.canonical(), path)
-        write_atomic(path, FlowDocument(entries).to_json().encode())
-    return {"before": before, "after": after, "file": path.name if loads_file else ""}
-
-
-def _own_names() -> list[str]:
-    """Return the variables of the notebook, except those that generated code would import."""
-    names = getattr(notebook_shell(), "user_ns", {})
-    return [
-        name
-        for name, value in list(names.items())
-        if value is not timedelta and not (isinstance(value, Symbol) and repr(value) == name)
-    ]
-
-
-def _variables(flow: Flow) -> list[str]:
-    """Return the variables of the notebook that hold a flow."""
-    names = getattr(notebook_shell(), "user_ns", {})
-    return [name for name, value in names.items() if value is flow and name[:1] != "_"]
+    sources = {each.cell_id: each.source for each in program.executions}
+    target = [drawn.stored(entry["id"], entry) for entry in flow.entries()]
+    choices: dict[str, str] = {}
+    while True:
+        try:
+            plan = program.plan(target, sources, choices=choices, may_write_files=False)
+            break
+        except ChoiceNeeded as choice:  # the canvas already shows these answers
+            choices[choice.key] = "replace" if "replace" in choice.options else "convert"
+    program.store_secrets(plan)
+    last = program.executions[-1].source
+    texts = zip(*plan.cells.values() or [(last, last)], strict=True)
+    before, after = ("\n\n# %%\n".join(each) for each in texts)
+    names = sorted({key.split(":", 2)[2] for key in choices if key.startswith("variable:")})
+    note = f"The canvas changes replace {', '.join(names)} with fixed values." if names else ""
+    return {"before": before, "after": after, "note": note}

@@ -24,7 +24,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import document_lock
 from vgd_kernel.model.security.secret_stripping import without_secrets
 from vgd_kernel.notebook.comms import create_comm
-from vgd_kernel.notebook.drawn.canvas_file import canvas_files, file_stem
+from vgd_kernel.notebook.drawn.canvas_file import canvas_files
 from vgd_kernel.notebook.drawn.contents import Contents
 from vgd_kernel.notebook.drawn.drafts import Delivery, Draft, read_drafts, write_draft
 from vgd_kernel.notebook.drawn.edits import count
@@ -309,25 +309,6 @@ class EditStore:
         self._logged = text
 
     # Storing
-
-    def flow_file(self, source: str) -> Path:
-        """Return a safe path for the flow file that a cell with this source will load.
-
-        This is the file that only this notebook already loads, or else an unused name.
-        """
-        notebook = self._notebook.current()
-
-        def is_own(name: str) -> bool:
-            if f'.load("{name}"))' not in source and not source.split("\n")[0].endswith(f" {name}"):
-                return False
-            others = (file for file in notebook.folder.glob("*.ipynb") if file != notebook.file)
-            copies = filter(None, map(Contents.read, others))
-            return not any(name in cell.source for copy in copies for cell in copy.cells)
-
-        stem = file_stem(self._tracker.flow.name)
-        names = [f"{stem}.flow.json", *(f"{stem}-{number}.flow.json" for number in range(2, 1000))]
-        files = (notebook.folder / name for name in names)
-        return next(file for file in files if is_own(file.name) or not file.exists())
 
     def hand_over(self) -> None:
         """Store what is pending, and leave the record to a later run of the cell."""

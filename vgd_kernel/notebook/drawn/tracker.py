@@ -226,9 +226,9 @@ class EditTracker:
             self.code.update(id, later)
 
     @property
-    def is_merging(self) -> bool:
-        """Whether the change in progress comes from the merge itself."""
-        return self._own_change
+    def is_drawing(self) -> bool:
+        """Whether the change in progress comes from the canvas or the merge, not from the code."""
+        return self._own_change or self._by_hand or self._comes_from_canvas
 
     # User decisions
 

@@ -66,7 +66,7 @@ class Intake:
     def entry(self, entry: Entry) -> Entry:
         """Return an entry without literal secrets; the entry itself if it has none."""
         if "credentials" in entry or "env" in entry:
-            entry = self._marking(entry)
+            entry = self.mark(entry)
         return self.fields(entry, entry["type"])
 
     def fields(self, fields: Entry, type: str, *, besides: Collection[str] = ()) -> Entry:
@@ -96,7 +96,8 @@ class Intake:
             return replace(name, value)
         return str(replace_literals({name: value}, None, replace)[name])
 
-    def _marking(self, entry: Entry) -> Entry:
+    def mark(self, entry: Entry) -> Entry:
+        """Return an entry with a mark in place of its credentials and ``cred`` variables."""
         values, names = secrets_of(entry), marked(entry)
         if not any(map(is_literal, values.values())):
             return entry

@@ -31,6 +31,7 @@ from vgd_kernel.model.security.literal_secrets import (
     replace_references,
 )
 from vgd_kernel.model.security.redaction import conceal
+from vgd_kernel.model.security.secret_stripping import secrets_of
 from vgd_kernel.services.json_text import read_json, write_json
 from vgd_kernel.services.secrets.cipher import decrypt, encrypt
 from vgd_kernel.services.secrets.credentials import CredentialSet
@@ -144,6 +145,20 @@ class SecretStore:
             else self._with_references([entry])[0]
             for entry in entries
         ]
+
+    def with_own_secrets(self, entry: Entry) -> Entry:
+        """Return an entry with the secrets that it is marked to have, instead of the mark."""
+        (given,) = self._with_own([entry])
+        return unmarked(given, secrets_of(given))
+
+    def add_places(self, places: Mapping[str, dict[str, str]]) -> None:
+        """Store the secrets that an `Intake` has moved.
+
+        Raises:
+            PlatformError: They cannot be read or written; nothing was changed.
+        """
+        with self.locked():
+            self._write(self._read() | dict(places))
 
     def _with_own(self, entries: Iterable[Entry]) -> list[Entry]:
         entry_list = list(entries)

@@ -1,0 +1,495 @@
+"""A canvas edit becomes the change of the code that a careful person would have typed."""
+
+import json
+import pickle
+import textwrap
+from functools import partial
+from pathlib import Path
+
+import pytest
+from notebook_driver import Notebook, essence
+
+from vgd_kernel import Flow, col, msg
+from vgd_kernel.app import secret_store
+from vgd_kernel.notebook.cells.code import code_and_entries, code_for
+from vgd_kernel.notebook.cells.program import Binding, ChoiceNeeded, EditRefused
+
+START = 'from vgd_kernel import Flow\n\nflow = Flow("x")\nflow'
+HEAD = 'from vgd_kernel import Flow, col, msg\nflow = Flow("x")\n'
+RIDES = """from vgd_kernel import Flow, col
+flow = Flow("rides")
+rides = flow.read_table("rides.csv")
+# short rides are mostly test unlocks
+long = rides.filter_rows(col("minutes") > min_minutes, name="long rides")
+totals = long.group_rows("station", revenue=col("fare").sum(), name="totals")
+totals.write_table("totals.csv")
+flow"""
+COMPLETED = [{"column": "status", "test": "==", "value": "completed", "value2": "", "values": []}]
+
+
+@pytest.fixture
+def notebook(monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path / "state"))
+    return partial(Notebook, monkeypatch)
+
+
+@pytest.fixture
+def rides(notebook):
+    return notebook("min_minutes = 20", RIDES)
+
+
+def body(notebook):
+    return notebook.code.removeprefix(HEAD)
+
+
+def question(notebook, action):
+    with pytest.raises(ChoiceNeeded) as asked:
+        notebook.draw(action)
+    return asked.value
+
+
+# Fields
+
+
+def test_a_changed_value_is_the_only_change_and_other_variables_stay(rides):
+    rides.draw(lambda c: c.set("write-table", path="all.csv"))
+    assert rides.cells == {"c0": "min_minutes = 20", "c1": RIDES.replace("totals.csv", "all.csv")}
+
+
+def test_a_move_changes_no_code_even_if_the_cell_has_changed(rides):
+    canvas = rides.canvas()
+    canvas.set("totals", x=5, y=900)
+    plan = rides.program.plan(canvas.entries(), {"c1": "something else"})
+    assert (plan.cells, plan.entries) == ({}, canvas.entries())
+
+
+def test_a_variable_is_assigned_or_replaced_as_the_user_chooses(rides):
+    def edit(canvas):
+        canvas.set("long rides", expression="minutes > 45")
+
+    assert rides.program.bindings(rides.cells) == {
+        "long-rides": {"expression": Binding("min_minutes", "20", True)}
+    }
+    asked = question(rides, edit)
+    assert asked.options == {
+        "assign": "Set min_minutes = 45",
+        "replace": "Replace min_minutes in this node",
+    }
+    before = dict(rides.cells)
+    rides.draw(edit, choices={asked.key: "assign"})
+    assert rides.cells == {"c0": "min_minutes = 45", "c1": RIDES}
+    assert rides.shell.user_ns["min_minutes"] == 45
+    rides.cells = before
+    rides.flow.replace(rides.program.restore(before))
+    assert rides.shell.user_ns["min_minutes"] == 20
+    rides.draw(edit, choices={asked.key: "replace"})
+    assert rides.cells["c1"] == RIDES.replace("min_minutes", "45")
+
+
+def test_other_nodes_follow_an_assignment(notebook):
+    book = notebook(f'n = 3\n{HEAD}flow.filter_rows(f"a > {{n}}").sort_rows("a", limit=n * 2)')
+
+    def edit(canvas):
+        canvas.set("filter-rows", expression="a > 5")
+
+    book.draw(edit, choices={question(book, edit).key: "assign"})
+    assert book.code.startswith("n = 5\n")
+    assert book.flow.entry("sort-rows")["limit"] == 10
+
+
+@pytest.mark.parametrize(
+    "cells",
+    [
+        ["n = 3", "# Parameters\nn = 4"],
+        ["n = 1 + 2"],
+        ["n = 3\nm = n + 1"],
+        ["n = 3\ndef f():\n    return n\nm = f()"],
+    ],
+)
+def test_an_assignment_with_an_unknown_effect_is_not_offered(notebook, cells):
+    book = notebook("m = 1", *cells, f'{HEAD}flow.sort_rows(limit=n).sort_rows(limit=m, name="b")')
+    assert list(question(book, lambda c: c.set("sort-rows", limit=9)).options) == ["replace"]
+
+
+@pytest.mark.parametrize(
+    ("before", "formula", "after"),
+    [
+        ('(col("a") > n) & (col("b") < 5)', "a > 3 and b < 6", '(col("a") > n) & (col("b") < 6)'),
+        ('col("a") > n', "a >= 3", 'col("a") >= n'),
+        ("col('a')>n", "a > 3 and b == 1", "(col('a')>n) & (col(\"b\") == 1)"),
+        ('col("a") > len("abc")', "b > 3", 'col("b") > len("abc")'),
+        ("'a > 1'", "a > 2", '"a > 2"'),
+        ('col("a") * 2 > 1', "(a + 1) * 2 > 1", '(col("a") + 1) * 2 > 1'),
+    ],
+)
+def test_only_the_changed_part_of_an_expression_is_written(notebook, before, formula, after):
+    book = notebook("n = 3", f"{HEAD}flow.filter_rows({before})")
+    book.draw(lambda c: c.set("filter-rows", expression=formula))
+    assert book.cells["c1"] == f"{HEAD}flow.filter_rows({after})"
+
+
+def test_arguments_come_and_go_around_comments(notebook):
+    book = notebook(f"{HEAD}flow.sort_rows(\n    'a',  # first\n    limit=3,  # few\n)")
+    book.draw(lambda c: c.set("sort-rows", name="é"), lambda c: c.set("é", limit=0))
+    assert body(book) == "flow.sort_rows(\n    'a',  # first\n    # few\n    name=\"é\",\n)"
+
+
+def test_calls_that_take_fields_keep_their_style(notebook):
+    source = (
+        "from vgd_kernel.nodes.common.debug import Debug\n"
+        "def half(msg):\n    return msg\n"
+        'big = flow.add("switch", rules=[{"t": "gt", "v": "40", "vt": "num"}])\n'
+        'big >> half >> Debug(name="end")'
+    )
+    book = notebook(HEAD + source)
+    book.draw(
+        lambda c: c.set("switch", rules=[{"t": "gt", "v": "50", "vt": "num"}]),
+        lambda c: c.set("end", name="out"),
+        lambda c: c.set("half", name="halve"),
+    )
+    expected = source.replace("40", "50").replace('"end"', '"out"')
+    assert body(book) == expected.replace(">> half", '>> flow.add(half, name="halve")')
+
+
+def test_a_new_rule_gets_a_variable_where_outputs_are_unpacked(notebook):
+    book = notebook(
+        f"{HEAD}hot, rest = flow.switch(msg.payload > 80, otherwise=True)\nhot.json()\nrest.debug()"
+    )
+    hot, rest = book.flow.entry("switch")["rules"]
+    rules, wires = [hot, hot | {"v": "60"}, rest], [["json"], [], ["debug"]]
+    book.draw(lambda c: c.set("switch", rules=rules, outputs=3, wires=wires))
+    assert body(book) == (
+        "hot, switch, rest = flow.switch(msg.payload > 80, msg.payload > 60, otherwise=True)\n"
+        "hot.json()\nrest.debug()"
+    )
+
+
+# Structure
+
+
+def test_an_inserted_step_is_one_call_and_a_deleted_one_disappears(rides):
+    def insert(canvas):
+        canvas.splice(canvas.add("filter rows", "new", rules=COMPLETED), "long rides", "totals")
+
+    rides.draw(insert)
+    assert rides.cells["c1"] == RIDES.replace(
+        'long.group_rows("station", revenue=col("fare").sum(), name="totals")',
+        '(\n    long.filter_rows(rules=[col("status") == "completed"])\n'
+        '    .group_rows("station", revenue=col("fare").sum(), name="totals")\n)',
+    )
+    rides.draw(lambda c: c.delete("new"))
+    assert rides.cells["c1"] == RIDES
+    rides.draw(lambda c: c.delete("long rides"))
+    assert "unlocks\nlong = rides\ntotals = long.group_rows(" in rides.code
+    assert rides.shell.user_ns["long"].id == "read-table"
+
+
+def test_comments_stay_with_their_calls_in_a_wrapped_chain(notebook):
+    book = notebook(f"{HEAD}(\n    flow.inject()  # go\n    .json()  # parse\n    .debug()\n)")
+    book.draw(lambda c: c.splice(c.add("delay"), "inject", "json"), lambda c: c.delete("json"))
+    assert body(book) == "(\n    flow.inject()  # go\n    .delay()\n    # parse\n    .debug()\n)"
+
+
+def test_a_branch_gives_its_parent_a_variable_until_it_is_deleted(notebook):
+    source = 'flow.inject().json(name="Größe").debug()'
+    book = notebook(HEAD + source)
+    book.draw(lambda c: c.add("delay", "new", after="Größe"))
+    assert body(book) == 'größe = flow.inject().json(name="Größe")\ngröße.debug()\ngröße.delay()'
+    assert book.shell.user_ns["größe"] == book.flow["Größe"]
+    book.draw(lambda c: c.delete("new"))
+    assert body(book) == source
+    assert "größe" not in book.shell.user_ns
+
+
+def test_who_only_draws_ends_up_with_a_clean_chain(notebook):
+    book = notebook(START)
+    summaries = [{"function": "sum", "column": "fare", "name": "revenue"}]
+    code = book.draw(
+        lambda c: c.add("write table", "write"),
+        lambda c: c.add("group rows", "group"),
+        lambda c: c.add("read table", "read"),
+        lambda c: c.add("filter rows", "filter"),
+        lambda c: c.connect("group", "write"),
+        lambda c: c.connect("read", "group"),
+        lambda c: c.splice("filter", "read", "group"),
+        lambda c: c.set("read", path="rides.csv"),
+        lambda c: c.set("filter", rules=COMPLETED),
+        lambda c: c.set("filter", mode="expression", expression="minutes > 45"),
+        lambda c: c.set("group", by=["station"], summaries=summaries),
+        lambda c: c.set("write", path="totals.csv"),
+    )
+    assert code == textwrap.dedent("""\
+        from vgd_kernel import Flow, col
+
+        flow = Flow("x")
+        (
+            flow.read_table("rides.csv")
+            .filter_rows(col("minutes") > 45)
+            .group_rows("station", revenue=col("fare").sum())
+            .write_table("totals.csv")
+        )
+        flow""")
+    assert book.shell.user_ns["col"] is col
+    assert code_for(book.flow.entries(), "x", book.flow.registry) == code
+
+
+def test_a_join_names_its_second_table(notebook):
+    book = notebook(f'{HEAD}flow.read_table("a.csv")\nflow.read_table("b.csv", name="b")')
+    book.draw(
+        lambda c: c.add("join tables", "join", after="b"),
+        lambda c: c.connect("read-table", "join"),
+        lambda c: c.set("join", right="b"),
+    )
+    assert (
+        body(book)
+        == 'b = flow.read_table("b.csv", name="b")\nflow.read_table("a.csv").join_tables(b)'
+    )
+
+
+def test_arrows_stay_arrows(notebook):
+    book = notebook(f"{HEAD}a = flow.add('inject')\nb = flow.add('debug')\na >> b")
+    book.draw(lambda c: c.splice(c.add("json", "new"), "inject", "debug"))
+    assert body(book).endswith("\na >> flow.json() >> b")
+    book.draw(lambda c: c.delete("new"), lambda c: c.cut("inject", "debug"))
+    assert body(book) == "a = flow.add('inject')\nb = flow.add('debug')"
+
+
+def test_a_node_from_a_loop_gets_one_statement_before_the_run(notebook):
+    loop = "start = flow.inject()\nfor name in 'ab':\n    start.json(name=name)\n"
+    end = "if False:\n    flow.run()"
+    book = notebook(HEAD + loop + end)
+    book.draw(lambda c: c.set("a", action="obj"), lambda c: c.set("a", action="str"))
+    assert body(book) == f'{loop}flow["a"].configure(action="str")\n{end}'
+    book.draw(lambda c: c.set("a", action=""))
+    assert body(book) == loop + end
+    book.draw(lambda c: c.connect("a", "b"))
+    assert body(book) == f'{loop}flow.connect(flow["a"], flow["b"])\n{end}'
+    book.draw(lambda c: c.set("b", action="obj"), lambda c: c.delete("b"))
+    assert body(book) == f'{loop}flow["b"].remove()\n{end}'
+
+
+def test_a_node_is_edited_in_the_cell_that_made_it_and_no_other_code_runs(notebook):
+    first = f"\n\n%cd -q .\ncalls = []\n{HEAD}a = flow.json(name=calls.append(1) or 'é')"
+    book = notebook(first, "  a.\\\n    debug()\n  flow", "%%time\na.delay()")
+    book.draw(
+        lambda c: c.set("é", action="obj"),
+        lambda c: c.set("debug", name="out"),
+        lambda c: c.add("debug", after="delay"),
+    )
+    assert list(book.cells.values()) == [
+        first.replace("(name", '(action="obj", name'),
+        '  a.\\\n    debug(name="out")\n  flow',
+        "%%time\na.delay().debug()",
+    ]
+    assert book.shell.user_ns["calls"] == [1]
+    cell, start, end = book.program.spans()["debug"]
+    assert book.cells[cell][start:end] == 'debug(name="out")'
+
+
+def test_a_changed_cell_refuses_unless_only_its_comments_changed(rides):
+    rides.cells["c1"] = commented = RIDES.replace("\nflow = ", "\n\n# mine\nflow = ")
+    rides.draw(lambda c: c.set("write-table", path="all.csv"))
+    assert rides.cells["c1"] == commented.replace("totals.csv", "all.csv")
+    rides.cells["c1"] = RIDES.replace("rides.csv", "other.csv")
+    with pytest.raises(EditRefused, match="has changed since it ran") as refused:
+        rides.draw(lambda c: c.delete("totals"))
+    assert refused.value.cell_id == "c1"
+    del rides.cells["c1"]
+    with pytest.raises(EditRefused, match="no longer in the notebook"):
+        rides.draw(lambda c: c.delete("totals"))
+
+
+def test_undo_and_redo_restore_the_flow_of_a_known_text(rides):
+    texts, flows = [dict(rides.cells)], [essence(rides.flow.entries())]
+    for action in (lambda c: c.add("debug", after="totals"), lambda c: c.delete("long rides")):
+        rides.draw(action)
+        texts.append(dict(rides.cells))
+        flows.append(essence(rides.flow.entries()))
+    for version in (1, 0, 2, 0):
+        rides.cells = dict(texts[version])
+        rides.flow.replace(rides.program.restore(rides.cells))
+        assert essence(rides.flow.entries()) == flows[version]
+    assert rides.program.restore(rides.cells) is None
+    assert rides.program.restore({"c1": "other"}) is None
+    rides.draw(lambda c: c.delete("totals"))
+
+
+# IDs
+
+
+def test_a_new_node_does_not_take_an_existing_id(notebook):
+    book = notebook(f"{HEAD}flow.read_table().filter_rows()")
+    book.draw(lambda c: c.splice(c.add("filter rows", "new"), "read-table", "filter-rows"))
+    assert body(book) == 'flow.read_table().filter_rows(name="filter rows 2").filter_rows()'
+    assert book.program.fresh_ids()[book.canvas().id("new")] == "filter-rows-2"
+    assert Flow.load(book.flow.save()).entry("read-table")["wires"] == [["filter-rows-2"]]
+
+
+@pytest.mark.parametrize(
+    ("use", "call", "used"),
+    [
+        ("pass", 'name="c"', "pass"),
+        ('run.output("a-b")', 'name="c", id="a-b"', 'run.output("a-b")'),
+        ("flow.schedule()", 'name="c", id="a-b"', "flow.schedule()"),
+        ('run.output("a b")', 'name="c"', 'run.output("c")'),
+    ],
+)
+def test_a_rename_keeps_the_id_only_if_something_uses_it(notebook, use, call, used):
+    book = notebook(f'{HEAD}flow.debug(name="a b")', f"if False: {use}")
+    book.draw(lambda c: c.set("a b", name="c"))
+    assert body(book) == f"flow.debug({call})\n# %%\nif False: {used}"
+
+
+def test_the_order_of_inputs_is_written_when_a_move_changes_it(notebook):
+    source = (
+        "a = flow.python(\"def handle(msg): return {'payload': [{'n': 1}]}\", name=\"a\")\n"
+        "b = flow.python(\"def handle(msg): return {'payload': [{'n': 2}]}\", name=\"b\")\n"
+        "flow.gather(a, b).append_tables()"
+    )
+    book = notebook(HEAD + source)
+    book.draw(lambda c: c.set("a", y=500))
+    assert body(book) == source.replace("tables()", 'tables(order=["b", "a"])')
+    with book.fresh().run() as run:
+        run.send("a")
+        run.send("b")
+        run.wait()
+        assert list(run.output("append-tables")["n"]) == [2, 1]
+    book.restart()
+    assert book.draw(lambda c: c.set("append-tables", x=900)).endswith('order=["b", "a"])')
+    book.draw(lambda c: c.set("a", y=500), lambda c: c.set("a", y=0))
+    assert body(book) == source
+
+
+# Other entries
+
+
+def test_groups_config_nodes_tabs_and_unknown_types_have_readable_code(notebook):
+    book = notebook(f"{HEAD}flow.mqtt_in('t')")
+
+    def group(canvas):
+        members = [canvas.id("mqtt-in"), canvas.id("odd")]
+        fields = {"z": "tab", "name": "In", "style": {"label": True}, "nodes": members}
+        canvas.insert({"id": "0123456789abcdef", "type": "group", **fields})
+        for id in members:
+            canvas.set(id, g="0123456789abcdef")
+
+    book.draw(
+        lambda c: c.set("mqtt-in", broker=c.add("mqtt-broker", broker="host")),
+        lambda c: c.insert({"id": "fedcba9876543210", "type": "tab", "label": "Two"}),
+        lambda c: c.add("inject", z="fedcba9876543210"),
+        lambda c: c.add("mystery", "other", level=3),
+        lambda c: c.add("json", "odd", after="mqtt-in"),
+        group,
+        lambda c: c.set("tab", env=[{"name": "LIMIT", "value": "80", "type": "num"}]),
+    )
+    assert body(book) == textwrap.dedent("""\
+        mqtt_broker = flow.mqtt_broker("host")
+        flow.mqtt_in('t', broker=mqtt_broker).json()
+        flow.place("tab", id="two", label="Two")
+        flow.inject(tab="two")
+        flow.place("mystery", id="mystery", z="tab", level=3, wires=[[]])
+        flow.group(flow["mqtt-in"], flow["json"], name="In")
+        flow["tab"].configure(parameters={"LIMIT": 80})""")
+    book.draw(lambda c: c.delete("odd"))
+    assert 'flow.group(flow["mqtt-in"], name="In")' in book.code
+
+
+def test_a_config_node_is_changed_in_the_arguments_that_describe_it(notebook):
+    book = notebook(f'{HEAD}flow.mqtt_in("t", broker="old").mqtt_out("u", broker="old")')
+    assert book.draw(lambda c: c.set("mqtt-broker", broker="new")).count('broker="new"') == 2
+
+
+def test_a_typed_secret_gets_a_place_of_its_own(notebook):
+    book = notebook(f'{HEAD}flow.mqtt_broker("host")\nflow.http_request()')
+    store = secret_store(book.flow.registry)
+    store.set("mqtt-broker", {"password": "hunter2"})
+    book.draw(
+        lambda c: c.set("mqtt-broker", vgd={"secrets": ["password"]}),
+        lambda c: c.set("http-request", url="http://ada:hunter3@localhost/"),
+    )
+    store.set("mqtt-broker", {"password": "of another notebook"})
+    assert "hunter" not in book.code
+    given = {entry["id"]: entry for entry in store.give(book.fresh().entries())}
+    assert given["mqtt-broker"]["credentials"] == {"password": "hunter2"}
+    assert given["http-request"]["url"] == "http://ada:hunter3@localhost/"
+
+
+def test_the_code_of_a_node_changes_in_its_def_or_in_triple_quotes(notebook):
+    function = "def half(msg):  # mine\n    return {'payload': msg['payload'] / 2}\n"
+    book = notebook(function, f"{HEAD}flow.python(half).function()")
+    code = book.flow.entry("half")["code"].replace("/ 2", "/ 4")
+    book.draw(lambda c: c.set("half", code=code), lambda c: c.set("function", func="a();\nb();"))
+    assert book.cells["c0"] == function.replace("/ 2", "/ 4")
+    assert '"""a();\nb();"""' in book.code
+    assert book.shell.user_ns["half"]({"payload": 8}) == {"payload": 2}
+
+
+def test_a_cell_of_functions_takes_their_bodies_and_converts_for_other_edits(notebook):
+    source = "%%flow flow\ndef mean(xs):  # of a day\n    return sum(xs)\n\ndef calm(mean):\n    return mean < 2\n"
+    book = notebook(source)
+    code = book.flow.entry("calm")["code"].replace("< 2", "> 2")
+    assert book.draw(lambda c: c.set("calm", code=code)) == source.replace("<", ">")
+
+    def edit(canvas):
+        canvas.add("debug", after="mean")
+
+    book.draw(edit, choices={question(book, edit).key: "convert"})
+    assert book.code.startswith('from vgd_kernel import Flow\n\nflow = Flow("flow")\n')
+
+
+@pytest.mark.parametrize(
+    "load", ['flow = Flow.load("x.flow.json")', 'flow.replace(Flow.load("x.flow.json"))']
+)
+def test_entries_from_a_file_change_in_that_file(notebook, load):
+    saved = Flow("x")
+    saved.inject().debug()
+    Path("x.flow.json").write_text(json.dumps(saved.entries(), indent=1))
+    source = f'{HEAD}{load}\nflow["inject"].json()\nif False: flow.schedule()'
+    book = notebook(source)
+
+    def edit(canvas):
+        canvas.set("debug", name="out")
+
+    book.draw(edit, choices={question(book, edit).key: "change"})
+    book.draw(lambda c: c.splice(c.add("delay"), "inject", "debug"))
+    assert book.code == source
+    assert [entry["type"] for entry in Flow.load("x.flow.json")][1:] == ["inject", "debug", "delay"]
+    assert Path("x.flow.json").read_text().startswith('[\n {\n  "id"')
+    assert "json(name=" in book.draw(lambda c: c.set("json", name="mine"))
+
+
+def test_many_pasted_nodes_can_go_into_a_file(notebook):
+    book = notebook(f"{HEAD}flow.inject()")
+
+    def paste(canvas):
+        last = "inject"
+        for _ in range(51):
+            last = canvas.add("json", after=last)
+
+    book.draw(paste, choices={question(book, paste).key: "file"})
+    assert 'for entry in flow.load("x.flow.json"):\n    flow.insert(entry)' in book.code
+    assert len(Flow.load("x.flow.json")) == 51
+
+
+def test_the_code_of_a_whole_flow_keeps_its_positions_apart():
+    flow = Flow("x")
+    hot, rest = flow.inject(id="a3f9c5d4e2b17788", at=(7, 8)).switch(
+        msg.payload > 1, otherwise=True
+    )
+    flow.gather(hot.json(), rest).debug()
+    code, entries = code_and_entries(flow.entries(), "x", flow.registry)
+    assert code == textwrap.dedent("""\
+        from vgd_kernel import Flow, msg
+
+        flow = Flow("x")
+        switch = flow.inject().switch(msg.payload > 1, otherwise=True)
+        json = switch.json()
+        flow.gather(switch[1], json).debug()
+        flow""")
+    assert [(e["x"], e["y"]) for e in entries if e["id"] == "inject"] == [(7, 8)]
+
+
+def test_a_script_has_no_record_and_a_copy_loses_it(rides):
+    assert Flow("x")._program is None
+    assert pickle.loads(pickle.dumps(rides.program)) is None

@@ -1,0 +1,8 @@
+"""Keeps a notebook's cells and the canvas one program: a canvas edit is an edit of the code.
+
+`recorder` notes the building calls while cells run, and `reading` finds them in the `text`.
+`replay` builds the flow that any version of that text describes, without running the user's code.
+`writer` changes the text until its replay equals what the canvas wants, with the edits of `fields`,
+`nodes`, `wires` and `sources`; `editor` verifies each one, and `tidy` cleans up. `program` is the
+API for all this, and `code` writes a whole flow.
+"""

@@ -1,0 +1,278 @@
+"""Changes the arguments of a call, and keeps their layout, comments and variables."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from difflib import SequenceMatcher
+from itertools import zip_longest
+from typing import Any, NamedTuple
+
+from vgd_kernel.model.builder.symbols import literal
+from vgd_kernel.notebook.cells.recorder import UNKNOWN
+from vgd_kernel.notebook.cells.text import CellText, Edit
+from vgd_kernel.notebook.cells.values import EVALUATION_ERRORS, Values, is_same_value, operands
+
+Argument = ast.expr | ast.keyword
+
+_OPERATIONS = (ast.BinOp, ast.UnaryOp, ast.Compare, ast.IfExp, ast.BoolOp)
+
+
+class Loss(NamedTuple):
+    """An expression with a variable, which an edit replaces.
+
+    Attributes:
+        code: The expression.
+        value: The value that it would need to stay; `UNKNOWN` if none would do.
+    """
+
+    code: ast.expr
+    value: Any
+
+
+@dataclass(slots=True, eq=False)
+class _Slot:
+    gap: str  # the comma, white space and comments before the argument
+    code: Argument | None
+    text: str
+
+
+class Arguments:
+    """The arguments of a call while they are edited.
+
+    Attributes:
+        losses: The expressions with variables that the edits have replaced.
+    """
+
+    def __init__(
+        self,
+        text: CellText,
+        call: ast.Call,
+        values: Values,
+        variables: Callable[[ast.AST], Sequence[str]] = lambda _: (),
+    ) -> None:
+        """``variables`` returns the user's variables in an expression."""
+        self._text, self._values, self._variables = text, values, variables
+        self._start, self._end = text.after(call.func) + 1, text.span(call)[1] - 1
+        self.losses: list[Loss] = []
+        self._slots: list[_Slot] = []
+        at = self._start
+        written: list[Argument] = [*call.args, *call.keywords]
+        for each in sorted(written, key=text.span):
+            start, end = self._with_parentheses(each, at)
+            self._slots.append(_Slot(text.source[at:start], each, text.cut(start, end)))
+            at = end
+        self._tail = text.source[at : self._end]
+
+    def _with_parentheses(self, code: Argument, earliest: int) -> tuple[int, int]:
+        source, (start, end) = self._text.source, self._text.span(code)
+        if start < earliest:  # a generator, which shares the call's parentheses
+            return earliest, self._end
+        while (opening := re.search(r"\(\s*$", source[earliest:start])) and (
+            closing := re.match(r"\s*\)", source[end : self._end])
+        ):
+            start, end = earliest + opening.start(), end + closing.end()
+        return start, end
+
+    def __len__(self) -> int:
+        return len(self._slots)
+
+    def edit(self) -> Edit:
+        """Return the edit that writes the arguments."""
+        text = "".join(slot.gap + slot.text for slot in self._slots) + self._tail
+        return Edit(self._start, self._end, text if self._slots or "#" in text else "")
+
+    def set(self, written: Sequence[Argument], pieces: Sequence[str]) -> None:
+        """Replace the arguments of one parameter with new code, such as ``name="x"``."""
+        new = [_Piece.of(piece) for piece in pieces]
+        old_keys = [self._key(getattr(each, "arg", None), value_of(each)) for each in written]
+        new_keys = [self._key(each.keyword, each.value, Values({})) for each in new]
+        previous: _Slot | None = None
+        for _, a, b, c, d in SequenceMatcher(None, old_keys, new_keys, False).get_opcodes():
+            for code, piece in zip_longest(written[a:b], new[c:d]):
+                slot = next((each for each in self._slots if code and each.code is code), None)
+                if slot is None:
+                    following = next((s for s in self._slots if s.code in written[b:]), None)
+                    previous = self._insert(piece, previous, following)
+                elif piece is None:
+                    self._lose(value_of(code), UNKNOWN)
+                    self._remove(slot)
+                else:
+                    slot.text, previous = self._changed(slot, piece), slot
+
+    def _key(self, keyword: str | None, code: ast.expr, values: Values | None = None) -> str:
+        value = _evaluated(code, values or self._values)
+        return keyword or (ast.dump(code) if value is UNKNOWN else literal(value))
+
+    # The list
+
+    def _insert(self, piece: _Piece, previous: _Slot | None, following: _Slot | None) -> _Slot:
+        slots = self._slots
+        if previous or following:
+            index = slots.index(previous) + 1 if previous else slots.index(following)  # type: ignore[arg-type]  # one is set
+        elif piece.is_positional:
+            index = sum(_Piece.is_plain(slot.text) for slot in slots)
+        else:  # the name reads best at the end
+            is_name = bool(slots) and slots[-1].text.startswith("name=")
+            index = len(slots) - (is_name and piece.keyword not in ("id", "raw", "tab"))
+        last_gap = slots[-1].gap if slots else ""
+        line = re.search(r"\n[ \t]*\Z", last_gap)
+        slot = _Slot(f",{line[0] if line else ' '}" if slots else "", None, piece.source)
+        if index == 0 and slots:
+            slot.gap, slots[0].gap = slots[0].gap, slot.gap
+        elif line:  # a comment stays on the line of its argument
+            rest = slots[index].gap if index < len(slots) else self._tail
+            if comment := re.match(r"\s*,?([ \t]*#.*)", rest):
+                slot.gap = f",{comment[1]}{line[0]}"
+                rest = rest.replace(comment[1], "", 1)
+            if index < len(slots):
+                slots[index].gap = rest
+            else:
+                self._tail = rest
+        slots.insert(index, slot)
+        return slot
+
+    def _remove(self, slot: _Slot) -> None:
+        index = self._slots.index(slot)
+        self._slots.remove(slot)
+        is_last = index == len(self._slots)
+        after = self._tail if is_last else self._slots[index].gap
+        if "#" in after:
+            gap = slot.gap + after[after.index("#") :]
+        elif is_last and "#" in slot.gap:
+            gap = slot.gap.rstrip(" \t") + after.rpartition("\n")[2] * ("\n" in after)
+        else:
+            gap = after if is_last else slot.gap
+        if is_last:
+            self._tail = gap
+        else:
+            self._slots[index].gap = gap
+
+    # One argument
+
+    def _changed(self, slot: _Slot, piece: _Piece) -> str:
+        assert slot.code is not None, "it was written"
+        keyword, value = getattr(slot.code, "arg", None), value_of(slot.code)
+        is_unpacked = slot.text.startswith("*") or piece.source.startswith("*")
+        if keyword != piece.keyword or is_unpacked:
+            kept = self._merged(value, piece, piece.value)
+            start, end = piece.text.span(piece.value)
+            return piece.text.source[2:start] + kept + piece.text.source[end:-1]
+        old, new = self._text.code(value), self._merged(value, piece, piece.value)
+        before, _, after = slot.text.rpartition(old)
+        return before + new + after
+
+    def _merged(self, old: ast.expr, piece: _Piece, new: ast.expr) -> str:
+        """Return code for the value of ``new`` that has as much of ``old`` as possible."""
+        value = _evaluated(new, Values({}))
+        if self._gives(old, value) or ast.dump(old) == ast.dump(new):
+            return self._text.code(old)
+        pairs = operands(old, new)
+        if pairs is not None and not self._is_computed(old):
+            edits = []
+            for ours, theirs in pairs:
+                code = self._merged(ours, piece, theirs)
+                if code != self._text.code(ours):
+                    edits.append(self._text.replacing(ours, self._operand(code, old, ours)))
+            return _spliced(self._text, old, edits)
+        kept = list(self._kept(old, new))
+        names = [name for part, _ in kept for name in self._variables(part)]
+        if set(self._variables(old)) - set(names):
+            self._lose(old, value)
+        edits = [
+            piece.text.replacing(place, _bracketed(self._text.code(part), part, place))
+            for part, place in kept
+        ]
+        return _spliced(piece.text, new, edits)
+
+    def _operand(self, code: str, parent: ast.expr, old: ast.expr) -> str:
+        """Put new code in parentheses if the operator around it would otherwise split it."""
+        start, end = self._text.span(old)
+        is_bracketed = self._text.source[start - 1] + self._text.source[end : end + 1] == "()"
+        if is_bracketed or not isinstance(parent, (*_OPERATIONS, ast.Attribute)):
+            return code
+        new = _Piece.of(code).value
+        is_tighter = isinstance(parent, ast.Compare) and isinstance(new, ast.BinOp | ast.UnaryOp)
+        is_as_before = type(new) is type(old) and operands(old, new) is not None
+        is_safe = is_tighter or is_as_before or not isinstance(new, _OPERATIONS)
+        return code if is_safe else f"({code})"
+
+    def _is_computed(self, code: ast.expr) -> bool:
+        """Return whether an expression is a value to the flow, whatever its parts are."""
+        value = _evaluated(code, self._values)
+        return isinstance(value, str | int | float) and bool(self._variables(code))
+
+    def _kept(self, old: ast.expr, new: ast.expr) -> Iterator[tuple[ast.expr, ast.expr]]:
+        """Yield the parts of ``old`` with variables that ``new`` also has, and where it does."""
+        free = [each for each in ast.walk(new) if isinstance(each, ast.expr) and each is not new]
+        values = {each: _evaluated(each, Values({})) for each in free if self._variables(old)}
+        parts: list[ast.AST] = [old]
+        for part in parts:
+            if not self._variables(part):
+                continue
+            places = [each for each in free if self._gives(part, values[each])]
+            if len(places) == 1 and isinstance(part, ast.expr):
+                inside = set(ast.walk(places[0]))
+                free = [e for e in free if e not in inside and places[0] not in ast.walk(e)]
+                yield part, places[0]
+            elif not isinstance(part, ast.JoinedStr):
+                parts += ast.iter_child_nodes(part)
+
+    def _gives(self, code: ast.AST, value: Any) -> bool:
+        own = _evaluated(code, self._values) if isinstance(code, ast.expr) else UNKNOWN
+        return own is not UNKNOWN and value is not UNKNOWN and is_same_value(own, value)
+
+    def _lose(self, code: ast.expr, value: Any) -> None:
+        if self._variables(code):
+            self.losses.append(Loss(code, value))
+
+
+class _Piece(NamedTuple):
+    """The code of a new argument."""
+
+    source: str
+    text: CellText
+    keyword: str | None
+    value: ast.expr
+
+    @classmethod
+    def of(cls, source: str) -> _Piece:
+        text = CellText(f"_({source})")
+        call: Any = text.body[0].value  # type: ignore[attr-defined]  # it is a call
+        (argument,) = (*call.args, *call.keywords)
+        return cls(source, text, getattr(argument, "arg", None), value_of(argument))
+
+    @property
+    def is_positional(self) -> bool:
+        return self.is_plain(self.source)
+
+    @staticmethod
+    def is_plain(source: str) -> bool:
+        return not re.match(r"\*\*|\w+\s*=(?!=)", source)
+
+
+def value_of(argument: Argument) -> ast.expr:
+    """Return the expression of an argument, without its keyword or star."""
+    return argument.value if isinstance(argument, ast.keyword | ast.Starred) else argument
+
+
+def _evaluated(code: ast.expr, values: Values) -> Any:
+    try:
+        return values.of(code)
+    except EVALUATION_ERRORS:
+        return UNKNOWN
+
+
+def _bracketed(code: str, part: ast.expr, place: ast.expr) -> str:
+    is_new_operation = isinstance(part, _OPERATIONS) and not isinstance(place, _OPERATIONS)
+    return f"({code})" if is_new_operation else code
+
+
+def _spliced(text: CellText, code: ast.expr, edits: Sequence[Edit]) -> str:
+    parts, (at, end) = [], text.span(code)
+    for edit in sorted(edits):
+        parts += [text.cut(at, edit.start), edit.text]
+        at = edit.end
+    return "".join([*parts, text.cut(at, end)])

@@ -1,0 +1,159 @@
+"""Compares the flow that code builds with the one that the canvas wants, whose IDs differ.
+
+A node has a *live* ID in the kernel and on the canvas, which never changes, and a *fresh* ID, which
+a new execution of the code gives it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Container, Mapping
+from functools import lru_cache
+from typing import Any, Literal, NamedTuple
+
+from vgd_kernel.model import Node, Registry
+from vgd_kernel.model.builder.signatures import signature_of
+from vgd_kernel.model.document.pins import pins_of, without_pin
+from vgd_kernel.model.document.wiring import wires_of
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.revisions.difference import MISSING, same
+
+PLACES = ("x", "y", "w", "h")
+
+Wire = tuple[str, int, str]
+"""The source, its port and the target."""
+
+_REFERENCES = frozenset({"id", "z", "g", "wires", "links", "scope", "nodes", "tools"})
+_PORTS = frozenset({"in", "out", "status"})
+_RANDOM_ID = re.compile(r"[0-9a-f]{16}|[0-9a-f]{6,8}\.[0-9a-f]{3,6}")
+
+
+class Difference(NamedTuple):
+    """Something that the code has yet to do, with live IDs.
+
+    Attributes:
+        kind: The operation. A ``reference`` is a field that names other entries.
+        id: The entry, or the source of a wire.
+        key: The field, or the target of a wire.
+        port: The output of a wire.
+    """
+
+    kind: Literal["add", "remove", "field", "reference", "wire", "unwire"]
+    id: str
+    key: str = ""
+    port: int = 0
+
+
+@lru_cache(maxsize=1024)
+def _reference_keys(cls: type[Node] | None) -> frozenset[str]:
+    parameters = signature_of(cls).parameters.values() if cls else ()
+    kinds = ("config:", "sender", "nodes")
+    return _REFERENCES | {each.keys[0] for each in parameters if each.refers_to.startswith(kinds)}
+
+
+def reference_keys(type: str, registry: Registry) -> frozenset[str]:
+    """Return the fields in which the entries of a type name other entries."""
+    return _REFERENCES | _PORTS if type == "subflow" else _reference_keys(registry.get(type))
+
+
+class Renaming:
+    """Replaces the IDs in entries."""
+
+    def __init__(self, ids: Mapping[str, str], configs: Container[str], registry: Registry) -> None:
+        """``configs`` has the old IDs of config nodes, which any field of an unknown type may hold."""
+        self._ids = {old: new for old, new in ids.items() if old != new}
+        self._configs = {old: new for old, new in self._ids.items() if old in configs}
+        # Such an ID is no ordinary word, so it is a reference wherever it is, as in a test case.
+        self._random = {old: new for old, new in self._ids.items() if _RANDOM_ID.fullmatch(old)}
+        self._registry = registry
+
+    def __call__(self, fields: Mapping[str, Any], type: str = "") -> Entry:
+        """Return an entry, or some fields of an entry of a type, with the new IDs."""
+        if not self._ids:
+            return dict(fields)
+        type = type or fields["type"]
+        keys, is_known = reference_keys(type, self._registry), self._registry.get(type) is not None
+        renamed = {}
+        for key, value in fields.items():
+            if key in keys:
+                value = _replaced(value, self._ids)
+            elif key == "type" and value.startswith("subflow:"):
+                value = f"subflow:{_replaced(value.removeprefix('subflow:'), self._ids)}"
+            elif not is_known and isinstance(value, str) and key not in ("type", "name", "label"):
+                value = self._configs.get(value, value)
+            elif self._random and key != "vgd":
+                value = _replaced(value, self._random)
+            elif self._random and isinstance(value, dict):  # secrets stay where they are stored
+                value = _replaced(value, self._random) | {
+                    name: value[name] for name in value.keys() & {"secretsOf"}
+                }
+            renamed[key] = value
+        return renamed
+
+
+def _replaced(value: Any, ids: Mapping[str, str]) -> Any:
+    if isinstance(value, str):
+        return ids.get(value, value)
+    if isinstance(value, list):
+        return [_replaced(item, ids) for item in value]
+    if isinstance(value, dict):
+        return {key: _replaced(item, ids) for key, item in value.items()}
+    return value
+
+
+def is_config(entry: Mapping[str, Any]) -> bool:
+    """Return whether an entry is a config node."""
+    return not entry.keys() & {"wires", "x"} and entry["type"] not in ("tab", "subflow", "group")
+
+
+def written_fields(entry: Mapping[str, Any]) -> Entry:
+    """Return the fields of an entry without its ID, wires and appearance."""
+    plain = without_pin(entry) if "vgd" in entry else entry
+    ignored = ("id", "wires", *PLACES, *(() if plain.get("vgd") else ("vgd",)))
+    return {key: value for key, value in plain.items() if key not in ignored}
+
+
+def settings(entry: Mapping[str, Any]) -> Entry:
+    """Return what counts when the `written_fields` of two entries are compared."""
+    own = written_fields(entry)
+    if own.get("type") == "subflow":
+        own |= {key: _unplaced(own[key]) for key in own.keys() & _PORTS}
+    if own.get("type") == "group" and isinstance(own.get("nodes"), list):
+        own["nodes"] = sorted(map(str, own["nodes"]))
+    return own
+
+
+def _unplaced(ports: Any) -> Any:
+    if isinstance(ports, list):
+        return [_unplaced(port) for port in ports]
+    return {k: v for k, v in ports.items() if k not in PLACES} if isinstance(ports, dict) else ports
+
+
+def changed_keys(one: Mapping[str, Any], other: Mapping[str, Any]) -> list[str]:
+    """Return the fields in which two entries differ."""
+    if one == other and repr(one) == repr(other):
+        return []
+    return [
+        key
+        for key in {**one, **other}
+        if (first := one.get(key, MISSING)) is not (second := other.get(key, MISSING))
+        and not (type(first) is type(second) is str and first == second)
+        and not same(first, second)
+    ]
+
+
+def wires_in(entries: Mapping[str, Mapping[str, Any]]) -> list[Wire]:
+    """Return the wires among some entries, in order."""
+    return [
+        (id, port, target)
+        for id, entry in entries.items()
+        for port, target in wires_of(entry)
+        if target in entries
+    ]
+
+
+def with_appearance(entry: Mapping[str, Any], other: Mapping[str, Any]) -> Entry:
+    """Return an entry with the position, size and pin of another."""
+    places = {key: other[key] for key in PLACES if key in other}
+    pin = {"vgd": {**entry.get("vgd", {}), "pin": other["vgd"]["pin"]}} if pins_of(other) else {}
+    return {**entry, **places, **pin}

@@ -1,0 +1,492 @@
+"""Writes changed fields: into the call that set them, or else into a statement of their own."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from vgd_kernel.model.builder.calls import OutputRef
+from vgd_kernel.model.builder.decompiler import python_value
+from vgd_kernel.model.builder.defaults import first_tab
+from vgd_kernel.model.builder.signatures import Signature, signature_of
+from vgd_kernel.model.builder.symbols import is_keyword_argument, literal
+from vgd_kernel.model.document.wiring import wires_of
+from vgd_kernel.model.flow import Entry, strings_in
+from vgd_kernel.model.revisions.difference import MISSING, same
+from vgd_kernel.notebook.cells import chains, variables
+from vgd_kernel.notebook.cells.arguments import Argument, Arguments, value_of
+from vgd_kernel.notebook.cells.comparison import Difference, written_fields
+from vgd_kernel.notebook.cells.editor import WIRES, Editor, edited
+from vgd_kernel.notebook.cells.recorder import Call
+from vgd_kernel.notebook.cells.replay import Replay, Step
+from vgd_kernel.notebook.cells.text import CellText, Edit
+from vgd_kernel.notebook.cells.values import EVALUATION_ERRORS, Values
+
+SETTERS = ("configure", "set", "update", "move")
+
+Changes = list[tuple[Sequence[Argument], Sequence[str]]]
+"""For each parameter that changes, its arguments as they are written and their new code."""
+
+
+def write_fields(editor: Editor, *, besides: Collection[str] = (), may_append: bool) -> None:
+    """Write the fields that differ, as far as the entries that they name exist."""
+    replay = editor.replay
+    ids = dict.fromkeys(each.id for each in editor.pending("field", "reference"))
+    for id in sorted(ids, key=lambda id: replay.steps.index(replay.makers[id])):
+        node = _Node(editor, id, besides)
+        if "code" in node.keys():
+            editor.all(partial(variables.edit_function, editor, id))
+        node.edit_calls()
+        if may_append and node.keys():
+            node.append()
+
+
+def setters_of(replay: Replay, id: str) -> list[Step]:
+    """Return the calls in chain statements that change an entry after it is made."""
+    return [s for s in replay.steps if s.code and s.node == id and s.call.method in SETTERS]
+
+
+def drop_call(
+    editor: Editor, step: Step, fixes: Collection[Difference] = (), may_cause: Collection[str] = ()
+) -> bool:
+    """Take a call out of its chain, and the statement with it if that builds nothing else."""
+    assert step.code is not None, "it is in a chain statement"
+    text, statement = step.statement.text, step.statement.code
+    stored = text.stores[text.body.index(statement)]
+    is_alone = len(text.marks_in(statement)) == 1 and not any(map(editor.reads, stored))
+    edit = text.without(statement) if is_alone else chains.without_link(text, step.code)
+    return editor.edit(step.statement, [edit], fixes, may_cause)
+
+
+def signature_for(replay: Replay, type: str) -> Signature | None:
+    """Return the signature of a type's method; None for a tab, a group or an unknown type."""
+    cls = replay.draft.registry.get(type)
+    return None if cls is None else signature_of(cls)
+
+
+def arguments_for(
+    editor: Editor, entry: Mapping[str, Any], without: Collection[str] = ()
+) -> dict[str, Any] | None:
+    """Return the fewest arguments for an entry with live IDs; None if its type rejects it.
+
+    Config nodes and senders are `OutputRef` objects with live IDs. Other IDs are fresh ones.
+    """
+    if (signature := signature_for(editor.replay, entry["type"])) is None:
+        return None
+    fields, named = written_fields(editor.replay.to_fresh(entry)), {}
+    fields.pop("g", None)
+    for name, parameter in signature.parameters.items():
+        id = entry.get(parameter.keys[0]) if parameter.keys else None
+        other = editor.target.get(id) if isinstance(id, str) else None
+        if parameter.refers_to.startswith("config:"):
+            if other and parameter.refers_to == f"config:{other['type']}":
+                named[name] = OutputRef(other["id"])
+            else:  # a string that names no config node would make one
+                without = [*without, name]
+        elif parameter.refers_to == "sender" and other:
+            ports = [port for port, target in wires_of(other) if target == entry["id"]]
+            named |= {name: OutputRef(other["id"], port) for port in ports[:1]}
+    arguments = signature.arguments(fields, without)
+    if arguments is not None and signature.cls.spec.config:
+        own = {key: fields[key] for key in fields.keys() & {"z"}}
+        arguments |= {"raw": arguments.get("raw", {}) | own} if own else {}
+    return arguments and arguments | {k: v for k, v in named.items() if k in arguments}
+
+
+def references_in(arguments: Mapping[str, Any]) -> list[OutputRef]:
+    """Return the nodes among some arguments."""
+    return [value for value in arguments.values() if isinstance(value, OutputRef)]
+
+
+def code_of(
+    editor: Editor,
+    signature: Signature,
+    arguments: Mapping[str, Any],
+    name: Callable[[str, int], str],
+    *,
+    by_position: bool = True,
+) -> list[tuple[str, str]]:
+    """Return arguments as code, each piece with its parameter. ``name`` names an output."""
+    named = {
+        key: _Code(name(value.id, value.port)) if isinstance(value, OutputRef) else value
+        for key, value in arguments.items()
+    }
+    pieces = signature.code(named, by_position=by_position)
+    return [(parameter, editor.qualified(code)) for parameter, code in pieces]
+
+
+class _Code:
+    def __init__(self, code: str) -> None:
+        self._code = code
+
+    def __repr__(self) -> str:
+        return self._code
+
+
+def keyword_code(fields: Mapping[str, Any]) -> list[str]:
+    """Return fields as keyword arguments."""
+    plain = {key: value for key, value in fields.items() if is_keyword_argument(key, "self")}
+    rest = {key: value for key, value in fields.items() if key not in plain}
+    pieces = [f"{key}={literal(value)}" for key, value in plain.items()]
+    return pieces + [f"**{literal(rest)}"] * bool(rest)
+
+
+def written_arguments(replay: Replay, step: Step) -> dict[str, list[Argument]]:
+    """Return the arguments of a call by parameter. A call that takes fields has them by field."""
+    code = step.code
+    if isinstance(code, ast.BinOp):
+        return {each.arg or "": [each] for each in getattr(code.right, "keywords", ())}
+    assert code is not None, "it is in a chain statement"
+    signature = _signature(replay, step)
+    if signature is None:
+        inner = [each for config in code.args for each in getattr(config, "keywords", ())]
+        return {each.arg or "": [each] for each in (*inner, *code.keywords)}
+    written: dict[str, list[Argument]] = {}
+    values, star = Values(variables.known_values(replay, step)), signature.variadic("*")
+    for index, each in enumerate(code.args):
+        is_named = index < len(signature.positional) and not isinstance(each, ast.Starred)
+        name = signature.positional[index] if is_named else star.name if star else ""
+        written.setdefault(name, []).append(each)
+    for keyword in code.keywords:
+        value: Any = ""
+        with suppress(*EVALUATION_ERRORS):
+            value = values.of(keyword.value)
+        given = {keyword.arg: "" if value is None else value} if keyword.arg else value or {}
+        names = list(signature.bind((), given))
+        is_own = len(names) == 1 and (keyword.arg or names[0] not in given)
+        written.setdefault(names[0] if is_own else "", []).append(keyword)
+    return written
+
+
+def keys_of(replay: Replay, step: Step, name: str) -> set[str]:
+    """Return the fields that a parameter of a call sets."""
+    signature = _signature(replay, step)
+    if signature is None:
+        return {"env" if name == "parameters" else name}
+    parameter = signature.parameters.get(name)
+    return set(parameter.keys if parameter else {"tab": "z"}.get(name, ()))
+
+
+def _signature(replay: Replay, step: Step) -> Signature | None:
+    takes_parameters = step.call.type or step.call.method == "configure"
+    return signature_for(replay, step.after["type"]) if takes_parameters and step.after else None
+
+
+class _Node:
+    """Writes the fields of one entry."""
+
+    def __init__(self, editor: Editor, id: str, besides: Collection[str]) -> None:
+        self._editor, self._id, self._besides = editor, id, besides
+
+    def keys(self) -> dict[str, Difference]:
+        """Return the differences that can be written now."""
+        editor, entry = self._editor, self._editor.target[self._id]
+        missing = {each.id for each in editor.pending("add")}
+        return {
+            each.key: each
+            for each in editor.pending("field", "reference")
+            if each.id == self._id and each.key not in self._besides
+            if each.kind == "field" or missing.isdisjoint(strings_in(entry.get(each.key)))
+        }
+
+    def edit_calls(self) -> None:
+        """Change the calls that set the fields, as far as they are in chain statements."""
+        tried: set[tuple[Call, str]] = set()
+        while step_and_keys := self._next(tried):
+            step, keys = step_and_keys
+            tried |= {(step.call, key) for key in keys}
+            self._editor.all(partial(self._edit, step.call, keys))
+
+    def _next(self, tried: Collection[tuple[Call, str]]) -> tuple[Step, list[str]] | None:
+        replay, keys = self._editor.replay, self.keys()
+        fresh, maker = replay.fresh[self._id], replay.makers[self._id]
+        last = {  # an earlier call would have no effect on the field
+            key: number
+            for number, step in enumerate(replay.steps)
+            for change in step.changes
+            if change.id == fresh
+            for key in (keys if change.kind == "add" else {*change.before, *change.after})
+        }
+        for step in (maker, *setters_of(replay, self._id)):
+            number = replay.steps.index(step)
+            own = [k for k in keys if last.get(k, 0) <= number and (step.call, k) not in tried]
+            if own and step.code and step.call.method != "move":
+                return step, own
+        return None
+
+    def append(self) -> None:
+        """Add a statement that changes the fields."""
+        editor, id = self._editor, self._id
+
+        def add(method: str, arguments: str = "") -> bool:
+            def code(text: CellText, scope: Mapping[str, Any]) -> str:
+                node, tag = editor.name(id, 0, scope), text.tag(call)
+                if arguments:
+                    return f"{editor.draft.variable}.update{tag}({node}.id, {arguments})"
+                return f"{node}.{method}{tag}({'parameters={}' * is_tab * (method != 'set')})"
+
+            call, keys = Call(method), self.keys()
+            fresh = editor.replay.fresh[id]
+            after = [s for s in editor.replay.steps if any(c.id == fresh for c in s.changes)]
+            if arguments:
+                return editor.append(code, after, keys.values())
+            return editor.all(
+                lambda: editor.append(code, after, may_cause=("field",) * is_tab),
+                lambda: self._edit(call, list(keys)),
+            )
+
+        is_tab = editor.target[id]["type"] == "tab"
+        if not (add("configure") or add("set")):
+            entry, keys = written_fields(editor.replay.to_fresh(editor.target[id])), self.keys()
+            gone = [key for key in keys if key not in entry]
+            fields = literal({key: entry[key] for key in keys if key in entry})
+            add("update", f"{fields}, remove={literal(gone)}" if gone else fields)
+
+    def _step(self, call: Call) -> Step:
+        return next(step for step in self._editor.replay.steps if step.call is call)
+
+    def _edit(self, call: Call, keys: Collection[str]) -> bool:
+        """Change the arguments of a call so that it sets some fields as the target has them."""
+        editor, step = self._editor, self._step(call)
+        fixes = [each for key, each in self.keys().items() if key in keys]
+        if not fixes:
+            return True
+        if call.method == "update":
+            return drop_call(editor, step, may_cause=("field",))  # `append` writes it anew
+        if step.node != self._id:
+            return self._edit_descriptions(fixes)
+        if isinstance(step.code, ast.BinOp) and not written_arguments(
+            editor.replay, step
+        ).keys() >= {*keys}:
+            return self._edit_operand(step, keys)
+        signature = _signature(editor.replay, step)
+        try:
+            changes = (
+                self._parameters(step, signature, keys) if signature else self._fields(step, keys)
+            )
+        except EVALUATION_ERRORS:
+            return False
+        if changes is None:
+            return False
+        if self._step(call) is not step:  # other statements have changed to prepare for it
+            return self._edit(call, keys)
+        edits = self._argument_edits(step, changes)
+        if edits is None:
+            return self._edit(call, keys)
+        if not edits:
+            return drop_call(editor, step, fixes, WIRES)
+        return editor.edit(step.statement, [*edits, *self._unpacking(step)], fixes, WIRES)
+
+    def _argument_edits(self, step: Step, changes: Changes) -> list[Edit] | None:
+        """Return no edit if a setter loses all arguments, and None if a variable was assigned."""
+        replay, text = self._editor.replay, step.statement.text
+        values = Values(variables.known_values(replay, step))
+        outer = step.code.right if isinstance(step.code, ast.BinOp) else step.code
+        calls: dict[Any, Arguments] = {}
+        for written, pieces in changes:
+            code: Any = text.parents[written[0]] if written else outer
+            if code not in calls:
+                names = partial(variables.variables_in, replay, step)
+                calls[code] = Arguments(text, code, values, names)
+            calls[code].set(written, pieces)
+        for loss in (loss for each in calls.values() for loss in each.losses):
+            if variables.resolve(self._editor, step, loss):
+                return None
+        if step.call.method in SETTERS and not any(calls.values()) and calls:
+            return []
+        return [each.edit() for each in calls.values()] or [Edit(0, 0)]
+
+    def _wanted(self, step: Step, keys: Collection[str]) -> Entry:
+        """Return the entry as a step should leave it, with live IDs."""
+        target, entry = self._editor.target[self._id], self._editor.replay.to_live(step.after or {})
+        rest = {key: value for key, value in entry.items() if key not in keys}
+        return rest | {key: target[key] for key in keys if key in target}
+
+    def _fields(self, step: Step, keys: Collection[str]) -> Changes | None:
+        """Return the changes of a call whose keywords are fields, or of a tab's parameters."""
+        written = written_arguments(self._editor.replay, step)
+        wanted = written_fields(self._editor.replay.to_fresh(self._wanted(step, keys)))
+        before = step.before or {}
+        if step.call.method == "configure":
+            rows = [row for row in wanted["env"] if row not in (before.get("env") or ())]
+            values = {row["name"]: python_value(row["value"], row["type"]) for row in rows}
+            code = self._editor.qualified(f"parameters={literal(values)}")
+            return [(written["parameters"], [code] * bool(values))]
+        changes: Changes = []
+        for key in keys:
+            is_needed = key in wanted and not same(wanted[key], before.get(key, MISSING))
+            changes.append(
+                (written.get(key, []), keyword_code({key: wanted[key]} if is_needed else {}))
+            )
+        return changes
+
+    def _parameters(
+        self, step: Step, signature: Signature, keys: Collection[str]
+    ) -> Changes | None:
+        """Return the changes of a node method or of ``configure``."""
+        replay = self._editor.replay
+        written, wanted = written_arguments(replay, step), self._wanted(step, keys)
+        sets = partial(keys_of, replay, step)
+        old, new = (self._in_style(step, each) for each in (self._wanted(step, ()), wanted))
+        if old is None or new is None:
+            return None
+        if "z" in keys and step.call.type and not signature.cls.spec.config:
+            tab = replay.fresh[wanted["z"]]
+            new |= {} if tab == first_tab(replay.flow) else {"tab": tab}
+        names = {name for name in (*old, *new) if _differs(old, new, name)}
+        names |= {name for name in (*written, *new) if sets(name) & {*keys}}
+        shared = {key for name in names for key in sets(name)}
+        names |= {name for name in (*written, *new) if sets(name) & shared}
+        if "code" in names:  # a function has also provided the name
+            names |= new.keys() - written.keys()
+        if step.before is not None:  # `configure` needs only what differs from before
+            before = self._in_style(step, replay.to_live(step.before)) or {}
+            new = {n: new.get(n) for n in names if _differs(before, new, n)}
+            new = {n: v for n, v in new.items() if v is not None or n in signature.parameters}
+        new = {name: value for name, value in new.items() if name in names}
+        if self._prepare(step, new, [each for name in names for each in written.get(name, ())]):
+            return []
+        return self._pieces(step, signature, {name: new.get(name, MISSING) for name in names})
+
+    def _in_style(self, step: Step, entry: Entry) -> dict[str, Any] | None:
+        """Return the arguments for an entry, with the parameters and strings that a call uses."""
+        editor, replay = self._editor, self._editor.replay
+        written, sets = written_arguments(replay, step), partial(keys_of, replay, step)
+        signature, usual = _signature(replay, step), arguments_for(editor, entry)
+        if usual is None or signature is None:
+            return None
+        taken = {key for name in written for key in sets(name)}
+        if others := [name for name in usual if name not in written and sets(name) & taken]:
+            own = arguments_for(editor, entry, others)
+            usual = own if own and own.get("raw") == usual.get("raw") else usual
+        values = Values(variables.known_values(replay, step))
+        for name, (first, *_) in written.items():
+            parameter = signature.parameters.get(name)
+            if parameter is None or parameter.kind or parameter.refers_to:
+                continue
+            with suppress(*EVALUATION_ERRORS):
+                key, value = parameter.keys[0], values.of(value_of(first))
+                if (
+                    name in usual
+                    and isinstance(value, str)
+                    and parameter.write(value) == {key: value}
+                ):
+                    usual[name] = entry[key]
+                elif name not in usual and variables.variables_in(replay, step, first):
+                    candidate = usual | {name: parameter.read(entry)}  # a default that it must name
+                    if signature.stored(candidate) == signature.stored(usual):
+                        usual = candidate
+        return usual
+
+    def _prepare(self, step: Step, new: Mapping[str, Any], old: Sequence[Argument]) -> bool:
+        """Give variables to the nodes in changing arguments; return whether the code changed."""
+        editor, replay = self._editor, self._editor.replay
+        marks = [mark for each in old for mark in step.statement.text.marks_in(each)]
+        for inner in (each for each in replay.steps[::-1] if each.call in marks):
+            editor.expose(inner.node)
+        for reference in references_in(new):
+            editor.expose(reference.id)
+            if step.before is None:
+                editor.order(reference.id, self._id)
+        return editor.replay is not replay
+
+    def _pieces(self, step: Step, signature: Signature, new: Mapping[str, Any]) -> Changes:
+        editor, written = self._editor, written_arguments(self._editor.replay, step)
+        name = partial(editor.name, scope=step.statement.scope)
+        by_position = [
+            n for n in signature.positional if isinstance(written.get(n, [0])[0], ast.expr)
+        ]
+        star, changes = signature.variadic("*"), list[Any]()
+        for each in dict.fromkeys(n for n in (*signature.parameters, *new) if n in new):
+            old, value = written.get(each, []), new[each]
+            is_star = star and each == star.name and isinstance(value, list)
+            if is_star and len(old) == 1 and self._is_list(step, old[0]):
+                prefix = "*" if isinstance(old[0], ast.Starred) else _keyword(old[0])
+                changes.append((old, [editor.qualified(prefix + literal(value))]))
+                continue
+            given = {} if value is MISSING else {each: value}
+            pieces = [
+                code for _, code in code_of(editor, signature, given, name, by_position=False)
+            ]
+            is_next = not old and pieces and signature.positional[len(by_position) :][:1] == (each,)
+            by_position += [each] if is_next and value is not None else []
+            if each in by_position:
+                is_last = each == by_position[-1] and not (star and star.name in written)
+                pieces = [code.partition("=")[2] for code in pieces] or ["None"] * (not is_last)
+            changes.append((old, pieces))
+        return changes
+
+    def _is_list(self, step: Step, argument: Argument) -> bool:
+        """Return whether one argument has all items of a ``*`` parameter."""
+        with suppress(*EVALUATION_ERRORS):
+            values = Values(variables.known_values(self._editor.replay, step))
+            return isinstance(argument, ast.keyword) or isinstance(
+                values.of(value_of(argument)), list | tuple
+            )
+        return False
+
+    def _unpacking(self, step: Step) -> list[Edit]:
+        """Return the edit that gives ``a, b = node.switch(…)`` a variable for each new output."""
+        editor, statement = self._editor, step.statement.code
+        match statement:
+            case ast.Assign(targets=[ast.Tuple(elts=targets) as all], value=step.code):
+                old, new = step.after or {}, editor.target[self._id]
+            case _:
+                return []
+        names = [step.statement.text.plain(each) for each in targets]
+        count = len(new.get("wires") or ())
+        if count == len(names):
+            return []
+        rules = [*zip(old.get("rules") or (), names, strict=False)]
+        kept = [next((n for r, n in rules if r == rule), "") for rule in new.get("rules") or ()]
+        if len(kept) != count or len({*kept} - {""}) < len([each for each in kept if each]):
+            kept = [*names, *[""] * count][:count]
+        spare = [name for name in names if name not in kept and editor.reads(name)]
+        for index, name in enumerate(kept):
+            kept[index] = name or (spare.pop(0) if spare else editor.new_variable(self._id, kept))
+        code = ", ".join(kept) if count > 1 else "".join(kept)
+        return [step.statement.text.replacing(all, code)]
+
+    def _edit_operand(self, step: Step, keys: Collection[str]) -> bool:
+        """Turn ``>> function`` into ``>> flow.add(function)``, which can take fields."""
+        assert isinstance(step.code, ast.BinOp)
+        editor, text = self._editor, step.statement.text
+        call = replace(editor.draft.edited.get(step.call, step.call), method="add")
+        code = f"{editor.draft.variable}.add{text.tag(call)}({text.code(step.code.right)})"
+        edit = text.replacing(step.code.right, code)
+        return editor.edit(step.statement, [edit]) and self._edit(call, keys)
+
+    def _edit_descriptions(self, fixes: Collection[Difference]) -> bool:
+        """Change a config node in the arguments that describe it, such as ``broker="host"``."""
+        editor, replay = self._editor, self._editor.replay
+        entry = editor.target[self._id]
+        signature, new = signature_for(replay, entry["type"]), arguments_for(editor, entry)
+        if signature is None or new is None or references_in(new):
+            return False
+        is_short = tuple(new) == signature.positional[:1] and bool(new)
+        code = editor.qualified(literal(next(iter(new.values())) if is_short else new or True))
+        edits = []
+        for step in (each for each in replay.steps if each.code and each.call.type and each.after):
+            for name, (first, *_) in written_arguments(replay, step).items():
+                values = [step.after.get(key) for key in keys_of(replay, step, name)]  # type: ignore[union-attr]  # it has one
+                if values == [replay.fresh[self._id]] and value_of(first) not in replay.outputs:
+                    own = self._argument_edits(step, [([first], [_keyword(first) + code])])
+                    if own is None:
+                        return True
+                    edits += [(step.statement.cell, each) for each in own]
+        return editor.accept(edited(editor.draft, edits), fixes)
+
+
+def _keyword(argument: Argument) -> str:
+    return f"{argument.arg}=" if isinstance(argument, ast.keyword) else ""
+
+
+def _differs(old: Mapping[str, Any], new: Mapping[str, Any], name: str) -> bool:
+    def key(value: Any) -> str:
+        return f"{value.id} {value.port}" if isinstance(value, OutputRef) else repr(value)
+
+    return key(old.get(name, MISSING)) != key(new.get(name, MISSING))

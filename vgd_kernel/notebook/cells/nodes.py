@@ -1,0 +1,312 @@
+"""Writes new entries: into an existing chain where that is possible, or else as new statements."""
+
+from __future__ import annotations
+
+import ast
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any
+
+from vgd_kernel.model.builder.calls import OutputRef
+from vgd_kernel.model.builder.defaults import first_tab, free_id, new_tab
+from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, NODE_ATTRIBUTES, attribute_name, methods
+from vgd_kernel.model.builder.symbols import literal
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.notebook.cells import chains
+from vgd_kernel.notebook.cells.comparison import (
+    Difference,
+    Wire,
+    is_config,
+    settings,
+    wires_in,
+    written_fields,
+)
+from vgd_kernel.notebook.cells.editor import WIRES, Editor
+from vgd_kernel.notebook.cells.fields import (
+    arguments_for,
+    code_of,
+    drop_call,
+    keyword_code,
+    references_in,
+    signature_for,
+)
+from vgd_kernel.notebook.cells.recorder import Call
+from vgd_kernel.notebook.cells.replay import Output, Statement
+from vgd_kernel.notebook.cells.text import CellText, Edit
+from vgd_kernel.notebook.cells.wires import source_code, step_that_wires
+
+Namer = Callable[[str, int], str]
+
+
+@dataclass(slots=True)
+class _New:
+    """The call for a new entry.
+
+    Attributes:
+        entry: The entry.
+        arguments: Those of its type's method; None if it needs ``flow.place``.
+        sources: The outputs that the method is called on.
+    """
+
+    entry: Entry
+    arguments: dict[str, Any] | None
+    sources: list[Output]
+
+    @property
+    def uses(self) -> list[str]:
+        named = references_in(self.arguments or {})
+        return [*(id for id, _ in self.sources), *(each.id for each in named)]
+
+
+class NodeWriter:
+    """Writes the entries that the code lacks."""
+
+    def __init__(self, editor: Editor) -> None:
+        self._editor = editor
+        self._methods: dict[str, str] = {}
+        self._placed: set[str] = set()
+
+    def _missing(self, is_wanted: Callable[[Entry], object]) -> list[Entry]:
+        entries = (self._editor.target[each.id] for each in self._editor.pending("add"))
+        return list(filter(is_wanted, entries))
+
+    def restore(self) -> None:
+        """Delete the statements that remove nodes which the target has."""
+        for entry in self._missing(lambda entry: entry["id"] in self._editor.replay.fresh):
+            for step in self._editor.replay.steps:
+                if step.code and step.call.method == "remove" and step.node == entry["id"]:
+                    drop_call(self._editor, step, may_cause=("field", *WIRES))
+                    break
+
+    def add_shared(self) -> None:
+        """Write tabs, subflows and config nodes, before the nodes that need them."""
+        editor = self._editor
+        tabs = [entry for entry in editor.target.values() if entry["type"] == "tab"]
+        is_default = len(tabs) == 1 and settings(tabs[0]) == settings(
+            new_tab(editor.draft.name, lambda _: False)
+        )
+        is_implied = is_default and any(
+            entry.get("z") == tabs[0]["id"] and self._arguments(entry) is not None
+            for entry in self._missing(lambda entry: "wires" in entry)
+        )
+        if new_tabs := self._missing(lambda entry: entry["type"] == "tab" and not is_implied):
+            older = [
+                editor.replay.makers[t["id"]] for t in tabs if t["id"] in editor.replay.entries
+            ]
+            is_first = new_tabs[0] is tabs[0] or not older
+            self._write(new_tabs, lambda: editor.start() if is_first else older[-1].statement)
+        self._write(self._missing(lambda entry: entry["type"] == "subflow"), editor.start)
+        self._write(self._missing(is_config), editor.start)
+
+    def insert(self) -> None:
+        """Write the nodes that go on a wire, or at the end of a chain, into that chain."""
+        for entry in self._missing(lambda entry: "wires" in entry):
+            wires = [each for each in wires_in(self._editor.target) if each[2] == entry["id"]]
+            if len(wires) == 1 and wires[0][0] in self._editor.replay.entries:
+                self._editor.all(partial(self._insert, entry, wires[0]))
+
+    def _insert(self, entry: Entry, wire: Wire) -> bool:
+        editor, (source, port, id) = self._editor, wire
+        new = _New(entry, self._arguments(entry), [])
+        if new.arguments is None or any(each not in editor.replay.entries for each in new.uses):
+            return False
+        if source in new.uses:
+            return False
+        bypassed = [
+            (source, port, each.key)
+            for each in editor.pending("unwire")
+            if (each.id, each.port) == (source, port)
+            and Difference("wire", id, each.key) in editor.todo
+        ]
+        for each in new.uses:
+            editor.expose(each)
+        step = (
+            step_that_wires(editor.replay, bypassed[0])
+            if bypassed
+            else editor.replay.makers[source]
+        )
+        if step is None or step.code is None:
+            return False
+        text, statement = step.statement.text, step.statement.code
+        name = partial(editor.name, scope=step.statement.scope)
+        code = source_code(editor.replay, step, (source, port)) if bypassed else step.code
+        is_end = isinstance(statement, ast.Expr) and statement.value is code and step.node == source
+        if code is None or not (bypassed or is_end):
+            return False
+        if len(chains.links_of(chains.value_in(statement))[1]) >= chains.MAX_LINKS and is_end:
+            return False
+        index = f"[{port}]" if port and not bypassed else ""
+        if isinstance(step.code, ast.BinOp) and not index:
+            end, call = text.span(code)[1], self._call(text, new, name, is_chained=False)
+            arrow = f" {text.tag(Call('>>'))}>> {editor.draft.variable}{call}"
+            edits = [Edit(end, end, arrow)]
+        else:
+            link = index + self._call(text, new, name, is_chained=True)
+            edits = chains.with_link(text, statement, code, link)
+        fixes = [Difference("add", id), Difference("wire", source, id, port)]
+        return editor.edit(step.statement, edits, fixes)
+
+    def add_nodes(self) -> None:
+        """Write the remaining nodes as new statements."""
+        editor = self._editor
+        entries = self._missing(lambda entry: entry["type"] not in ("group", "tab"))
+
+        def place() -> Statement:
+            steps = [editor.replay.makers[id] for id in self._existing(calls)]
+            adding = [s for s in editor.replay.steps if any(c.kind == "add" for c in s.changes)]
+            last = max(steps or adding or editor.replay.steps, key=lambda s: s.statement.number)
+            return editor.end(steps, cell=last.statement.cell)
+
+        calls = self._ordered(entries)
+        self._write(entries, place, calls)
+
+    def add_groups(self) -> None:
+        """Write the groups, inner ones first."""
+        editor = self._editor
+        for _ in self._missing(lambda entry: entry["type"] == "group"):
+            for entry in self._missing(lambda entry: entry["type"] == "group"):
+                members = entry.get("nodes") or []
+                if all(id in editor.replay.entries or id not in editor.target for id in members):
+                    self._add_group(entry, [id for id in members if id in editor.target])
+
+    def _add_group(self, entry: Entry, members: Sequence[str]) -> None:
+        editor = self._editor
+
+        def code(text: CellText, scope: Mapping[str, Any]) -> str:
+            pieces = [editor.name(id, 0, scope) for id in members]
+            pieces += keyword_code({"name": entry["name"]} if entry.get("name") else {})
+            tag = text.tag(Call("group", node=entry["id"]))
+            return f"{editor.draft.variable}.group{tag}({', '.join(pieces)})"
+
+        after = [editor.replay.makers[id] for id in members]
+        if not editor.append(code, after, [Difference("add", entry["id"])], ("field",)):
+            self._write([entry], partial(editor.end, after))
+
+    # New statements
+
+    def _arguments(self, entry: Entry) -> dict[str, Any] | None:
+        if not self._methods:
+            self._methods = {t: name for name, t in methods(self._editor.draft.registry).items()}
+        return arguments_for(self._editor, entry) if entry["type"] in self._methods else None
+
+    def _existing(self, calls: Sequence[_New]) -> list[str]:
+        used = dict.fromkeys(id for each in calls for id in each.uses)
+        return [id for id in used if id in self._editor.replay.entries]
+
+    def _write(
+        self, entries: list[Entry], place: Callable[[], Statement], calls: Sequence[_New] = ()
+    ) -> None:
+        if not entries:
+            return
+        editor, calls = self._editor, calls or self._ordered(entries)
+        for id in self._existing(calls):
+            editor.expose(id)
+        fixes = [Difference("add", entry["id"]) for entry in entries]
+        plain = [replace(each, sources=[]) for each in calls]
+        raw = [replace(each, arguments=None) for each in plain]
+        for attempt, after in ((calls, place), (plain, place), (raw, editor.end)):
+            statement = after()
+            lines = self._statements(statement, attempt)
+            edit = statement.text.below(statement.code, "\n".join(lines))
+            if editor.edit(statement, [edit], fixes, ("field",)):
+                return
+
+    def _ordered(self, entries: Sequence[Entry]) -> list[_New]:
+        """Return the calls for entries, each after its senders and followed by its receivers."""
+        editor = self._editor
+        calls = {each["id"]: _New(each, self._arguments(each), []) for each in entries}
+        receivers: dict[str, list[str]] = {}
+        for source, port, target in wires_in(editor.target):
+            if target in calls and self._can_chain(source, port, calls[target]):
+                calls[target].sources.append((source, port))
+                receivers.setdefault(source, []).append(target)
+        ordered: dict[str, _New] = {}
+
+        def is_made(id: str) -> bool:
+            return id in ordered or id in editor.replay.entries
+
+        waiting = [id for source in editor.replay.entries for id in receivers.get(source, ())]
+        stack = [*waiting, *calls][::-1]
+        while len(ordered) < len(calls):
+            id = stack.pop() if stack else next(id for id in calls if id not in ordered)  # a cycle
+            new = calls[id]
+            if id in ordered or (stack and not all(map(is_made, new.uses))):
+                continue
+            named = references_in(new.arguments or {})
+            if not all(is_made(each.id) for each in named):
+                new.arguments = None
+            wired = [(each.id, each.port) for each in named]
+            sources = [each for each in new.sources if is_made(each[0]) and each not in wired]
+            new.sources = sources if new.arguments is not None else []
+            ordered[id] = new
+            users = [other for other in calls if is_config(new.entry) and id in calls[other].uses]
+            stack += [*receivers.get(id, ()), *users][::-1]
+        return list(ordered.values())
+
+    def _can_chain(self, source: str, port: int, new: _New) -> bool:
+        sender, replay = self._editor.target[source], self._editor.replay
+        sending, receiving = (signature_for(replay, each["type"]) for each in (sender, new.entry))
+        has_port = sending is None or port < sending.cls.spec.count_outputs(sender)
+        has_input = receiving is not None and receiving.cls.spec.inputs
+        return bool(has_port and has_input and sender.get("z") == new.entry.get("z"))
+
+    def _statements(self, after: Statement, calls: Sequence[_New]) -> Iterator[str]:
+        editor, flow = self._editor, self._editor.draft.variable
+        uses = Counter(id for each in calls for id in each.uses)
+        variables: dict[str, str] = {}
+
+        def name(id: str, port: int) -> str:
+            if id not in variables:
+                return editor.name(id, port, editor.scope_after(after))
+            return f"{variables[id]}[{port}]" if port else variables[id]
+
+        chain, length = "", 0
+        for new, following in zip(calls, [*calls[1:], None], strict=True):
+            id = new.entry["id"]
+            if chain:
+                chain += f"[{new.sources[0][1]}]" if new.sources[0][1] else ""
+            elif len(new.sources) > 1:
+                chain = f"{flow}.gather({', '.join(name(*each) for each in new.sources)})"
+            else:
+                chain = name(*new.sources[0]) if new.sources else flow
+            chain += self._call(after.text, new, name, is_chained=bool(new.sources))
+            length += 1
+            is_next = following and [each[0] for each in following.sources] == [id]
+            if is_next and uses[id] == 1 and length < chains.MAX_LINKS:
+                continue
+            if uses[id]:
+                variables[id] = editor.new_variable(id, variables.values())
+            yield f"{variables[id]} = {chain}" if uses[id] else chain
+            chain, length = "", 0
+
+    def _call(self, text: CellText, new: _New, name: Namer, *, is_chained: bool) -> str:
+        """Return ``.method(…)`` for an entry."""
+        editor, replay, entry = self._editor, self._editor.replay, new.entry
+        signature = signature_for(replay, entry["type"])
+        if new.arguments is None or signature is None:
+            fields = written_fields(replay.to_fresh(entry))
+            label = fields.get("name") or ("tab" if entry["type"] == "tab" else fields["type"])
+            taken = {*replay.live, *editor.original.live, *self._placed}
+            id = free_id(str(label), taken.__contains__)
+            self._placed.add(id)
+            if "z" in fields and entry["z"] == editor.draft.tab and entry["z"] not in replay.fresh:
+                fields["z"] = "tab"
+            fields.pop("g", None)
+            fields |= {"wires": [[] for _ in entry["wires"]]} if "wires" in entry else {}
+            pieces = [literal(fields.pop("type")), *keyword_code({"id": id, **fields})]
+            return f".place{text.tag(Call('place', node=entry['id']))}({', '.join(pieces)})"
+        arguments, tab = dict(new.arguments), replay.fresh.get(entry.get("z", ""))
+        is_wired = is_chained or any(
+            isinstance(value, OutputRef) and signature.parameters[key].refers_to == "sender"
+            for key, value in arguments.items()
+        )
+        if tab not in (None, first_tab(replay.flow)) and not (is_wired or is_config(entry)):
+            arguments["tab"] = tab
+        method = attribute_name(
+            self._methods[entry["type"]], NODE_ATTRIBUTES if is_chained else FLOW_ATTRIBUTES
+        )
+        pieces = [code for _, code in code_of(editor, signature, arguments, name)]
+        tag = text.tag(Call(method, entry["type"], entry["id"]))
+        return f".{method}{tag}({', '.join(pieces)})"

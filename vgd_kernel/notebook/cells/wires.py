@@ -1,0 +1,299 @@
+"""Writes added and removed wires, and removed entries, by splitting and joining chains."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Mapping
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from vgd_kernel.model.builder.symbols import literal
+from vgd_kernel.notebook.cells import chains
+from vgd_kernel.notebook.cells.arguments import Arguments, value_of
+from vgd_kernel.notebook.cells.comparison import Difference, Wire
+from vgd_kernel.notebook.cells.editor import ANYTHING, WIRES, Editor, edited
+from vgd_kernel.notebook.cells.fields import drop_call, setters_of
+from vgd_kernel.notebook.cells.reading import receiver_of
+from vgd_kernel.notebook.cells.recorder import Call
+from vgd_kernel.notebook.cells.replay import Output, Replay, Step
+from vgd_kernel.notebook.cells.text import CellText, Edit
+from vgd_kernel.notebook.cells.values import Values
+
+
+def step_that_wires(replay: Replay, wire: Wire, *, removed: bool = False) -> Step | None:
+    """Return the last step that adds a wire, or that removes it."""
+    return next(
+        (s for s in replay.steps[::-1] if wire in replay.wires_by(s, removed=removed)), None
+    )
+
+
+def source_code(replay: Replay, step: Step, output: Output) -> ast.expr | None:
+    """Return the expression by which a call names an output that it wires."""
+    assert step.code is not None, "it is in a chain statement"
+    receiver = receiver_of(step.code)
+    arguments = (*getattr(step.code, "args", ()), *getattr(step.code, "keywords", ()))
+    codes = [*_gathered(receiver), receiver, *map(value_of, arguments)]
+    return next((each for each in codes if replay.output(each) == output), None)
+
+
+def _gathered(code: ast.expr) -> list[ast.expr]:
+    is_gather = isinstance(code, ast.Call) and getattr(code.func, "attr", "") == "gather"
+    return code.args if is_gather else []  # type: ignore[attr-defined]  # it is a call
+
+
+# Removing wires
+
+
+def remove_wires(editor: Editor, *, may_append: bool) -> None:
+    """Write the wires that the target lacks, between the nodes that stay."""
+    for each in editor.pending("unwire"):
+        if each in editor.todo and not editor.all(partial(_cut, editor, each)) and may_append:
+            _append_wiring(editor, each)
+
+
+def _cut(editor: Editor, wire: Difference) -> bool:
+    """Take a wire out of the calls that make it."""
+    for _ in range(4):  # several calls may make it
+        step = step_that_wires(editor.replay, (wire.id, wire.port, wire.key))
+        if (
+            wire not in editor.todo
+            or not step
+            or not step.code
+            or not _cut_step(editor, step, wire)
+        ):
+            break
+    return wire not in editor.todo
+
+
+def _cut_step(editor: Editor, step: Step, wire: Difference) -> bool:
+    replay, flow = editor.replay, editor.draft.variable
+    text, statement, code = step.statement.text, step.statement.code, step.code
+    assert code is not None, "it is in a chain statement"
+    if isinstance(code, ast.BinOp):
+        right = text.code(code.right)
+        if code.right not in replay.outputs:
+            call = replace(editor.draft.edited.get(step.call, step.call), method="add")
+            right = f"{flow}.add{text.tag(call)}({right})"
+        edits = chains.extracted(text, statement, code.left, "", "")
+        end = max(text.span(code)[1], edits[-1].end)
+        return editor.edit(step.statement, [*edits[:-1], Edit(text.span(code)[0], end, right)])
+    if step.call.method in ("connect", "wire"):
+        edits = [chains.extracted(text, statement, each, "", "")[:-1] for each in code.args]
+        lines = "".join(edit.text for each in edits for edit in each).rstrip()
+        edit = text.replacing(statement, lines) if lines else text.without(statement)
+        return editor.edit(step.statement, [edit])
+    source, receiver = source_code(replay, step, (wire.id, wire.port)), receiver_of(code)
+    if source is None or not step.call.type:
+        return False
+    if source is receiver:
+        return editor.edit(step.statement, chains.extracted(text, statement, source, "", flow))
+    if source not in _gathered(receiver):  # an argument, which names the node without a wire now
+        id = literal(replay.fresh[wire.id])
+        return editor.edit(step.statement, chains.extracted(text, statement, source, "", id))
+    return editor.edit(step.statement, _without_item(editor, step, source))
+
+
+def _without_item(editor: Editor, step: Step, item: ast.expr) -> list[Edit]:
+    """Return the edits that take a node out of the ``flow.gather(…)`` before a call."""
+    text, gather = step.statement.text, receiver_of(step.code)  # type: ignore[arg-type]  # it has code
+    assert isinstance(gather, ast.Call)
+    above = chains.extracted(text, step.statement.code, item, "", "")[:-1]
+    rest = [each for each in gather.args if each is not item]
+    if len(rest) < 2 and not any(isinstance(each, ast.Starred | ast.BinOp) for each in rest):
+        return [
+            *above,
+            text.replacing(gather, text.code(rest[0]) if rest else editor.draft.variable),
+        ]
+    arguments = Arguments(text, gather, Values({}))
+    arguments.set([item], [])
+    return [*above, arguments.edit()]
+
+
+def drop_repeated_sources(editor: Editor) -> None:
+    """Stop calling a method on a node that its new argument wires, as in ``b.join_tables(b)``."""
+    for id in [id for id in editor.replay.makers if id in editor.target]:
+        step, before = editor.replay.makers[id], editor.original.entries.get(id)
+        if not isinstance(step.code, ast.Call) or not step.call.type:
+            continue
+        replay, receiver = editor.replay, receiver_of(step.code)
+        named = {replay.output(value_of(each)) for each in (*step.code.args, *step.code.keywords)}
+        for code in (*_gathered(receiver), receiver) if before != replay.entries.get(id) else ():
+            if (output := replay.output(code)) and output in named:
+                _cut_step(editor, step, Difference("unwire", output[0], id, output[1]))
+                break
+
+
+# Adding wires
+
+
+def add_wires(editor: Editor) -> None:
+    """Write the wires that the code lacks."""
+    for each in editor.pending("wire"):
+        if each not in editor.todo or not {each.id, each.key} <= editor.replay.entries.keys():
+            continue
+        remover = step_that_wires(editor.replay, (each.id, each.port, each.key), removed=True)
+        is_unwire = remover and remover.code and remover.call.method == "unwire"
+        if remover and is_unwire and drop_call(editor, remover, [each]):
+            continue
+        if not editor.all(partial(_chain, editor, each)):
+            _append_wiring(editor, each)
+
+
+def _chain(editor: Editor, wire: Difference) -> bool:
+    """Make a wire by calling the method of its target on its source."""
+    step = editor.replay.makers[wire.key]
+    if not isinstance(step.code, ast.Call) or not step.call.type or step.node != wire.key:
+        return False
+    receiver = receiver_of(step.code)
+    if (output := editor.replay.output(receiver)) and step.statement.text.marks_in(receiver):
+        editor.expose(output[0])
+    if not (editor.expose(wire.id) and editor.order(wire.id, wire.key)):
+        return False
+    step = editor.replay.makers[wire.key]
+    text, receiver = step.statement.text, receiver_of(step.code)  # type: ignore[arg-type]  # it has code
+    source = editor.name(wire.id, wire.port, step.statement.scope)
+    if editor.replay.outputs.get(receiver) is editor.replay.flow:
+        edit = text.replacing(receiver, source)
+    elif items := _gathered(receiver):
+        end = text.span(items[-1])[1]
+        edit = Edit(end, end, f", {source}")
+    else:
+        code = f"{editor.draft.variable}.gather({text.code(receiver)}, {source})"
+        edit = text.replacing(receiver, code)
+    return editor.edit(step.statement, [edit], [wire])
+
+
+def _append_wiring(editor: Editor, wire: Difference) -> None:
+    """Add a statement that makes or removes a wire."""
+    flow = editor.draft.variable
+
+    def code(method: str, text: CellText, scope: Mapping[str, Any]) -> str:
+        source, target = editor.name(wire.id, wire.port, scope), editor.name(wire.key, 0, scope)
+        if method == "connect" and any(step.call.method == ">>" for step in editor.replay.steps):
+            return f"{source} {text.tag(Call('>>'))}>> {target}"
+        if method == "wire":  # the ports are not those of the node types
+            source, target = f"{source}.id", f"{target}.id, port={wire.port}"
+        return f"{flow}.{method}{text.tag(Call(method))}({source}, {target})"
+
+    steps = [editor.replay.makers[id] for id in (wire.id, wire.key)]
+    steps += filter(None, [step_that_wires(editor.replay, (wire.id, wire.port, wire.key))])
+    for method in ("connect", "wire") if wire.kind == "wire" else ("unwire",):
+        if editor.append(partial(code, method), steps, [wire]):
+            return
+
+
+# Removing entries
+
+
+def remove_entries(editor: Editor, *, may_append: bool) -> None:
+    """Delete the calls of the entries that the target lacks, last ones first."""
+    for each in editor.pending("remove")[::-1]:
+        if each not in editor.todo:
+            continue
+        while (setters := setters_of(editor.replay, each.id)) and drop_call(editor, setters[-1]):
+            pass
+        if editor.all(partial(_drop, editor, each.id, passes_on=True)):
+            continue
+        _isolate(editor, each.id)
+        if not editor.all(partial(_drop, editor, each.id, passes_on=False)) and may_append:
+            _append_removal(editor, each)
+
+
+def ungroup(editor: Editor) -> None:
+    """Delete the calls of groups whose members change, so that they are written anew."""
+    groups = [id for id, entry in editor.replay.entries.items() if entry["type"] == "group"]
+    stale = {
+        id
+        for id in groups
+        if id not in editor.target or Difference("reference", id, "nodes") in editor.todo
+    }
+    for id in groups:  # outer groups come after inner ones, and name them
+        members = {
+            editor.replay.live.get(each) for each in editor.replay.entries[id].get("nodes") or ()
+        }
+        stale |= {id} if members & stale else set()
+    for id in (each for each in groups[::-1] if each in stale):
+        if editor.replay.makers[id].call.method == "group" and editor.replay.makers[id].code:
+            editor.all(partial(_drop_group, editor, id))
+
+
+def _drop_group(editor: Editor, id: str) -> bool:
+    while setters := setters_of(editor.replay, id):
+        if not drop_call(editor, setters[-1], may_cause=ANYTHING):
+            return False
+    return drop_call(editor, editor.replay.makers[id], may_cause=("add",))
+
+
+def _isolate(editor: Editor, id: str) -> None:
+    """Take a node's wires out of the calls that make or remove them."""
+    for each in editor.pending("unwire"):
+        if id in (each.id, each.key):
+            editor.all(partial(_cut, editor, each))
+    for call in [step.call for step in editor.replay.steps if step.call.method == "unwire"]:
+        step = next(step for step in editor.replay.steps if step.call is call)
+        ends = [editor.replay.output(each) for each in getattr(step.code, "args", ())]
+        if id in (each[0] for each in ends if each):
+            drop_call(editor, step, may_cause=WIRES)
+
+
+def _drop(editor: Editor, id: str, *, passes_on: bool) -> bool:
+    """Delete the call that makes a node.
+
+    With ``passes_on``, whatever follows the node, including its variable, follows its source.
+    """
+    step = editor.replay.makers[id]
+    if step.code is None or step.node != id:
+        return False
+    text = step.statement.text
+    own = text.marks_in(step.code)[len(text.marks_in(receiver_of(step.code))) + 1 :]
+    if inner := next((each for each in editor.replay.steps[::-1] if each.call in own), None):
+        before = editor.replay
+        editor.expose(inner.node)
+        return editor.replay is not before and _drop(editor, id, passes_on=passes_on)
+    fixes, may_cause = [Difference("remove", id)], ("add", *WIRES)
+    parent = text.parents[step.code]
+    is_operand = isinstance(parent, ast.BinOp) and parent.right is step.code
+    code: Any = parent if is_operand else step.code
+    source = editor.replay.output(receiver_of(code))
+    if not passes_on or source is None:
+        statement = step.statement.code
+        stored = text.stores[text.body.index(statement)]
+        is_used = chains.value_in(statement) is not code or any(
+            _is_needed(editor, name) for name in stored
+        )
+        edits = [(step.statement.cell, text.without(statement)), *_bare_uses(editor, stored)]
+        is_alone = len(text.marks_in(statement)) == 1 and not is_used
+        return is_alone and editor.accept(edited(editor.draft, edits), fixes, may_cause)
+    if len((step.after or {}).get("wires") or ()) > 1 and any(
+        each.id == id and each.port for each in editor.pending("unwire")
+    ):
+        return False
+    stored = text.stores[text.body.index(step.statement.code)]
+    is_alone = len(text.marks_in(step.statement.code)) == 1 and not any(map(editor.reads, stored))
+    edit = text.without(step.statement.code) if is_alone else chains.without_link(text, code)
+    draft = edited(editor.draft, [(step.statement.cell, edit)])
+    draft = replace(draft, rebound={**draft.rebound, id: source})
+    return editor.accept(draft, fixes, may_cause)
+
+
+def _bare_uses(editor: Editor, names: set[str]) -> list[tuple[str, Edit]]:
+    """Return the edits that delete the statements which are only one of some variables."""
+    return [
+        (each.cell, each.text.without(each.code))
+        for each in editor.replay.statements
+        if isinstance(each.code, ast.Expr)
+        and getattr(chains.links_of(each.code.value)[0], "id", "") in names
+        and all(isinstance(link, ast.Subscript) for link in chains.links_of(each.code.value)[1])
+    ]
+
+
+def _is_needed(editor: Editor, name: str) -> bool:
+    return editor.reads(name) > len(_bare_uses(editor, {name}))
+
+
+def _append_removal(editor: Editor, removal: Difference) -> None:
+    def code(text: CellText, scope: Mapping[str, Any]) -> str:
+        return f"{editor.name(removal.id, 0, scope)}.remove{text.tag(Call('remove'))}()"
+
+    editor.append(code, [editor.replay.makers[removal.id]], [removal])

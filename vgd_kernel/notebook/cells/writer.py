@@ -1,0 +1,160 @@
+"""Turns a target flow into the smallest change of a notebook's code.
+
+Each phase resolves one kind of difference. It first tries the edit that a person would make, and
+falls back to an explicit statement after the building ones. `Editor` accepts an edit only if its
+replay confirms it, so a wrong guess costs time, never correctness.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from vgd_kernel.model import Registry
+from vgd_kernel.model.builder.defaults import first_tab, new_tab
+from vgd_kernel.model.builder.symbols import literal
+from vgd_kernel.model.document.wiring import in_input_order
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.notebook.cells import tidy, wires
+from vgd_kernel.notebook.cells.comparison import settings, wires_in
+from vgd_kernel.notebook.cells.editor import Editor, EditRefused
+from vgd_kernel.notebook.cells.fields import signature_for, write_fields
+from vgd_kernel.notebook.cells.nodes import NodeWriter
+from vgd_kernel.notebook.cells.recorder import Call
+from vgd_kernel.notebook.cells.replay import Draft, Replay, with_cached_types
+from vgd_kernel.notebook.cells.text import CellText
+
+_PASSES = 3
+"""An edit can leave work for an earlier phase, as when a config node goes with its last user."""
+
+_LATER = ("order", "g", "nodes")
+"""Fields that depend on the finished graph."""
+
+
+def write_graph(editor: Editor) -> None:
+    """Edit the code until it builds the target, except for the order of inputs."""
+    nodes = NodeWriter(editor)
+    for _ in range(_PASSES):
+        if all(each.key == "order" and each.kind == "reference" for each in editor.todo):
+            break
+        nodes.restore()
+        wires.ungroup(editor)
+        nodes.add_shared()
+        write_fields(editor, besides=(*_LATER, "z"), may_append=False)
+        wires.remove_entries(editor, may_append=False)
+        nodes.insert()
+        wires.remove_wires(editor, may_append=True)
+        write_fields(editor, besides=_LATER, may_append=True)
+        wires.remove_entries(editor, may_append=True)
+        nodes.add_nodes()
+        write_fields(editor, besides=_LATER, may_append=True)
+        wires.add_wires(editor)
+        wires.drop_repeated_sources(editor)
+        nodes.add_groups()
+        write_fields(editor, besides=("order",), may_append=True)
+    tidy.simplify(editor)
+
+
+def finish(editor: Editor) -> Draft:
+    """Write the order of inputs, and return the final code.
+
+    Raises:
+        EditRefused: The code does not build the target.
+    """
+    write_fields(editor, may_append=True)
+    for each in editor.todo:
+        step = editor.replay.makers.get(each.id)
+        raise EditRefused(
+            f'This change of "{editor.label(each.id)}" cannot be written as code. Make it in the '
+            "cell, and run the cell again.",
+            (step.statement if step else editor.end()).cell,
+        )
+    return tidy.finished(editor)
+
+
+def order_inputs(editor: Editor, previous: Mapping[str, Mapping[str, Any]]) -> None:
+    """Give the target an ``order`` wherever the code alone would order a node's inputs otherwise.
+
+    Args:
+        editor: The edit.
+        previous: The entries with their positions before it. A move overrides a written order.
+    """
+    replay, target, changed = editor.replay, editor.target, {}
+    for id, entry in target.items():
+        signature = signature_for(replay, entry["type"])
+        parameter = signature and signature.parameters.get("order")
+        if not parameter or parameter.refers_to != "nodes" or id not in replay.entries:
+            continue
+        senders = list(dict.fromkeys(a for a, _, b in wires_in(target) if b == id))
+        if not replay.entries.keys() >= {*senders}:
+            continue
+        older = [each for each in senders if each in previous]
+        is_moved = in_input_order(older, previous) != in_input_order(older, target)
+        wanted = in_input_order(senders, target, () if is_moved else entry.get("order"))
+        senders.sort(key=list(replay.entries).index)
+        written = replay.to_live(replay.entries[id]).get("order")
+        plain = {key: value for key, value in entry.items() if key != "order"}
+        is_stale = written is not None and sorted(written) != sorted(senders)
+        is_on_canvas = wanted == in_input_order(senders, target, written)
+        if (
+            wanted == in_input_order(senders, replay.entries, written)
+            and is_on_canvas
+            and not is_stale
+        ):
+            new = plain if written is None else plain | {"order": written}
+        elif wanted == in_input_order(senders, replay.entries) == in_input_order(senders, target):
+            new = plain
+        else:
+            new = plain | {"order": wanted}
+        changed |= {id: new} if new != entry else {}
+    editor.retarget(changed)
+
+
+def normalized(replay: Replay, target: Sequence[Mapping[str, Any]]) -> dict[str, Entry]:
+    """Return the target by ID, without what would only clutter the code of its changed nodes."""
+    entries = {entry["id"]: dict(entry) for entry in target}
+    tab = first_tab(target)
+    if tab is not None and first_tab(replay.flow) is None:
+        own = new_tab(replay.draft.name, lambda _: False) | {"id": tab}
+        if settings(own | entries[tab]) in (settings(own), settings(own | {"label": "Flow 1"})):
+            entries[tab] = own
+    for id, entry in entries.items():
+        built = replay.entries.get(id)
+        signature = signature_for(replay, entry["type"])
+        if signature and (built is None or settings(built) != settings(replay.to_fresh(entry))):
+            entries[id] = signature.simplified(entry, built or {})
+    return entries
+
+
+def result(editor: Editor) -> list[Entry]:
+    """Return the entries of a finished edit: the target's, with wires in the code's order."""
+    entries = []
+    for id, entry in editor.target.items():
+        built = editor.replay.entries.get(id, {})
+        if isinstance(built.get("wires"), list) and isinstance(entry.get("wires"), list):
+            ports = editor.replay.to_live({"wires": built["wires"]}, entry["type"])["wires"]
+            entry = entry | {"wires": [*ports, *([] for _ in entry["wires"][len(ports) :])]}  # noqa: PLW2901
+        entries.append(entry)
+    return entries
+
+
+def new_cell(
+    entries: Sequence[Mapping[str, Any]],
+    name: str,
+    registry: Registry,
+    *,
+    variable: str = "flow",
+    namespace: Mapping[str, Any] | None = None,
+) -> tuple[CellText, Replay]:
+    """Return a cell that builds a flow, as if it had been drawn, and its replay."""
+    text = CellText(
+        f"from vgd_kernel import Flow\n\n{variable} = Flow({literal(name)})\n{variable}"
+    )
+    texts = {"": text.with_marks({text.body[1]: (Call("Flow"),)})}
+    replay = Replay(
+        Draft(name, with_cached_types(registry), variable, texts, first_tab(entries) or "")
+    )
+    editor = Editor(replay, normalized(replay, entries), namespace=namespace or {}, choices={})
+    write_graph(editor)
+    order_inputs(editor, editor.target)
+    return finish(editor).texts[""], editor.replay
