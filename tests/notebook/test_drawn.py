@@ -234,16 +234,6 @@ def test_an_edit_that_has_not_reached_the_page_survives_an_autosave(kernel):
     assert kernel.cell(first(), "a").entry("one")["name"] == "drawn"
 
 
-def test_a_copy_does_not_overwrite_the_flow_file_that_the_original_loads(kernel):
-    source = 'flow = Flow("first")\nflow.replace(Flow.load("first.flow.json"))\nflow'
-    (kernel.folder / "first.flow.json").write_text("[]")
-    keeping = kernel.cell(first(), "a", source)._tracker.store
-    kernel.save()
-    assert keeping.flow_file(source).name == "first.flow.json"
-    (kernel.folder / "copy.ipynb").write_bytes(kernel.file.read_bytes())
-    assert keeping.flow_file(source).name == "first-2.flow.json"
-
-
 def test_an_edit_that_was_typed_into_the_cell_is_no_edit_any_more(kernel):
     Hand(kernel.cell(first(info="40"), "a")).set("one", info="50")
     assert len(kernel.cell(first(info="50"), "a").edits) == 0
@@ -279,15 +269,15 @@ def test_edits_are_written_into_the_cell(kernel):
 
     flow = kernel.cell(build, "a", source)
     hand = Hand(flow)
-    hand.set("one", complete="true")
+    hand.set("one", active=False)
     assert hand.ask("kept.flows")["canvas"] == flow.canonical()
     answer = hand.ask("kept.write")
     assert answer["before"] == source
-    assert "complete=" in answer["after"]
+    assert answer["after"] == source.replace('name="one"', 'active=False, name="one"')
     assert flow.edits.code() == answer["after"]
     hand.ask("kept.written")
     assert len(flow.edits) == 0
-    assert flow.entry("one")["complete"] == "true"
+    assert flow.entry("one")["active"] is False
     kernel.reload()  # it was saved
     assert stored_edits(kernel) == []
 

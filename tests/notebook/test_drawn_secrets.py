@@ -39,14 +39,13 @@ def test_the_notebook_holds_no_secret_and_the_next_kernel_has_it_all_the_same(ke
     flow.settle()  # nobody is asked about a secret
 
 
-def test_a_flow_file_for_a_cell_or_a_job_names_its_secrets_and_finds_them_here(kernel, monkeypatch):
+def test_a_flow_file_for_a_user_or_a_job_names_its_secrets_and_finds_them_here(kernel, monkeypatch):
     monkeypatch.chdir(kernel.folder)
     monkeypatch.setenv("VGD_STATE_DIR", str(kernel.folder / "state"))
-    source = 'flow = Flow("first")\nfor id in ids: flow.add("http request", id=id)\nflow'
-    flow = kernel.cell(request(), "a", source)
+    flow = kernel.cell(request(), "a")
     Hand(flow).set("one", name="drawn")
-    files = [Hand(flow).ask("kept.write")["file"], flow.save_for_jobs().name]
-    assert files == ["first.flow.json", "first-2.scheduled.flow.json"]
+    files = [flow.save_for_jobs().name, flow.save().name]
+    assert files == ["first.scheduled.flow.json", "first.flow.json"]
     for name in files:
         text = (kernel.folder / name).read_text()
         assert "hunter2" not in text

@@ -287,7 +287,8 @@ class NodeWriter:
         signature = signature_for(replay, entry["type"])
         if new.arguments is None or signature is None:
             fields = written_fields(replay.to_fresh(entry))
-            label = fields.get("name") or ("tab" if entry["type"] == "tab" else fields["type"])
+            label = fields.get("name") or fields.get("label") or fields["type"]
+            label = "tab" if entry["id"] == editor.draft.tab else label
             taken = {*replay.live, *editor.original.live, *self._placed}
             id = free_id(str(label), taken.__contains__)
             self._placed.add(id)

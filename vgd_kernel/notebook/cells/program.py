@@ -32,7 +32,7 @@ from vgd_kernel.notebook.cells.editor import ChoiceNeeded as ChoiceNeeded
 from vgd_kernel.notebook.cells.editor import Editor
 from vgd_kernel.notebook.cells.editor import EditRefused as EditRefused
 from vgd_kernel.notebook.cells.fields import keys_of, written_arguments
-from vgd_kernel.notebook.cells.reading import read_cell, receiver_of
+from vgd_kernel.notebook.cells.reading import read_cell
 from vgd_kernel.notebook.cells.recorder import Call, Data, Execution, Recorder, fields_of
 from vgd_kernel.notebook.cells.replay import Draft, Replay, ReplayError, Step, with_cached_types
 from vgd_kernel.notebook.cells.text import CellText, other_cell
@@ -438,12 +438,10 @@ class Program(Recorder):
         for id, step in replay.makers.items() if replay else ():
             text, code = step.statement.text, step.code
             start, end = text.span(code or step.statement.code)
-            if code is not None:
-                start = (
-                    text.span(code.right)[0]
-                    if isinstance(code, ast.BinOp)
-                    else text.after(receiver_of(code)) + 1
-                )
+            if isinstance(code, ast.BinOp):
+                start = text.span(code.right)[0]
+            elif code is not None:  # from the name of the method
+                start = text.span(code.func)[1] - len(getattr(code.func, "attr", ""))
             if replay and id in replay.entries and replay.entries[id]["type"] != "tab":
                 spans[id] = Span(step.statement.cell, *text.written_span(start, end))
         return spans

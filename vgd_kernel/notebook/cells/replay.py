@@ -193,7 +193,7 @@ class Replay(Values):
             raise self._failure
 
     def _is_alias(self, statement: ast.stmt) -> bool:
-        value = statement.value if isinstance(statement, ast.Assign) else None
+        value = statement.value if isinstance(statement, ast.Assign | ast.Expr) else None
         while isinstance(value, ast.Subscript) and isinstance(value.slice, ast.Constant):
             value = value.value
         if isinstance(value, ast.Call) and getattr(value.func, "attr", "") == "gather":
