@@ -142,9 +142,9 @@ class _SharedMethods:
     ) -> NodeRef:
         """Answers a question from the passages that were retrieved for it, and cites them."""
     def append_tables(
-        self, /, *, name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        self, /, *, order: Nodes | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Appends any number of tables, matching their columns by name.
 
@@ -331,9 +331,9 @@ class _SharedMethods:
     ) -> NodeRef:
         """Passes on a message only if its value has changed (*report by exception*)."""
     def filter_rows(
-        self, /, expression: Column | str = "", *, action: Literal["keep", "drop"] = "keep",
-        mode: Literal["rules", "expression"] = "rules",
-        rules: str | Sequence[str | ConditionRow] | None = None,
+        self, /, expression: Column | str = "", *,
+        rules: str | Column | Sequence[str | Column | ConditionRow] | None = None,
+        action: Literal["keep", "drop"] = "keep", mode: Literal["rules", "expression"] = "rules",
         match: Literal["all", "any"] = "all", name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
@@ -701,8 +701,8 @@ class _SharedMethods:
         Example: ``flow.read_table("sales.csv")``
         """
     def report(
-        self, /, title: str = "", *, text: str = "", columns: int = 2, rows: int = 50,
-        decimal: Literal[".", ","] = ".", pdf: bool = False, path: StrPath = "",
+        self, /, title: str = "", *, order: Nodes | None = None, text: str = "", columns: int = 2,
+        rows: int = 50, decimal: Literal[".", ","] = ".", pdf: bool = False, path: StrPath = "",
         wait: float | str | timedelta = 30, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
