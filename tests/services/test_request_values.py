@@ -22,6 +22,8 @@ def bodies(monkeypatch):
     sent = []
 
     def respond(request):
+        if request.method == "GET" and request.url.path.endswith("/jobs"):
+            return httpx.Response(200, json={"jobs": []})
         sent.append(json.loads(request.content) if request.content else dict(request.url.params))
         return httpx.Response(200, json={"id": "j", "node": "n", "messages": [], "next": 0})
 

@@ -238,6 +238,10 @@ class BaseFlow(FlowDocument):
             return FlowDocument(self._program.with_fresh_ids(list(document)))
         return document
 
+    def _with_fresh_ids(self) -> FlowDocument:
+        """Return the flow with the IDs that it has when it is saved, but without snapshots."""
+        return FlowDocument.adopt(self.by_id())
+
     def _take_out(self, entries: list[Entry], file: Path) -> list[Entry]:
         from vgd_kernel.app import secret_store
 

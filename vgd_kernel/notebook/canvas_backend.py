@@ -22,6 +22,7 @@ from vgd_kernel.model.flow import Change
 from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.model.runtime.notebook_variables import Variables
 from vgd_kernel.model.values.preview import preview
+from vgd_kernel.notebook.copies import Copies
 from vgd_kernel.notebook.drawn.flow_edits import edit_questions
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, notebook_shell
 from vgd_kernel.notebook.freshness import Freshness
@@ -85,6 +86,7 @@ class CanvasBackend:
         questions: The handlers for browser requests. They run on the engine's thread.
         freshness: Tracks stale nodes, and the results that the next run may reuse.
         hosting: The deployment of the flow, if a feature provides one.
+        copies: The flow's jobs and deployments.
     """
 
     def __init__(self, flow: Flow, post: Post) -> None:
@@ -94,6 +96,7 @@ class CanvasBackend:
         self._tables: list[dict[str, Any]] = []
         self.freshness = Freshness(flow, post)
         self.hosting: RemoteRun | None = None
+        self.copies = Copies(post)
         self.secrets = secret_store(flow.registry)
         self.questions = Questions(
             {
@@ -107,6 +110,7 @@ class CanvasBackend:
             editor_questions(flow.registry, self.secrets),
             choice_questions(flow.registry, self.secrets.give, self.services),
             _revision_questions(flow),
+            self.copies.questions(),
             edit_questions(flow),
             further=lambda: self._shown_remote() or flow.inspection.questions,
         )

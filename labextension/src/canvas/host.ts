@@ -41,6 +41,8 @@ export interface Capabilities {
   readonly files?: boolean;
   /** If false, the user may not add jobs. */
   readonly schedule?: boolean;
+  /** Answers the `copies.*` requests about the flow's jobs and deployments. */
+  readonly copies?: boolean;
 }
 
 /** The extent of a partial run: the node only, with its downstream, or with its upstream. */

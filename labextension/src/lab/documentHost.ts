@@ -96,7 +96,12 @@ export class DocumentHost implements Host {
   get capabilities(): Capabilities {
     const { capabilities, isConnected } = this.deployment;
     if (!isConnected) return { ...capabilities, schedule: false };
-    return { ...capabilities, ...KERNEL_RUN, ...(this.isDeployed() ? {} : IN_KERNEL) };
+    return {
+      ...capabilities,
+      ...KERNEL_RUN,
+      copies: true,
+      ...(this.isDeployed() ? {} : IN_KERNEL)
+    };
   }
 
   /** Finds the deployment and a running kernel; called once the server extension has answered. */
@@ -139,6 +144,11 @@ export class DocumentHost implements Host {
   }
 
   ask(question: string, args: JsonObject = {}): Promise<Json> {
+    if (question === 'copies.update' && args['id'] === this.deployment.name) {
+      this.deploy();
+      return Promise.resolve(null);
+    }
+    if (question.startsWith('copies.')) return this.deployment.ask(question, args);
     if (question.startsWith(OF_SERVER) || question === 'hosting.reach' || serverQuestion(question))
       return this.deployment.ask(question, args);
     if (ABOUT_FLOW.test(question)) return this.kernel.ask(question, args, true);

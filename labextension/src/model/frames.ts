@@ -184,7 +184,13 @@ export interface ProposalFrame {
   readonly id: string;
 }
 
+/** The flow's jobs or deployments may have changed. */
+export interface CopiesFrame {
+  readonly kind: 'copies';
+}
+
 export type Frame =
+  | CopiesFrame
   | ProposalFrame
   | LiveFrame
   | StateFrame
@@ -235,6 +241,8 @@ export function parseFrame(data: unknown): Frame | null {
         stale: new Set(list(data['stale']).map(id => textOf(id))),
         reused: new Set(list(data['reused']).map(id => textOf(id)))
       };
+    case 'copies':
+      return { kind: 'copies' };
     case 'proposal':
       return { kind: 'proposal', id: textOf(data['id']) };
     case 'tables':

@@ -86,6 +86,7 @@ export type Topic =
   | 'freshness'
   | 'tables'
   | 'proposal'
+  | 'copies'
   | 'engines'
   | `node:${string}`;
 
@@ -233,6 +234,9 @@ export class Live implements LiveStore {
       case 'freshness':
         this.marks = frame;
         this.notify('freshness');
+        break;
+      case 'copies':
+        this.notify('copies');
         break;
       case 'proposal':
         this.proposalId = frame.id;

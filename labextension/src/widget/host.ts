@@ -37,7 +37,8 @@ export function hostOf(
     parts: offered.has('run'),
     inspect: offered.size > 0,
     test: offered.size > 0,
-    schedule: true
+    schedule: true,
+    copies: offered.size > 0
   };
   const spaces = async (): Promise<{ space: string; groups: string[] }> => {
     const answer = await ask('hosting.spaces');

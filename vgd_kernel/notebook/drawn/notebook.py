@@ -72,6 +72,11 @@ class Cell:
         """Whether the id identifies the cell; nbstripout replaces ids with positions."""
         return bool(self.id) and not self.id.isdigit()
 
+    @property
+    def notebook_order(self) -> list[str]:
+        """The IDs of the notebook's code cells from top to bottom; empty if they were not sent."""
+        return [id for id, _ in (self.origin.get("writesCells") or {}).get("sources", ())]
+
     def is_same(self, other: Cell) -> bool:
         """Return whether two executions are of one cell."""
         if self.id and other.id:

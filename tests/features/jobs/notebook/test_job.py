@@ -41,6 +41,9 @@ class FakeClient:
     def software(self) -> dict[str, Any]:
         return software()
 
+    def jobs(self) -> list[dict[str, Any]]:
+        return []
+
     def job(self, id: str) -> dict[str, Any]:
         return {
             "id": id, "name": "nightly", "target": "a.ipynb", "paused": False, "last_run": RUNS[0],

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from concurrent.futures import Future
 from contextlib import suppress
 from pathlib import Path
@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 from weakref import WeakValueDictionary
 
+from vgd_kernel.features.deployments.notebook.copies import deployments_of, made_from
 from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT
 from vgd_kernel.model.errors import FlowError, FlowInvalidError, ServerError, VgdError
 from vgd_kernel.model.flow import Change
@@ -23,7 +24,6 @@ from vgd_kernel.model.telemetry.faults import shown
 from vgd_kernel.notebook.canvas_backend import CanvasBackend, RemoteRun
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.server import connect, known_server
-from vgd_kernel.services.server_discovery import path_on_server
 from vgd_kernel.system.rpc import PendingRequests
 
 if TYPE_CHECKING:
@@ -55,6 +55,8 @@ class DeploymentView(RemoteRun):
         self._socket: Any = None
         self._pending = PendingRequests()
         self._forget = backend.flow.observe(self._changed)
+        self._copies = backend.copies
+        backend.copies.finders["deployment"] = lambda: deployments_of(self._flow, self.space)
         backend.questions.add(
             {
                 "hosting.placement": self._placement,
@@ -173,16 +175,9 @@ class DeploymentView(RemoteRun):
     def _own_name(self, client: Client, deployments: list[dict[str, Any]]) -> str:
         """Return the flow's name, or the one that an earlier kernel deployed it under. Blocks."""
         flow, names = self._flow, [each["name"] for each in deployments]
-        if not names or flow.name in names or (source := flow._origin()["source"]) is None:
+        if not names or flow.name in names:
             return flow.name
-        paths = (str(source), path_on_server(source.resolve(), client.url))
-        own = [
-            each["name"]
-            for each in deployments
-            if each.get("source") in paths
-            and each["name"].rpartition(".")[0] not in names  # a stage is called NAME.STAGE
-            and _tabs(client.revision(each["name"], each["revision"])["flow"]) == _tabs(flow)
-        ]
+        own = [status["name"] for status, _ in made_from(flow, client, deployments)]
         return own[0] if len(own) == 1 else flow.name
 
     async def _labels(self) -> list[tuple[str, str]]:
@@ -234,6 +229,7 @@ class DeploymentView(RemoteRun):
     def deployed(self, name: str, space: str = "") -> None:
         """Show the deployment that was just created from the flow."""
         self._edited, self.space = False, space
+        self._copies.changed()
         self.follow(name)
 
     def _leave(self) -> None:
@@ -272,6 +268,7 @@ class DeploymentView(RemoteRun):
             except ServerError as error:
                 if error.status == 404:  # it was removed
                     self._status = None
+                    self._copies.changed()
                     if self._flow.live is None:
                         self._post(_NOTHING)
                     return
@@ -282,6 +279,7 @@ class DeploymentView(RemoteRun):
             self._pending.settle(frame["id"], frame)
         elif frame["kind"] == "state":
             self._status = await asyncio.to_thread(self._server().deployment, name)
+            self._copies.changed()
             self.show()
         elif self._flow.live is None:
             self._post(frame)
@@ -302,11 +300,6 @@ class DeploymentView(RemoteRun):
         if error := answer.get("error"):
             raise FlowError(str(error["message"]))
         return answer.get("value")
-
-
-def _tabs(entries: Iterable[Mapping[str, Any]]) -> set[tuple[str, str]]:
-    """Return the IDs and labels of a flow's tabs, which distinguish the flows of a notebook."""
-    return {(each["id"], each.get("label", "")) for each in entries if each["type"] == "tab"}
 
 
 def attach(backend: CanvasBackend) -> None:

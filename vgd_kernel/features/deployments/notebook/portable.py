@@ -29,13 +29,16 @@ from vgd_kernel.notebook.dependencies import (
 )
 
 
-def portable(flow: FlowDocument, registry: Registry, *, strict: bool = False) -> list[Entry]:
+def portable(
+    flow: FlowDocument, registry: Registry, *, strict: bool = False, warns: bool = True
+) -> list[Entry]:
     """Return a flow's entries in a form that other processes can run.
 
     Args:
         flow: The flow.
         registry: Its node types.
         strict: Raise for a node that cannot be exported, instead of warning that it is skipped.
+        warns: Set to False to omit that warning.
 
     Raises:
         FunctionCodeError: With ``strict``, a node's function uses something that cannot be
@@ -58,7 +61,8 @@ def portable(flow: FlowDocument, registry: Registry, *, strict: bool = False) ->
         except FunctionCodeError as error:
             if strict:
                 raise
-            warnings.warn(f"{error} The node is skipped outside this kernel.", stacklevel=4)
+            if warns:
+                warnings.warn(f"{error} The node is skipped outside this kernel.", stacklevel=4)
     return entries
 
 

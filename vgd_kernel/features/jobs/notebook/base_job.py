@@ -273,7 +273,7 @@ def _moment(epoch_s: float | None) -> str:
     return "never" if epoch_s is None else utc_text(epoch_s)
 
 
-def show_warnings(answer: Mapping[str, Any]) -> None:
+def show_warnings(answer: Mapping[str, Any], stacklevel: int = 3) -> None:
     """Show the server's warnings about likely mistakes."""
     for text in answer.get("warnings", ()):
-        warnings.warn(text, stacklevel=3)
+        warnings.warn(text, stacklevel=stacklevel)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.jobs.notebook.copies import jobs_of
 from vgd_kernel.notebook.server import connect, known_server
 from vgd_kernel.services.server_discovery import path_on_server
 
@@ -24,8 +25,9 @@ def attach(backend: CanvasBackend) -> None:
     def schedule(cron: str = "", timezone: str = "", every_s: float = 0) -> dict[str, Any]:
         """Run the flow by a cron expression or at an interval; return the job."""
         connect(tell=lambda text: backend.notify("info", text))
-        return backend.flow.schedule(every_s or cron, timezone=timezone).status()
+        return backend.flow.schedule(every_s or cron, timezone=timezone, replace=False).status()
 
+    backend.copies.finders["job"] = lambda: jobs_of(backend.flow)
     backend.questions.add(
         {
             "hosting.file": lambda: asyncio.to_thread(file),

@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from datetime import UTC, datetime, timedelta, tzinfo
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
 from vgd_kernel.features.deployments.notebook.portable import portable
+from vgd_kernel.features.jobs.client import job_target
 from vgd_kernel.features.jobs.model import JobPlan
-from vgd_kernel.features.jobs.notebook.generated_files import GeneratedFiles, scheduled_file
+from vgd_kernel.features.jobs.notebook.generated_files import (
+    GeneratedFiles,
+    runs_file,
+    scheduled_file,
+)
 from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
 from vgd_kernel.model.convert.from_notebook import flow_of
 from vgd_kernel.model.errors import FlowError, ServerError
@@ -19,7 +24,6 @@ from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere
 from vgd_kernel.notebook.server import connect, known_server
 from vgd_kernel.notebook.server_software import check_server
-from vgd_kernel.services.server_discovery import path_on_server
 from vgd_kernel.system.files import write_atomic
 
 if TYPE_CHECKING:
@@ -43,13 +47,13 @@ class FlowJobs(BaseFlow):
         timezone: str | tzinfo = "",
         space: str = "",
         bring_packages: bool = False,
+        replace: bool | None = None,
         **fields: Any,
     ) -> Job:
         """Save the flow and schedule it as a job that runs independently of this kernel.
 
         A flow that has no file yet is saved as ``NAME.flow.json``, or under an unused name such as
         ``NAME-2.flow.json`` if another flow or job uses that file. Canvas changes are included.
-        Scheduling it again under the same job name updates the file.
 
         Args:
             when: A cron expression (``"0 6 * * *"``), an interval in seconds, a datetime or an
@@ -60,6 +64,9 @@ class FlowJobs(BaseFlow):
             timezone: The IANA time zone for a cron expression. Defaults to the local time zone.
             space: On a JupyterHub, the ``@GROUP`` space to run in. The file is copied there.
             bring_packages: Allow runs to install the Python packages that the flow declares.
+            replace: True updates the job with the same name, if there is one. False always adds a
+                job. By default, a notebook cell that you run again updates the job that it made.
+                Scripts and unattended notebooks add a job, and warn if it is a duplicate.
             fields: Other job settings, such as ``retries={"times": 3}`` or ``timeout_s=600``.
 
         Raises:
@@ -67,22 +74,31 @@ class FlowJobs(BaseFlow):
             ServerError: The cron expression or a parameter is invalid (status 400), or no server is
                 available.
         """
-        from vgd_kernel.features.jobs.notebook.job import schedule
+        from vgd_kernel.features.jobs.notebook.job import plan_of, scheduled
+        from vgd_kernel.features.jobs.notebook.submission import Submission
 
         if bring_packages:
             fields["placement"] = {**dict(fields.get("placement") or {}), "bring_packages": True}
+        into, files = fields.pop("into", ""), fields.pop("files", ())
+        plan = plan_of(when, parameters, name or self.name, timezone, into, fields)
+        self.settle()
+        self._with_snapshots(required=True)  # refuse before a server is started
+        server = connect(space=space)
+        submission = Submission(server, space, self.name, plan, replace=replace)
+        ids = None
+        if submission.previous or submission.is_interactive:
+            own_files = list(self._generated_files(()).all_own())
+            ids = [submission.previous, *submission.unclaimed(own_files)]
         existing, paths = set(Path().iterdir()), (self.path, self._generated)
-        file, switching = self._save_for_job(name or self.name, is_named=bool(name), space=space)
+        file, switching = self._save_for_job(
+            plan["name"], is_named=bool(name), space=space, ids=ids
+        )
+        moved = [each["id"] for each in switching if each["space"] == space]
         try:
-            job = schedule(
-                file,
-                when,
-                parameters=parameters,
-                name=name or self.name,
-                timezone=timezone,
-                space=space,
-                **fields,
+            target = job_target(
+                server, file, space, [files] if isinstance(files, str | Path) else files
             )
+            job = scheduled(submission.send(target, is_named=bool(name), switching=moved), space)
         except (FlowError, ServerError) as error:
             is_refused = not isinstance(error, ServerError) or error.status == 400
             if is_refused and not self._has_own_file:
@@ -91,9 +107,10 @@ class FlowJobs(BaseFlow):
                         created.unlink(missing_ok=True)
                 self.path, self._generated = paths
             raise
-        for each in switching:
-            if each["space"] == space:
-                connect(space=space).change_job(each["id"], target=job.status()["target"])
+        if self._backend is not None:
+            self._backend.copies.changed()
+        for id in moved:
+            server.change_job(id, target=job.status()["target"])
         return job
 
     def save_for_jobs(self) -> Path:
@@ -117,12 +134,18 @@ class FlowJobs(BaseFlow):
         files.note(file)
         return file
 
-    def _generated_files(self) -> GeneratedFiles:
+    def _generated_files(self, entries: Sequence[Entry] | None = None) -> GeneratedFiles:
         folder = (notebook_elsewhere() or Path()).parent
-        return GeneratedFiles(folder, self.name, self._with_snapshots().canonical())
+        entries = self._with_snapshots().canonical() if entries is None else entries
+        return GeneratedFiles(folder, self.name, entries)
 
     def _save_for_job(
-        self, job: str = "", *, is_named: bool = False, space: str = ""
+        self,
+        job: str = "",
+        *,
+        is_named: bool = False,
+        space: str = "",
+        ids: Collection[str] | None = None,
     ) -> tuple[Path, list[Mapping[str, Any]]]:
         """Return the saved file and the jobs that must switch to it; see `GeneratedFiles`."""
         self.settle()
@@ -135,7 +158,7 @@ class FlowJobs(BaseFlow):
         if "" not in servers and (own := known_server()) is not None:
             servers[""] = own
         files = self._generated_files()
-        file, switching = files.choose(_jobs_by_file(servers), job, is_named=is_named)
+        file, switching = files.choose(_jobs_by_file(servers), job, is_named=is_named, ids=ids)
         target = self._write_for_jobs(file, entries)
         self._generated = self.path
         files.note(file)
@@ -238,13 +261,6 @@ class FlowJobs(BaseFlow):
 def _jobs_by_file(servers: Mapping[str, Client]) -> Callable[[Path], list[Mapping[str, Any]]]:
     """Return a function that lists the jobs that run a file, given the servers by their space."""
     jobs = [{**job, "space": space} for space, server in servers.items() for job in server.jobs()]
-
-    def runs(job: Mapping[str, Any], file: Path) -> bool:
-        target = Path(job["target"])
-        if job["space"].startswith("@"):  # a group's space has a copy
-            return target.name == file.name
-        path = Path(path_on_server(file.resolve(), servers[job["space"]].url))
-        # the path stays absolute if the server's root folder is unknown
-        return path.parts[-len(target.parts) :] == target.parts if path.root else path == target
-
-    return lambda file: [job for job in jobs if runs(job, file)]
+    return lambda file: [
+        job for job in jobs if runs_file(job, file, servers[job["space"]], job["space"])
+    ]

@@ -9,16 +9,20 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import count
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.notebook.drawn.notebook import this_notebook
 from vgd_kernel.notebook.drawn.record import digest
+from vgd_kernel.services.server_discovery import path_on_server
 from vgd_kernel.settings import read_settings, secrets_folder
 from vgd_kernel.system.files import read_json_object, write_atomic
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.client import Client
 
 Json = Mapping[str, Any]
 
@@ -30,6 +34,17 @@ def scheduled_file(file: Path) -> Path:
     return file.with_name(f"{file.name.removesuffix(_SUFFIX)}.scheduled{_SUFFIX}")
 
 
+def runs_file(job: Json, file: Path, server: Client, space: str) -> bool:
+    """Return whether a job of a server runs a file."""
+    target = Path(job["target"])
+    if space.startswith("@"):  # a group's space has a copy
+        return target.name == file.name
+    path = Path(path_on_server(file.resolve(), server.url))
+    # the path stays absolute if the server's root folder is unknown
+    is_same = path.parts[-len(target.parts) :] == target.parts if path.root else path == target
+    return is_same or (bool(space) and target == file)
+
+
 class GeneratedFiles:
     """The files that a flow may be written to; each includes its `scheduled_file`."""
 
@@ -38,10 +53,15 @@ class GeneratedFiles:
         self._name = name
         self._tabs = _tabs(entries)
         self._version = digest(json.dumps(entries, sort_keys=True, default=repr))
-        self._source = _source()
+        self._source = source_fields()
 
     def choose(
-        self, jobs_of: Callable[[Path], Sequence[Json]], job: str = "", *, is_named: bool = False
+        self,
+        jobs_of: Callable[[Path], Sequence[Json]],
+        job: str = "",
+        *,
+        is_named: bool = False,
+        ids: Collection[str] | None = None,
     ) -> tuple[Path, list[Json]]:
         """Return the file to write, and the jobs that must switch to it.
 
@@ -51,6 +71,7 @@ class GeneratedFiles:
             jobs_of: Returns the jobs that run a file.
             job: Name of the job that is scheduled. Without one, no job's file is changed.
             is_named: The user gave that name, so it is the same job in any notebook or script.
+            ids: The IDs of the jobs that may change, if they are not identified by their name.
         """
         switching: list[Json] = []
         usable: list[Path] = []
@@ -60,6 +81,8 @@ class GeneratedFiles:
             own = [each for each in jobs if each["name"] == job]
             if own and not self._may_update(file, receipt, is_named=is_named):
                 own = []
+            if ids is not None:
+                own = [each for each in jobs if each["id"] in ids]
             is_ours = self._wrote(file, receipt)
             is_current = is_ours and receipt.get("version") == self._version
             if own and (len(own) == len(jobs) or is_current):
@@ -73,17 +96,23 @@ class GeneratedFiles:
 
     def own(self) -> Path | None:
         """Return the first file that this notebook or script wrote for the flow, if any."""
+        return next(self.all_own(), None)
+
+    def all_own(self) -> Iterator[Path]:
+        """Yield the files that this notebook or script wrote for the flow."""
         for file in self._candidates():
             receipt = _receipt(file)
-            if (receipt.get("source"), receipt.get("flow")) == (self._source, self._name):
-                return file
+            if self._is_own(receipt):
+                yield file
             if not receipt and not _contents(file):
                 break
-        return None
+
+    def _is_own(self, receipt: Json) -> bool:
+        return receipt.get("flow") == self._name and is_same_source(receipt, self._source)
 
     def note(self, file: Path) -> None:
         """Record that the flow was written to a file."""
-        receipt = {"source": self._source, "flow": self._name, "version": self._version}
+        receipt = {**self._source, "flow": self._name, "version": self._version}
         with suppress(OSError):  # without a receipt, the job's name still identifies the file
             place = _receipt_file(file)
             place.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -95,14 +124,13 @@ class GeneratedFiles:
 
     def _wrote(self, file: Path, receipt: Json) -> bool:
         """Return whether this notebook or script wrote a file that is still unchanged."""
-        expected = {"source": self._source, "flow": self._name, "contents": _contents(file)}
-        return all(receipt.get(key) == value for key, value in expected.items())
+        return self._is_own(receipt) and receipt.get("contents") == _contents(file)
 
     def _may_update(self, file: Path, receipt: Json, *, is_named: bool) -> bool:
         """Return whether the file of a job with the same name belongs to this flow."""
         if receipt:
             source = str(receipt.get("source", ""))
-            return is_named or source == self._source or not Path(source).is_file()
+            return is_named or source == self._source["source"] or not Path(source).is_file()
         for each in (file, scheduled_file(file)):  # of an earlier release, or moved with its folder
             with suppress(OSError, ValueError, TypeError, AttributeError):
                 if self._tabs & _tabs(json.loads(each.read_bytes())):
@@ -114,11 +142,22 @@ def _tabs(entries: Sequence[Json]) -> set[str]:
     return {str(entry.get("id")) for entry in entries if entry.get("type") == "tab"}
 
 
-def _source() -> str:
-    """Return the notebook or script that this process runs; empty when it is unknown."""
+def source_fields() -> dict[str, Any]:
+    """Return the ``source`` notebook or script of this process (or empty), and its ``inode``."""
     notebook = this_notebook()
     file = notebook.file if notebook else getattr(sys.modules.get("__main__"), "__file__", None)
-    return str(Path(file).resolve()) if file else ""
+    fields: dict[str, Any] = {"source": str(Path(file).resolve()) if file else ""}
+    with suppress(OSError):
+        fields["inode"] = Path(file).stat().st_ino if file else 0
+    return fields
+
+
+def is_same_source(receipt: Json, source: Json) -> bool:
+    """Return whether a receipt is from a source, which may have been renamed but not copied."""
+    if receipt.get("source") == source["source"]:
+        return True
+    is_same_file = bool(source.get("inode")) and receipt.get("inode") == source["inode"]
+    return is_same_file and not Path(receipt["source"]).exists()
 
 
 def _contents(file: Path) -> dict[str, str]:
@@ -133,9 +172,13 @@ def _contents(file: Path) -> dict[str, str]:
     return contents
 
 
+def receipts_folder(name: str) -> Path:
+    """Return the folder for one kind of receipts, in the user's state folder."""
+    return secrets_folder(read_settings(Path.cwd())).parent / name
+
+
 def _receipt_file(file: Path) -> Path:
-    state = secrets_folder(read_settings(Path.cwd())).parent
-    return state / "generated-flows" / f"{digest(str(file.resolve()))}.json"
+    return receipts_folder("generated-flows") / f"{digest(str(file.resolve()))}.json"
 
 
 def _receipt(file: Path) -> Json:

@@ -12,6 +12,7 @@ from vgd_kernel.feature import extended
 from vgd_kernel.features.jobs.client import job_target
 from vgd_kernel.features.jobs.model import JobPlan
 from vgd_kernel.features.jobs.notebook.base_job import BaseJob, show_warnings
+from vgd_kernel.features.jobs.notebook.submission import Submission
 from vgd_kernel.model.builder.names import did_you_mean, nearest
 from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.units.times import to_number
@@ -47,6 +48,7 @@ def schedule(
     into: str = "",
     space: str = "",
     files: Iterable[str | Path] = (),
+    replace: bool | None = None,
     **fields: Any,
 ) -> Job:
     """Run a notebook or a flow on a schedule.
@@ -71,6 +73,9 @@ def schedule(
             with your name in that space. If it does not exist locally, it is treated as a path in
             that space.
         files: Additional files or folders to copy, up to 25 MB per file.
+        replace: True updates the job with the same name, if there is one. False always adds a
+            job. By default, a notebook cell that you run again updates the job that it made.
+            Scripts and unattended notebooks add a job, and warn if it is a duplicate.
         fields: Other job settings, such as ``retries=3``, ``timeout_s=600`` or
             ``notify=[{"to": "mailto:…", "on": ["success"], "attach": ["pdf", "tables"]}]``.
 
@@ -78,20 +83,37 @@ def schedule(
         ServerError: The file does not exist, the cron expression or a parameter is invalid (status
             400), or no server is available.
     """
-    _check_setting_names(fields)
-    fields = _job_settings(fields)
+    plan = plan_of(when, parameters, name, timezone, into, fields)
     server = connect(space=space) if space else connect()
-    created = server.create_job(
-        job_target(server, target, space, [files] if isinstance(files, str | Path) else files),
+    submission = Submission(server, space, str(target), plan, replace=replace)
+    path = job_target(server, target, space, [files] if isinstance(files, str | Path) else files)
+    return scheduled(submission.send(path, is_named=bool(name)), space)
+
+
+def plan_of(
+    when: str | float | timedelta | datetime | Job | Mapping[str, Any] | None,
+    parameters: Mapping[str, Any] | None,
+    name: str,
+    timezone: str | tzinfo,
+    into: str,
+    fields: Mapping[str, Any],
+) -> dict[str, Any]:
+    """Return the fields of a job, except its target, for these arguments of `schedule`."""
+    _check_setting_names(fields)
+    return dict(
         trigger=trigger_of(when, timezone, into),
         parameters=dict(parameters or {}),
         name=name,
-        **fields,
+        **_job_settings(fields),
     )
-    show_warnings(created)
-    if created.get("watches"):
-        say(f"The job watches {created['watches']}", error=True)
-    return Job(created["id"], space)
+
+
+def scheduled(status: Mapping[str, Any], space: str) -> Job:
+    """Show the server's remarks about a job that was created or updated, and return the job."""
+    show_warnings(status, stacklevel=4)
+    if status.get("watches"):
+        say(f"The job watches {status['watches']}", error=True)
+    return Job(status["id"], space)
 
 
 def _job_settings(fields: Mapping[str, Any]) -> dict[str, Any]:
@@ -108,7 +130,7 @@ def _job_settings(fields: Mapping[str, Any]) -> dict[str, Any]:
 
 def _check_setting_names(names: Iterable[str]) -> None:
     """Refuse a misspelled job setting as the server would, and suggest the right name."""
-    known = {name: name for name in (*JobPlan.model_fields, "into", "files")}
+    known = {name: name for name in (*JobPlan.model_fields, "into", "files", "replace")}
     for name in names:
         if name not in known and (advice := did_you_mean(nearest(name, known))):
             raise ServerError(f'Unknown job setting "{name}". {advice}', status=400)

@@ -2,6 +2,7 @@
 
 import type { CanvasFeature } from '../../../canvas/features.js';
 import type { EditorCommand, Scope } from '../../../canvas/commands/command.js';
+import { CopiesBar } from './Copies.js';
 import { DeployDialog } from './DeployDialog.js';
 import { deployChecked } from './deployChecks.js';
 import { NodePlace } from './NodePlace.js';
@@ -56,7 +57,11 @@ const COMMANDS: readonly EditorCommand[] = [
 const feature: CanvasFeature = {
   commands: [{ after: 'run', items: COMMANDS }],
   buttons: [{ after: 'stop', items: [{ id: 'deploy' }] }],
-  slots: { bars: [RolloutBar, UrlBar], nodeFooters: [NodePlace], formParts: [placementPart] }
+  slots: {
+    bars: [CopiesBar, RolloutBar, UrlBar],
+    nodeFooters: [NodePlace],
+    formParts: [placementPart]
+  }
 };
 
 export default feature;

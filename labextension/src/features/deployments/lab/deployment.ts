@@ -18,6 +18,8 @@ import { reasonOf } from '../../../model/reason.js';
 import { groupsWith, parseMembership, parsePermissions } from '../../../model/spaces.js';
 import { parseFrame, parseProblems, type StateFrame } from '../../../model/frames.js';
 import { ApiError, type Api } from '../../../lab/api.js';
+import { checkEntries } from '../../../model/parse.js';
+import { FileCopies } from './copies.js';
 import { Stream } from './stream.js';
 import { serverQuestion, type Deployer, type DeployerOptions } from '../../../lab/features.js';
 import { deploymentOf } from '../model/deploymentName.js';
@@ -64,6 +66,7 @@ export class DeploymentHost implements Deployer {
   /** The name that the user chose; empty to derive it from the file. */
   private chosenName = '';
   private mayRead = false;
+  private mayReadJobs = false;
   /** The user's permissions have been loaded. */
   isConnected = false;
   readonly placing: DeployTarget = {
@@ -165,6 +168,7 @@ export class DeploymentHost implements Deployer {
         schedule: permissions.has('jobs:change')
       };
       this.mayRead = permissions.has('deployments:read');
+      this.mayReadJobs = permissions.has('jobs:read');
       this.isConnected = true;
     });
     this.options.onChange();
@@ -236,6 +240,7 @@ export class DeploymentHost implements Deployer {
     const askServer = serverQuestion(question);
     if (askServer) return await askServer(this.options.api, question, args);
     if (question === 'hosting.name') return this.name;
+    if (question.startsWith('copies.')) return (await this.copies(question, args)) as Json;
     if (question === 'hosting.reach') return (await this.reach(args)) as Json;
     if (question === 'editor.reach') return await this.reachOfImport(args);
     if (!question.startsWith(EDITOR)) return await this.asking.ask(question, args);
@@ -245,6 +250,20 @@ export class DeploymentHost implements Deployer {
     const body = source ? { ...args, source } : args;
     const answer = await api.request('POST', ['editor', question.slice(EDITOR.length)], body);
     return isObject(answer) ? (answer['value'] as Json) : null;
+  }
+
+  private async copies(question: string, { id }: JsonObject): Promise<unknown> {
+    const { api, flow, source, live } = this.options;
+    const copies = new FileCopies(this.api, source?.() ?? '', this.name, checkEntries(flow()));
+    if (question === 'copies.compare') return await copies.compare(textOf(id));
+    if (question === 'copies.list') {
+      const jobs = this.mayReadJobs ? await copies.jobs(api) : [];
+      return [...(this.mayRead ? await copies.deployments() : []), ...jobs];
+    }
+    await this.api.request('PUT', ['deployments', textOf(id)], this.draft(this.space, {}));
+    live.take({ kind: 'copies' });
+    await this.refresh();
+    return null;
   }
 
   async extras(): Promise<Extras> {
@@ -335,6 +354,9 @@ export class DeploymentHost implements Deployer {
         raw: { ...deployment }
       });
     }
+    const { revision, desired } = this.deployed ?? {};
+    if (revision !== parsed.revision || desired !== parsed.desired)
+      this.options.live.take({ kind: 'copies' });
     this.open(parsed.name);
     this.deployed = parsed;
     this.showPlaces(parsed).catch((error: unknown) => {

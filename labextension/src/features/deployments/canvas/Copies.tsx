@@ -1,0 +1,149 @@
+/** A bar with the jobs and deployments of a flow, and the comparison with an outdated one. */
+
+import { useEffect, useRef, useState, type JSX } from 'react';
+import { useEditor } from '../../../canvas/context.js';
+import { afterForms } from '../../../canvas/form/openForms.js';
+import { Comparison } from '../../../canvas/history/Comparison.js';
+import { DifferenceList } from '../../../canvas/history/DifferenceList.js';
+import type { Compared } from '../../../canvas/history/diffGraph.js';
+import { Icon } from '../../../canvas/icons.js';
+import { focusedElement } from '../../../canvas/shadowDom.js';
+import { isObject } from '../../../model/entry.js';
+import { checkEntries } from '../../../model/parse.js';
+import { reasonOf } from '../../../model/reason.js';
+import { differences } from '../../../model/revisions/difference.js';
+import type { Copy } from '../model/copies.js';
+import { deployChecked } from './deployChecks.js';
+import { useCopies } from './useCopies.js';
+
+const KINDS = { job: 'Job', deployment: 'Deployment' };
+
+export function CopiesBar(): JSX.Element | null {
+  const copies = useCopies();
+  if (copies.length === 0) return null;
+  return (
+    <ul className="vgd-copies" aria-label="Jobs and deployments" data-testid="copies">
+      {copies.map(copy => (
+        <Row key={`${copy.kind} ${copy.id}`} copy={copy} />
+      ))}
+    </ul>
+  );
+}
+
+function Row({ copy }: { copy: Copy }): JSX.Element {
+  const { host, live, ui } = useEditor();
+  const { kind, id, name, about, isCurrent, isStopped } = copy;
+  const compare = async (): Promise<void> => {
+    try {
+      const answer = await host.ask('copies.compare', { kind, id });
+      const { saved, current } = isObject(answer) ? answer : {};
+      const [before, after] = [checkEntries(saved), checkEntries(current)];
+      const compared = { before, after, differences: differences(before, after) };
+      const render = (dark: boolean) => <Changes copy={copy} compared={compared} dark={dark} />;
+      ui.set({ dialog: { kind: 'feature', render }, showing: '' });
+    } catch (error) {
+      live.say('error', reasonOf(error));
+    }
+  };
+  const status = isCurrent === null ? 'Runs the saved file' : isCurrent ? 'Up to date' : 'Outdated';
+  return (
+    <li data-testid={`copy-${kind}-${name}`} data-current={isCurrent}>
+      <Icon name={kind === 'job' ? 'clock' : 'deploy'} size={13} />
+      <span>
+        {KINDS[kind]} <b>{name}</b>{' '}
+        <small>{[about, isStopped ? 'stopped' : ''].filter(Boolean).join(', ')}</small>
+      </span>
+      <span role="status">{status}</span>
+      {isCurrent === false ? (
+        <>
+          <button
+            type="button"
+            className="vgd-button"
+            data-testid="copy-compare"
+            onClick={() => void compare()}
+          >
+            Show changes
+          </button>
+          <UpdateButton copy={copy} />
+        </>
+      ) : null}
+    </li>
+  );
+}
+
+function UpdateButton({ copy, onDone }: { copy: Copy; onDone?: () => void }): JSX.Element | null {
+  const { host, live, scope } = useEditor();
+  const [isBusy, setBusy] = useState(false);
+  const { kind, id, name, isStopped } = copy;
+  const isJob = kind === 'job';
+  if (isJob ? host.capabilities.schedule === false : !host.capabilities.deploy) return null;
+  const update = async (): Promise<void> => {
+    setBusy(true);
+    try {
+      await host.ask('copies.update', { kind, id });
+      if (isJob) live.say('info', `Updated the job “${name}”. Its next run uses this flow.`);
+    } catch (error) {
+      live.say('error', reasonOf(error));
+    }
+    setBusy(false);
+    onDone?.();
+  };
+  return (
+    <button
+      type="button"
+      className="vgd-button"
+      disabled={isBusy}
+      data-testid="copy-update"
+      onClick={() => {
+        (isJob ? afterForms : deployChecked)(scope(), () => void update());
+      }}
+    >
+      {isStopped ? 'Update and start' : 'Update'}
+    </button>
+  );
+}
+
+function Changes(props: { copy: Copy; compared: Compared; dark: boolean }): JSX.Element {
+  const { copy, compared, dark } = props;
+  const { ui } = useEditor();
+  const box = useRef<HTMLElement>(null);
+  useEffect(() => {
+    const before = focusedElement();
+    box.current?.focus({ preventScroll: true });
+    return () => {
+      if (before instanceof HTMLElement && before.isConnected)
+        before.focus({ preventScroll: true });
+    };
+  }, []);
+  const close = (): void => {
+    ui.set({ dialog: null });
+  };
+  const title = `Changes that the ${copy.kind} “${copy.name}” does not have`;
+  return (
+    <section
+      ref={box}
+      className="vgd-kept-comparison vgd-copy-comparison"
+      aria-label={title}
+      data-testid="copy-comparison"
+      tabIndex={-1}
+      onKeyDown={event => {
+        event.stopPropagation(); // do not edit the hidden canvas
+        if (event.key === 'Escape') close();
+      }}
+    >
+      <header>
+        <h2>{title}</h2>
+        <UpdateButton copy={copy} onDone={close} />
+        <button type="button" className="vgd-tool" aria-label="Close" onClick={close}>
+          <Icon name="close" size={14} />
+        </button>
+      </header>
+      <div className="vgd-kept-sides">
+        <Comparison compared={compared} dark={dark} />
+        <aside>
+          <DifferenceList {...compared} />
+        </aside>
+      </div>
+    </section>
+  );
+}

@@ -1,0 +1,84 @@
+"""A canvas shows the jobs and deployments that run a copy of its flow, and updates them."""
+
+import pytest
+from axe import prepare, violations
+from lab_driver import (
+    open_canvas,
+    open_lab,
+    picture,
+    read_whole,
+    restart_kernel,
+    run_cell,
+    set_theme,
+    tidy,
+    write_json,
+    write_notebook,
+)
+from playwright.sync_api import expect
+
+pytestmark = [pytest.mark.e2e, pytest.mark.shared]
+
+BUILD = """from vgd_kernel import Flow
+flow = Flow("copied")
+flow.inject(name="start").debug(name="out")
+flow"""
+
+SCHEDULE = 'flow.schedule("0 6 29 2 *", name="daily", timezone="UTC")\nflow.hand_over();'
+
+
+def test_a_cell_s_canvas_updates_its_job_after_a_restart(lab, page):
+    editor = open_canvas(page, lab, write_notebook(lab, "copied.ipynb", BUILD, SCHEDULE), "out")
+    job, deployment = (
+        editor.get_by_test_id(f"copy-{id}") for id in ("job-daily", "deployment-copied")
+    )
+    run_cell(page, 1)
+    expect(job).to_contain_text("Up to date")
+    expect(deployment).to_contain_text("Up to date")
+
+    restart_kernel(page)
+    run_cell(page, 0)
+    expect(job).to_contain_text("Up to date")
+    editor.get_by_test_id("node-out").click()
+    page.keyboard.press("Delete")
+    expect(job).to_contain_text("Outdated")
+    prepare(page)
+    found = violations(page, "outdated copies")
+    picture(page, "copies-light")
+    set_theme(page, "Dark")
+    picture(page, "copies-dark")
+    job.get_by_test_id("copy-compare").click()
+    comparison = editor.get_by_test_id("copy-comparison")
+    expect(comparison.get_by_test_id("difference-out")).to_contain_text("removed")
+    picture(page, "copy-comparison-dark")
+    set_theme(page, "Light")
+    comparison.get_by_test_id("copy-update").click()
+    expect(job).to_contain_text("Up to date")
+    expect(deployment).to_contain_text("Outdated")
+    assert [entry["id"] for entry in read_whole(lab.root / "copied.flow.json")] == ["tab", "start"]
+
+    run_cell(page, 1)
+    expect(deployment).to_contain_text("Up to date")
+    (only,) = (each for each in lab.fetch("vgd/api/jobs")["jobs"] if each["name"] == "daily")
+    lab.fetch(f"vgd/api/jobs/{only['id']}", "DELETE")
+    lab.fetch("vgd/api/deployments/copied", "DELETE")
+    assert found == [], "\n".join(found)
+
+
+def test_a_file_s_canvas_updates_its_deployment(lab, page):
+    place = {"z": "tab", "x": 300, "wires": []}
+    nodes = [{"id": id, "type": "debug", "y": y, **place} for id, y in (("a", 100), ("b", 200))]
+    write_json(lab.root / "filed.flow.json", [{"id": "tab", "type": "tab", "label": "t"}, *nodes])
+    tidy(page, lab)
+    open_lab(page, lab, "filed.flow.json")
+    editor = page.get_by_test_id("flow-editor")
+    editor.get_by_test_id("tool-deploy").click()
+    editor.get_by_test_id("deploy-now").click()
+    deployment = editor.get_by_test_id("copy-deployment-filed")
+    expect(deployment).to_contain_text("Up to date")
+    editor.get_by_test_id("node-b").click()
+    page.keyboard.press("Delete")
+    expect(deployment).to_contain_text("Outdated")
+    picture(page, "copies-file")
+    deployment.get_by_test_id("copy-update").click()
+    expect(deployment).to_contain_text("revision 2Up to date")
+    lab.fetch("vgd/api/deployments/filed", "DELETE")

@@ -1,0 +1,203 @@
+"""Running a cell again updates its job, and a canvas knows the copies of its flow."""
+
+import asyncio
+import json
+import logging
+import shutil
+from pathlib import Path
+from uuid import uuid4
+
+import pytest
+
+import vgd_kernel as vgd
+from vgd_kernel.features.jobs.notebook import generated_files, schedule_calls, submission
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.notebook import server
+from vgd_kernel.notebook.drawn.notebook import Cell, Notebook
+from vgd_kernel.services.client import Client
+
+pytestmark = pytest.mark.integration
+
+
+@pytest.fixture(scope="module")
+def client(tmp_path_factory):
+    with Client.embedded(root := tmp_path_factory.mktemp("root")) as client:
+        yield client, root
+
+
+class Session:
+    """Runs the cells of a notebook against a real server."""
+
+    def __init__(self, monkeypatch, client, folder):
+        self.patch, self.client, self.file = monkeypatch, client, folder / "a.ipynb"
+        self.file.write_text("{}")
+        self.cells = ["c", "d"]
+        for module in (generated_files, schedule_calls):
+            monkeypatch.setattr(module, "this_notebook", lambda: Notebook(folder, self.file))
+        self.restart()
+
+    def restart(self):
+        self.patch.setattr(schedule_calls, "_executions", {})
+        self.patch.setattr(submission, "_created", {})
+
+    def run(self, source, cell="c", value="one", **options):
+        origin = {"writesCells": {"sources": [[id, ""] for id in self.cells]}}
+        running = Cell(cell, source, uuid4().hex, origin=origin, **options)
+        self.patch.setattr(schedule_calls, "running_cell", lambda: running)
+        names = {"vgd": vgd, "flow": built(value), "built": built}
+        exec(source, names)
+        return names["flow"]
+
+    def jobs(self):
+        return {job["id"]: job for job in self.client.jobs()}
+
+    def ids(self):
+        return {job["name"]: id for id, job in self.jobs().items()}
+
+    def value_of(self, id):
+        target = self.file.parent.parent / self.jobs()[id]["target"]
+        return vgd.Flow.load(target).entry("out")["name"]
+
+
+def built(value):
+    flow = vgd.Flow("rides")
+    flow.inject().debug(id="out", name=value)
+    flow["tab"].configure(parameters={"city": ""})
+    return flow
+
+
+@pytest.fixture
+def session(client, monkeypatch, tmp_path):
+    client, root = client
+    (folder := root / uuid4().hex).mkdir()
+    monkeypatch.chdir(folder)
+    monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path))
+    monkeypatch.setattr(server, "_connected", [client])
+    yield Session(monkeypatch, client, folder)
+    for job in client.jobs():
+        client.remove_job(job["id"])
+
+
+def test_an_edited_call_keeps_its_job_after_a_restart(session):
+    session.run('flow.schedule("0 6 * * *", name="daily", retries=2)')
+    (id,) = session.jobs()
+    session.client.change_job(id, timeout_s=60, paused=True)
+    session.restart()
+    session.run('flow.schedule("0 7 * * *", name="morning")', value="two")
+    (job,) = session.jobs().values()
+    assert (job["id"], job["name"], job["trigger"]["cron"]) == (id, "morning", "0 7 * * *")
+    assert (job["retries"]["times"], job["timeout_s"], job["paused"]) == (0, 60, True)
+    assert session.value_of(id) == "two"
+    assert [file.name for file in Path().glob("*.flow.json")] == ["rides.flow.json"]
+
+
+def test_a_deleted_job_is_created_again(session):
+    source = 'flow.save("own.flow.json"); vgd.schedule("own.flow.json", 60)'
+    session.run(source)
+    session.client.remove_job(*session.jobs())
+    session.run(source)
+    (id,) = session.jobs()
+    session.run(source)
+    assert list(session.jobs()) == [id]
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        lambda names: "\n".join(f'flow.schedule("0 6 * * *", name="{name}")' for name in names),
+        lambda names: f'for n in {names}:\n    flow.schedule(60, name=f"{{n}}")',
+    ],
+)
+def test_the_calls_of_one_cell_keep_their_own_jobs(session, code):
+    session.run(code(["oslo", "rome"]))
+    ids = session.ids()
+    session.run(code(["bern", "rome", "oslo"]), value="two")
+    assert session.ids().items() > ids.items()
+    assert [session.value_of(id) for id in session.jobs()] == ["two"] * 3
+
+
+def test_jobs_of_one_name_are_told_apart_by_their_arguments(session, caplog):
+    loop = 'for c in {}:\n    built(c + "{}").schedule({}, parameters=dict(city=c))'
+    session.run(loop.format(["oslo", "rome"], 1, 60))
+    session.run("flow.schedule(30)", cell="d")
+    oslo, rome, other = session.jobs()
+    session.run(loop.format(["rome", "oslo"], 2, 120))
+    values = {id: session.value_of(id) for id in session.jobs()}
+    assert values == {oslo: "oslo2", rome: "rome2", other: "one"}
+    assert "duplicate" not in caplog.text
+
+
+def test_a_copy_gets_its_own_job_but_a_renamed_notebook_or_moved_cell_does_not(session):
+    source = 'flow.schedule("0 6 * * *", name="daily")'
+    session.run(source)
+    (id,) = session.jobs()
+    copy = Path(shutil.copy(session.file, "copy.ipynb")).resolve()
+    renamed = session.file.rename("renamed.ipynb").resolve()
+    session.restart()
+    session.file = copy
+    session.run(source, value="copied")
+    assert [session.value_of(each) for each in session.jobs()] == ["one", "copied"]
+    session.restart()
+    session.file, session.cells = renamed, ["pasted"]
+    session.run(source, cell="pasted", value="renamed")
+    assert [session.value_of(each) for each in session.jobs()] == ["renamed", "copied"]
+    assert next(iter(session.jobs())) == id
+
+
+def test_two_cells_can_share_a_job(session):
+    for _ in range(2):
+        session.run("flow.schedule(60)")
+        session.run("flow.schedule(90, replace=True)", cell="d", value="two")
+        assert [session.value_of(id) for id in session.jobs()] == ["two"]
+
+
+def test_unattended_code_adds_jobs_unless_it_asks_to_replace(session, caplog):
+    def run(arguments):
+        session.restart()
+        session.run(f"flow.schedule({arguments})", is_unattended=True)
+
+    run("60, retries=2, replace=True")
+    (id,) = session.jobs()
+    run("120, replace=True")
+    (job,) = session.jobs().values()
+    assert (job["id"], job["trigger"]["every_s"], job["retries"]["times"]) == (id, 120, 0)
+    assert "duplicate" not in caplog.text
+    with caplog.at_level(logging.WARNING):
+        run("120")
+    assert len(session.jobs()) == 2
+    assert "pass replace=True" in caplog.text
+    with pytest.raises(FlowError, match='2 jobs are named "rides"'):
+        run("120, replace=True")
+
+
+def ask(flow, question, **args):
+    answer = asyncio.run(flow.canvas.questions.frame({"question": question, "args": args}))
+    assert "error" not in answer, answer
+    return answer["value"]
+
+
+def test_a_canvas_compares_and_updates_the_copies_of_its_flow(session):
+    def current(flow):
+        return {row["name"]: row["isCurrent"] for row in ask(flow, "copies.list")}
+
+    flow = session.run('flow.schedule(60, name="a"); flow.schedule(90, name="b"); flow.hand_over()')
+    assert current(flow) == {"a": True, "b": True, "rides": True}
+    assert current(vgd.Flow("other")) == {}
+
+    flow = built("one")  # as after a restart
+    flow["out"].move(900, 900)
+    flow.pin("inject", 3)
+    assert all(current(flow).values())
+    flow.update("out", {"name": "two"})
+    assert current(flow) == {"a": False, "b": False, "rides": False}
+    a, b = session.jobs()
+    compared = ask(flow, "copies.compare", kind="job", id=a)
+    assert json.dumps(compared["saved"], sort_keys=True).replace('"one"', '"two"') == json.dumps(
+        compared["current"], sort_keys=True
+    )
+
+    ask(flow, "copies.update", kind="job", id=a)
+    ask(flow, "copies.update", kind="deployment", id="rides")
+    assert current(flow) == {"a": True, "b": False, "rides": True}
+    assert (session.value_of(a), session.value_of(b)) == ("two", "one")
+    session.client.remove("rides")

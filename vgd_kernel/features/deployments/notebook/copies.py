@@ -1,0 +1,64 @@
+"""Finds the deployments that were made from a flow, for its canvas."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.features.deployments.notebook.portable import portable
+from vgd_kernel.model.registry import installed
+from vgd_kernel.notebook.copies import Copy
+from vgd_kernel.notebook.drawn.notebook import this_notebook
+from vgd_kernel.notebook.server import connect, known_server
+from vgd_kernel.services.secrets.intake import outline
+from vgd_kernel.services.server_discovery import path_on_server
+
+if TYPE_CHECKING:
+    from vgd_kernel.notebook.flow import Flow
+    from vgd_kernel.services.client import Client
+
+Json = Mapping[str, Any]
+
+
+def deployments_of(flow: Flow, space: str) -> Iterator[Copy]:
+    """Yield the flow's deployments in a space."""
+    client = connect(space=space) if space else known_server()
+    if client is None:
+        return
+    for status, revision in made_from(flow, client, client.deployments()):
+        name = status["name"]
+        entries = installed().pinned(portable(flow._with_fresh_ids(), flow.registry, warns=False))
+        yield Copy(
+            "deployment",
+            name,
+            name,
+            f"revision {status['revision']}",
+            outline(revision["flow"], flow.registry),
+            outline(entries, flow.registry),
+            partial(flow.hand_over, name, strict=revision["strict"], space=space),
+            is_stopped=status["desired"] != "running",
+        )
+
+
+def made_from(flow: Flow, client: Client, deployments: list[Any]) -> Iterator[tuple[Json, Json]]:
+    """Yield the status and revision of each deployment that has the flow's source and tabs.
+
+    A deployment without a source counts if it has the flow's name. Stages do not count, because
+    they get their revisions by promotion.
+    """
+    notebook, names = this_notebook(), [each["name"] for each in deployments]
+    sources = list(filter(None, (flow._origin()["source"], notebook and notebook.file)))
+    paths = {*map(str, sources), *(path_on_server(each.resolve(), client.url) for each in sources)}
+    for status in deployments:
+        name, source = status["name"], status.get("source")
+        is_stage = name.rpartition(".")[0] in names  # it is called NAME.STAGE
+        if (source in paths if source else name == flow.name) and not is_stage:
+            revision = client.revision(name, status["revision"])
+            if name == flow.name or _tabs(revision["flow"]) & _tabs(flow):
+                yield status, revision
+
+
+def _tabs(entries: Iterable[Json]) -> set[tuple[str, str]]:
+    """Return the IDs and labels of a flow's tabs, which distinguish the flows of a notebook."""
+    return {(each["id"], each.get("label", "")) for each in entries if each["type"] == "tab"}

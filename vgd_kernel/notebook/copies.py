@@ -1,0 +1,119 @@
+"""Compares a flow with its jobs and deployments, which run a saved copy of it."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from vgd_kernel.model.document.pins import without_pin
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.revisions.difference import differences
+from vgd_kernel.model.runtime.notebook_variables import without_snapshots
+from vgd_kernel.notebook.variables import after_each_cell
+from vgd_kernel.services.inspection import Ask
+
+_LAYOUT = ("x", "y", "w", "h")
+
+
+@dataclass(frozen=True, slots=True)
+class Copy:
+    """A job or deployment that was made from a flow.
+
+    Attributes:
+        kind: ``job`` or ``deployment``.
+        id: Unique within its kind.
+        name: Its name.
+        about: Its schedule or state, in a few words.
+        saved: The entries that it runs.
+        current: The entries that it would run after an update.
+        update: Makes it run the current flow. Blocks.
+        is_stopped: An update also starts it.
+    """
+
+    kind: str
+    id: str
+    name: str
+    about: str
+    saved: Iterable[Mapping[str, Any]]
+    current: Iterable[Mapping[str, Any]]
+    update: Callable[[], object]
+    is_stopped: bool = False
+
+    def compared(self) -> tuple[list[Entry], list[Entry]]:
+        """Return the saved and the current entries without pins or data, in the current layout."""
+        saved, current = _definitions(self.saved), _definitions(self.current)
+        layouts = {e["id"]: {key: e[key] for key in _LAYOUT if key in e} for e in current}
+        for entry in saved:
+            if entry["id"] in layouts:
+                for key in _LAYOUT:
+                    entry.pop(key, None)
+                entry |= layouts[entry["id"]]
+        return saved, current
+
+    def to_json(self) -> dict[str, Any]:
+        """Return a row of the canvas's list."""
+        return {
+            "kind": self.kind,
+            "id": self.id,
+            "name": self.name,
+            "about": self.about,
+            "isCurrent": not differences(*self.compared()),
+            "isStopped": self.is_stopped,
+        }
+
+
+def _definitions(entries: Iterable[Mapping[str, Any]]) -> list[Entry]:
+    return [dict(without_pin(entry)) for entry in without_snapshots(entries)]
+
+
+class Copies:
+    """Answers a canvas's requests about the copies of its flow.
+
+    Attributes:
+        finders: A function for each kind of copy, which features add. They may block.
+    """
+
+    def __init__(self, post: Callable[[Mapping[str, Any]], None]) -> None:
+        self.finders: dict[str, Callable[[], Iterable[Copy]]] = {}
+        self._post = post
+        self._has_any = False
+        after_each_cell(self._after_cell)
+
+    def questions(self) -> dict[str, Ask]:
+        """Return the handlers of ``copies.list``, ``copies.compare`` and ``copies.update``."""
+        return {
+            "copies.list": lambda: asyncio.to_thread(self._list),
+            "copies.compare": lambda kind, id: asyncio.to_thread(self._compare, kind, id),
+            "copies.update": lambda kind, id: asyncio.to_thread(self._update, kind, id),
+        }
+
+    def changed(self) -> None:
+        """Make the canvas request the list again."""
+        self._post({"kind": "copies"})
+
+    def _after_cell(self) -> None:
+        if self._has_any:  # the cell may have changed or removed one
+            self.changed()
+
+    def _list(self) -> list[dict[str, Any]]:
+        rows = [copy.to_json() for find in self.finders.values() for copy in find()]
+        self._has_any = bool(rows)
+        return rows
+
+    def _find(self, kind: str, id: str) -> Copy:
+        for copy in self.finders.get(kind, tuple)():
+            if copy.id == id:
+                return copy
+        self.changed()
+        raise FlowError(f"The {kind} was removed, or no longer runs this flow.")
+
+    def _compare(self, kind: str, id: str) -> dict[str, list[Entry]]:
+        saved, current = self._find(kind, id).compared()
+        return {"saved": saved, "current": current}
+
+    def _update(self, kind: str, id: str) -> None:
+        self._find(kind, id).update()
+        self.changed()
