@@ -67,6 +67,7 @@ def test_a_deployment_in_parts_is_listed_with_them(monkeypatch, capsys):
                 "reason": reason}  # fmt: skip
 
     alone = {"name": "one", "revision": 1, "state": "running", "worker": "a", "partitions": [{}]}
+    alone["overview"] = {"health": "failing", "reason": "errors"}
     parts = [part("main", 0, "running", "a"), part("vision", 1, "waiting", None)]
     split = {"name": "two", "revision": 2, "state": "waiting", "worker": "a", "partitions": parts}
     monkeypatch.setattr(Cluster, "deployments", lambda self: [alone, split], raising=False)
@@ -74,7 +75,7 @@ def test_a_deployment_in_parts_is_listed_with_them(monkeypatch, capsys):
     assert main(["ps"]) == 0
     lines = [line.split() for line in capsys.readouterr().out.splitlines()][1:]
     assert lines == [
-        ["one", "1", "running", "a", "-"],
+        ["one", "1", "running", "a", "errors"],
         ["two", "2", "waiting", "a", "-"],
         ["main", "2", "running", "a", "-"],
         ["vision", "#1", "2", "waiting", "-", "full"],

@@ -71,11 +71,12 @@ def test_a_cell_s_canvas_deploys_and_schedules_as_a_document_s_does(lab: Lab, pa
     found = violations(page, "the dialog of a schedule")
     picture(page, "cell-schedule-dialog")
     dialog.get_by_test_id("schedule.cron").fill("0 6 29 2 *")  # never due while tests run
+    dialog.get_by_test_id("schedule.on_interrupt").select_option("fail")
     dialog.get_by_test_id("schedule-now").click()
     expect(editor.get_by_text("The flow is scheduled. Next run: ")).to_be_visible()
     jobs = lab.fetch("vgd/api/jobs")["jobs"]
     (job,) = (each for each in jobs if each["target"] == "plant.flow.json")
-    assert job["trigger"]["cron"] == "0 6 29 2 *"
+    assert (job["trigger"]["cron"], job["on_interrupt"]) == ("0 6 29 2 *", "fail")
     lab.fetch(f"vgd/api/jobs/{job['id']}", "DELETE")  # other tests share this server
 
     # 5. Import shows what a flow reaches, and its switch brings a sandbox node.

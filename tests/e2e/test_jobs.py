@@ -56,7 +56,7 @@ def test_a_notebook_is_scheduled_watched_compared_changed_and_removed(lab: Lab, 
 
     # 2. What is wrong stands at its field, in the server's words.
     form.get_by_test_id("job-parameters.rows").fill("many")
-    expect(form).to_contain_text("expected int, like its default 20")
+    expect(form).to_contain_text("its default 20 has the type int")
     form.get_by_test_id("job-trigger.kind").select_option("cron")
     form.get_by_test_id("job-trigger.cron").fill("99 * * * *")
     expect(form).to_contain_text("Invalid cron expression '99 * * * *'")

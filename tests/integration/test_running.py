@@ -148,6 +148,46 @@ async def test_a_kernel_that_dies_as_it_starts_is_started_again(
     assert log.index("is being restarted") < log.index("42 printed")
 
 
+def slower(*values):
+    return pytest.param(*values, marks=pytest.mark.long("integration/test_running.py"))
+
+
+@pytest.mark.parametrize(
+    ("call", "error"),
+    [
+        ("exit(1)", r"cell 2, line 2 \(exit\(1\)\): SystemExit: 1\."),
+        ("os._exit(3)", r"cell 2, line 2 \(os._exit\(3\)\): the kernel exited with status 3 "),
+        slower("quit('no data')", r"cell 2, line 2 .*: SystemExit: no data\."),
+        slower("sys.exit(2)", r"cell 2, line 2 .*: SystemExit: 2\."),
+        slower("os.kill(os.getpid(), 9)", "cell 2: the kernel was killed .* memory"),
+        slower("os.kill(os.getpid(), 15)", "cell 2: the kernel was ended by the signal SIGTERM"),
+    ],
+)
+async def test_a_nonzero_exit_fails_a_notebook_at_its_cell(tmp_path, call, error):
+    cells = "import os, sys", f"n = 1\n{call}\nopen('after', 'w')", "open('after', 'w')"
+    with pytest.raises(TargetError, match=error) as caught:
+        await run(write(tmp_path / "a.ipynb", *cells))
+    assert ("memory" in str(caught.value)) == ("memory" in error)
+    assert not (tmp_path / "after").exists()
+
+
+@pytest.mark.parametrize("call", ["exit()", slower("quit(0)"), slower("sys.exit(False)")])
+async def test_a_clean_exit_skips_the_rest_of_a_notebook(tmp_path, call):
+    cells = "import sys", f"{call}\nopen('after', 'w')", "open('after', 'w')"
+    await run(write(tmp_path / "a.ipynb", *cells))
+    assert not (tmp_path / "after").exists()
+
+
+@pytest.mark.long("integration/test_running.py")
+async def test_a_clean_exit_does_not_hide_a_failed_flow(tmp_path):
+    source = """import vgd_kernel as vgd
+flow = vgd.Flow()
+flow.add("inject", once=True) >> flow.add("python", code="1 / 0")
+run = flow.run()"""
+    with pytest.raises(TargetError, match="division by zero"):
+        await run(write(tmp_path / "a.ipynb", source, "exit()"))
+
+
 async def test_a_cell_that_is_no_python_is_named_with_its_line(tmp_path: Path) -> None:
     path = write(tmp_path / "report.ipynb", "n = 1", "n = 2\ndef f(:")
     with pytest.raises(

@@ -42,6 +42,19 @@ def command(client, capsys, *arguments, monkeypatch):
     return code, captured.out, captured.err
 
 
+@pytest.mark.long("cli/test_remote.py")
+def test_ps_and_top_give_the_same_reason_when_every_message_fails(client, capsys, monkeypatch):
+    tick = {"id": "tick", "type": "inject", "z": "tab", "repeat": "0.2", "wires": [["save"]]}
+    save = {"id": "save", "type": "python", "name": "save", "z": "tab", "code": "1 / 0"}
+    client.deploy("plant", [{"id": "tab", "type": "tab"}, tick, save])
+
+    def shows_reason(name):
+        out = command(client, capsys, name, monkeypatch=monkeypatch)[1]
+        return '% of its messages fail, mostly in "save".' in out
+
+    wait_until(lambda: shows_reason("top") and shows_reason("ps"))
+
+
 def test_the_client_and_the_command_line_do_the_same(client, ticks, tmp_path, capsys, monkeypatch):
     def vgd(*arguments):
         return command(client, capsys, *arguments, monkeypatch=monkeypatch)

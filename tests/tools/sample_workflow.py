@@ -49,7 +49,7 @@ def sample_flow(folder: Path, *, first_of_report: str = "") -> Flow:
         "site = ''\nweeks = 1\nlabel = ''",
         {"rows": "weeks * 3", "label": "label", "site": "site"},
     )
-    write_notebook(folder / "count {x}.ipynb", "rows = 0", {"total": "rows * 2"})
+    write_notebook(folder / "count {x}.ipynb", "rows: int = 0", {"total": "rows * 2"})
     write_notebook(
         folder / "report.ipynb",
         "site = ''\nrows = 0\namount = 0\nlabel = ''\nremark = ''",

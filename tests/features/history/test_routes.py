@@ -98,14 +98,20 @@ async def test_a_failed_run_is_opened_after_a_move_and_retried_once(jobs, jp_roo
     assert not list(jp_root_dir.rglob(".history"))
 
 
-async def test_python_and_the_command_line_read_and_retry_a_sandboxed_run(
-    jobs, jp_root_dir, jp_serverapp, jp_http_port, jp_base_url, monkeypatch, capsys
-):
+@pytest.fixture
+def shared(jp_serverapp, jp_http_port, jp_base_url, monkeypatch):
+    """The client of `Job`; the command line also uses the test's server."""
     url = f"http://127.0.0.1:{jp_http_port}{jp_base_url}"
     client = partial(Client, url, jp_serverapp.identity_provider.token)
     shared = client()
     monkeypatch.setattr(Job, "_server", lambda _: shared)
     monkeypatch.setattr(history_command, "server", client)
+    return shared
+
+
+async def test_python_and_the_command_line_read_and_retry_a_sandboxed_run(
+    jobs, jp_root_dir, shared, capsys
+):
     entries = flow(
         {"id": "box", "type": "sandbox", "z": "tab"},
         code("many", "node.warn('odd')\nreturn [[{'payload': n} for n in range(30)]]"),
@@ -144,12 +150,26 @@ async def test_python_and_the_command_line_read_and_retry_a_sandboxed_run(
         await asyncio.to_thread(use)
 
 
-async def test_the_plan_of_a_retry_warns_of_a_later_successful_run(jobs, jp_root_dir):
+async def test_a_retry_warns_of_a_later_successful_run_before_it_starts(
+    jobs, jp_root_dir, shared, capsys
+):
     await jobs.add("a.flow.json", DIVIDE)
     failed = await jobs.run()
     (jp_root_dir / "a.flow.json").write_text(json.dumps(edited(DIVIDE, "divide", code="pass")))
     await jobs.run()
     assert "A later run has succeeded" in (await jobs.open(failed))["retry"]["note"]
+
+    def retry():
+        with pytest.raises(UserWarning, match="may overwrite"):  # warnings are errors here
+            Job(jobs.id).retry()
+        with pytest.raises(UserWarning, match="may overwrite"):
+            Job(jobs.id).run(resume=failed["id"])
+        assert len(Job(jobs.id).runs()) == 2, "the warning comes before the retry"
+        assert main(["history", "retry", "a"]) == 0
+        assert capsys.readouterr().err.count("may overwrite") == 1
+
+    with shared:
+        await asyncio.to_thread(retry)
 
 
 async def test_a_killed_run_names_its_node_and_only_the_newest_histories_stay(jobs):

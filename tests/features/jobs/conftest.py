@@ -61,7 +61,8 @@ class Clock:
 def root(tmp_path):
     folder = tmp_path / "root"
     folder.mkdir()
-    cell = {"cell_type": "code", "metadata": {"tags": ["parameters"]}, "source": "n = 1\nof = []\n"}
+    source = "n: int = 1\nof = []\n"
+    cell = {"cell_type": "code", "metadata": {"tags": ["parameters"]}, "source": source}
     (folder / "report.ipynb").write_text(
         json.dumps({"cells": [cell], "metadata": {"kernelspec": {"name": "python3"}}})
     )

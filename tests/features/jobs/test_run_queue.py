@@ -1,5 +1,6 @@
 """The line in which runs wait."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -76,3 +77,28 @@ def test_a_run_that_another_one_waits_for_goes_though_all_places_are_taken():
     line.add(QueuedRun("inner", "c", 1, awaited=True), ready=0, now=0)
     assert line.next(0).run == "inner"
     assert line.next(0) is None
+
+
+@pytest.mark.parametrize("is_backfill", [False, True])
+@pytest.mark.parametrize(("at_once", "meanwhile"), [(1, ["b1"]), (2, ["a2", "b1"])])
+def test_a_retry_holds_up_its_job_if_that_has_one_run_at_a_time(is_backfill, at_once, meanwhile):
+    line = RunQueue(9)
+    for run, ready in (("a1", 5), ("a2", 0)):
+        queued = QueuedRun(run, "a", at_once, is_backfill=is_backfill, is_retry=run == "a1")
+        line.add(queued, ready=ready, now=0)
+    add(line, "b1")
+    assert sorted(going(line)) == meanwhile
+    assert going(line, 5) == ["a1"]
+    line.ended("a", is_backfill=is_backfill)
+    assert going(line, 5) == ([] if "a2" in meanwhile else ["a2"])
+
+
+def test_a_retry_that_holds_up_an_awaited_run_needs_no_free_slot():
+    line = RunQueue(1)
+    add(line, "b1")
+    assert going(line) == ["b1"]
+    line.add(QueuedRun("inner", "a", 1, awaited=True), ready=0, now=0)
+    line.add(QueuedRun("retry", "a", 1, is_retry=True), ready=0, now=0)
+    assert going(line) == ["retry"]
+    line.ended("a")
+    assert going(line) == ["inner"]

@@ -176,6 +176,63 @@ async def test_what_ran_when_the_server_stopped_runs_again_at_once(
     ended = {run.id: run for run in await finished(again, job, 2)}
     assert [ended[run.id].state for run in runs] == ["succeeded", "succeeded"]
     assert [ended[run.id].attempt for run in runs] == [2, 1]
+    assert [ended[run.id].interruption for run in runs] == [
+        "The server stopped during attempt 1. The run was restarted and may repeat work.", "",
+    ]  # fmt: skip
+    assert "on_interrupt" not in job.model_dump(), "the previous release can read it"
+
+
+@pytest.mark.parametrize(
+    ("on_interrupt", "state", "error", "attempts", "occasion"),
+    [("rerun", "succeeded", "", 2, "recovery"), ("fail", "failed", STOPPED, 1, "failure")],
+)
+async def test_an_interrupted_run_is_reported_and_is_repeated_only_if_that_is_safe(
+    schedule, runner, begin, finished, sent, on_interrupt, state, error, attempts, occasion
+):
+    fields = {"retries": {"times": 2}, "notify": [{"to": "flow:ops/in"}]}
+    job = await schedule.create({**REPORT, **fields, "on_interrupt": on_interrupt})
+    await schedule.run_now(job.id)
+    await runner.began.wait()
+    await schedule.close()
+    runner.ends.set()
+    (ended,) = await finished(await begin(), job)
+    assert (ended.state, ended.error, len(runner.asked)) == (state, error, attempts)
+    notification = (await sent.get())[-1]["payload"]
+    assert notification["on"] == occasion
+    assert "The server stopped during attempt 1." in notification["text"]
+
+
+async def test_a_later_run_waits_for_a_retry_until_that_is_canceled(
+    schedule, runner, begin, finished
+):
+    job = await schedule.create({**REPORT, "retries": {"times": 1}})
+    runner.error = FlowError("source down")
+    runner.ends.set()
+    first, second = await schedule.run_now(job.id), await schedule.run_now(job.id)
+    await until(lambda: schedule.execution.line.blocked_by(second.id))
+    await schedule.close()
+    again = await begin()
+    waiting = await again.run(job.id, second.id)
+    assert waiting.progress.text == f"waiting for the retry of run {first.id}"
+    assert len(runner.asked) == 1
+    runner.error = None
+    await again.cancel(first.id)
+    assert [run.state for run in await finished(again, job, 2)] == ["succeeded", "cancelled"]
+
+
+async def test_only_a_retry_of_an_older_run_gets_a_warning(schedule, runner, clock, finished):
+    job = await schedule.create({**REPORT, "trigger": {"kind": "cron", "cron": "0 6 * * *"}})
+    runner.ends.set()
+    new = await schedule.run_now(job.id, due_time="2020-01-02T06:00")
+    clock.now += 1  # the due time counts, not the order of the runs
+    old = await schedule.run_now(job.id, due_time="2020-01-01T06:00")
+    await finished(schedule, job, 2)
+    (warning,) = await schedule.retry_warnings(job.id, run=old.id)
+    assert f"A later run has succeeded ({new.id}, due 2020-01-02" in warning
+    assert await schedule.retry_warnings(job.id, due_time="2020-01-01") == [warning]
+    assert await schedule.retry_warnings(job.id, run=new.id) == []
+    assert await schedule.retry_warnings(job.id, due_time="2020-01-02") == []
+    assert await schedule.retry_warnings(job.id, due_time="2019-01-01") == [], "it is no retry"
 
 
 async def test_a_run_that_ends_its_server_again_and_again_fails_in_the_end(
@@ -301,7 +358,7 @@ async def test_a_field_that_cannot_be_used_is_named_and_nothing_is_kept(schedule
 async def test_values_that_the_notebook_does_not_declare_are_taken_with_a_warning(schedule):
     trigger = {"kind": "topic", "topic": "a", "parameter": "m"}
     job = await schedule.create({**REPORT, "parameters": {"town": 1, "n": 1}, "trigger": trigger})
-    town, m = await schedule.undeclared(job.id)
+    town, m = await schedule.parameter_warnings(job.id)
     assert "'town'" in town
     assert "'m'" in m
     told = await schedule.preview({**REPORT, "parameters": {"town": 1}})

@@ -339,10 +339,11 @@ describe('a scheduled flow', () => {
     await screen.findByTestId('schedule-dialog');
     type('schedule.kind', 'interval');
     type('schedule.every_s', '6');
+    type('schedule.on_interrupt', 'fail');
     click('schedule-now');
     await screen.findByText('The flow is scheduled.');
     const trigger = { every_s: 21_600, timezone: expect.any(String) as string };
-    expect(ask).toHaveBeenLastCalledWith('hosting.schedule', trigger);
+    expect(ask).toHaveBeenLastCalledWith('hosting.schedule', { ...trigger, on_interrupt: 'fail' });
   });
 
   it('says why it cannot be scheduled', async () => {

@@ -1048,6 +1048,13 @@ components:
         sandbox: {$ref: "#/components/schemas/Sandbox"}
         folder_note: {type: string, description: Only in the response to a PUT that changes the folder. Gives the old and new folders.}
         warnings: {type: array, items: {type: string}, description: "Only in the response to a deploy, start or scale that makes connections share an MQTT client ID."}
+        overview:
+          type: object
+          description: Only in the list of deployments. The health and its reason, as in `/operations`.
+          required: [health, reason]
+          properties:
+            health: {enum: [failing, degraded, healthy, stopped]}
+            reason: {type: string}
         healing:
           type: object
           properties:

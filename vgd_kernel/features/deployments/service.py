@@ -6,7 +6,7 @@ import asyncio
 import os
 import re
 import time
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -92,6 +92,7 @@ class Deployments:
     Attributes:
         root: The server's root folder.
         admit: Gets a name, a replica count, and whether it starts; raises if that is not allowed.
+        overviews: Returns the ``overview`` of each deployment by name, given their JSON.
         remarks: Additional keys of a deployment's JSON, each a function of its name.
         gateway: Serves the deployments' HTTP routes at one address.
         sandboxes: Their access to files and hosts.
@@ -167,6 +168,9 @@ class Deployments:
         self.rollouts = Rollouts(store, self._catalog, self.controller, self._journals, clock)
         self.rollouts.arrange, self.rollouts.show = self._changed, self._post_state
         self.rollouts.server_faults = lambda name: self.gateway.describe(name).faults
+        self.overviews: (
+            Callable[[list[dict[str, Any]]], Awaitable[Mapping[str, dict[str, str]]]] | None
+        ) = None
         self.remarks: dict[str, Callable[[str], Any]] = {
             "rollout": self.rollouts.rollout,
             "verdict": self.rollouts.verdict,

@@ -8,6 +8,7 @@ import os
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.jobs.decisions import overwrite_warning
 from vgd_kernel.features.jobs.histories import histories_of
 from vgd_kernel.features.jobs.model import ENDED, Job, JobRun
 from vgd_kernel.features.jobs.run_history.retry import Retry, RetryError
@@ -138,10 +139,8 @@ class JobHistories:
                 f"A retry starts at a node that failed. In this run, that is: {names}."
             )
         retry = await asyncio.to_thread(self._plan, job, stored)
-        if any(other.state == "succeeded" and other.scheduled > run.scheduled for other in runs):
-            retry.plan.note += (
-                " A later run has succeeded, and the retry may overwrite its files with older data."
-            )
+        if warning := overwrite_warning(run, runs):
+            retry.plan.note += f" {warning}"
         return retry
 
     async def _has_worked(self, retry: JobRun) -> bool:

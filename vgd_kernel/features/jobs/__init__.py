@@ -29,7 +29,9 @@ FEATURE = Feature(
     exports=(
         "apprise_urls",
         "cli.progress",
+        "cli.retry_prompt",
         "client",
+        "decisions",
         "delivery",
         "execution",
         "extension",

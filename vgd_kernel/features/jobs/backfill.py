@@ -10,7 +10,6 @@ import asyncio
 import secrets
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
-from datetime import datetime
 from typing import Any
 
 from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
@@ -70,17 +69,12 @@ def plan(
     skipped: dict[int, str] = {}
     for run in runs:
         if run.state not in ENDED:
-            skipped[_second(run)] = "pending"
+            skipped[run.due_s] = "pending"
         elif run.state == "succeeded" and not rerun:
-            skipped.setdefault(_second(run), "succeeded")
+            skipped.setdefault(run.due_s, "succeeded")
     return [
         {"due_time": due_text(job, due), "action": skipped.get(int(due), "run")} for due in times
     ]
-
-
-def _second(run: JobRun) -> int:
-    """Return the due time of a run in seconds; runs of earlier releases have only ``scheduled``."""
-    return int(datetime.fromisoformat(run.due_time).timestamp() if run.due_time else run.scheduled)
 
 
 def status(runs: Sequence[JobRun]) -> dict[str, Any]:
@@ -92,8 +86,8 @@ def status(runs: Sequence[JobRun]) -> dict[str, Any]:
         "id": runs[0].backfill,
         "job": runs[0].job,
         "state": ended if done == len(runs) else "running",
-        "first": min(runs, key=_second).due_time,
-        "last": max(runs, key=_second).due_time,
+        "first": min(runs, key=lambda run: run.due_s).due_time,
+        "last": max(runs, key=lambda run: run.due_s).due_time,
         "total": len(runs),
         "done": done,
         "counts": dict(counts),

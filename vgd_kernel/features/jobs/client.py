@@ -135,6 +135,20 @@ class JobCalls(BaseClient):
         headers = {"traceparent": traceparent} if traceparent else {}
         return self._call("POST", url_path("jobs", id, "runs"), json=body, headers=headers)
 
+    def retry_warnings(self, job: str, *, run: str = "", due_time: str = "") -> list[str]:
+        """Return a warning if retrying a run or a due time may overwrite a newer run's files."""
+        if not run and not due_time:
+            return []
+        query = {"run": run, "due_time": due_time}
+        try:
+            answer = self._call("GET", url_path("jobs", job, "retry-check"), params=query)
+        except ServerError as error:
+            # an older server, or a caller who may only run jobs; the retry reports an unknown run
+            if error.status in (HTTPStatus.NOT_FOUND, HTTPStatus.FORBIDDEN):
+                return []
+            raise
+        return list(answer["warnings"])
+
     def backfill(
         self, id: str, start: str, end: str = "", *, rerun: bool = False, dry_run: bool = False
     ) -> Json:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Any
 
@@ -167,6 +167,28 @@ def next_try_s(job: Job, run: JobRun) -> float | None:
         return None
     retries = job.retries
     return backoff_s(run.attempt - 1, retries.delay_s, retries.most_s, factor=retries.factor)
+
+
+def overwrite_warning(retried: JobRun, runs: Iterable[JobRun]) -> str:
+    """Return a warning if a manual retry may overwrite the files of one of a job's newer runs."""
+    newer = [
+        run
+        for run in runs
+        if (run.state == "succeeded" and _order(run) > _order(retried))
+        or (run.state in ("queued", "running") and run.due_s > retried.due_s)
+    ]
+    if not newer:
+        return ""
+    run = max(newer, key=lambda each: (each.state == "succeeded", _order(each)))
+    state = "has succeeded" if run.state == "succeeded" else f"is {run.state}"
+    return (
+        f"A later run {state} ({run.id}, due {run.due_time or utc_text(run.scheduled)}). "
+        "This retry may overwrite its files with older data."
+    )
+
+
+def _order(run: JobRun) -> tuple[int, float]:
+    return run.due_s, run.scheduled
 
 
 def due_by(row: DueJob, now: float) -> float | None:

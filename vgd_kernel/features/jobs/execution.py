@@ -99,11 +99,14 @@ class Execution:
         """Requeue the stored runs that are queued, or that a stopped server interrupted."""
         wait_s = 0.0 if self._leading is None else self._leading.handover_s()
         jobs = {row.job.id: row.job for row in await asyncio.to_thread(self._store[JobTable].all)}
-        for run, ready in await asyncio.to_thread(self._store[RunTable].unfinished):
-            job = jobs[run.job]
-            again = await self._requeue(job, run, wait_s) if run.state == "running" else ready
+        unfinished = await asyncio.to_thread(self._store[RunTable].unfinished)
+        # runs that fail come last: they may start other jobs, whose own runs must be queued by then
+        unfinished.sort(key=lambda each: bool(_reason_not_to_repeat(jobs[each[0].job], each[0])))
+        for run, ready in unfinished:
+            job, was_running = jobs[run.job], run.state == "running"
+            again = await self._interrupted(job, run, wait_s) if was_running else ready
             if again is not None:
-                self._wait(job, run, again)
+                self._wait(job, run, again, is_retry=was_running or run.attempt > 1)
         self.start_ready()
 
     async def close(self) -> None:
@@ -122,11 +125,11 @@ class Execution:
                 self._wait(job, run, run.scheduled)
         self.start_ready()
 
-    def _wait(self, job: Job, run: JobRun, ready: float) -> None:
+    def _wait(self, job: Job, run: JobRun, ready: float, *, is_retry: bool = False) -> None:
         self._ends.setdefault(run.id, asyncio.Event())
         waiting = QueuedRun(
             run.id, job.id, job.at_once, awaited=bool(run.within), name=job.name,
-            is_backfill=bool(run.backfill),
+            is_backfill=bool(run.backfill), is_retry=is_retry,
         )  # fmt: skip
         self.line.add(waiting, ready=ready, now=self._clock())
         self.changed.set()
@@ -172,6 +175,7 @@ class Execution:
             run = await asyncio.to_thread(self._store[RunTable].get, run_id)
             if run is not None:
                 await self._ended(run, "cancelled", error=reason)
+            self.start_ready()  # later runs may have waited for its retry
         elif run_id in self._tasks:
             self._cancelled[run_id] = reason
             if run_id in self._active:
@@ -187,6 +191,7 @@ class Execution:
         for run in queued:
             self._ends.pop(run.id).set()
         await asyncio.gather(*(self.cancel(run.id, reason) for run in runs))
+        self.start_ready()
 
     # -- one run -------------------------------------------------------------------------------
 
@@ -208,7 +213,7 @@ class Execution:
             self._cancelled.pop(waiting.run, None)
             self.line.ended(waiting.job, is_backfill=waiting.is_backfill)
             if again is not None and job is not None and run is not None:
-                self._wait(job, run, again)
+                self._wait(job, run, again, is_retry=True)
             self.start_ready()
             self.changed.set()
 
@@ -245,7 +250,7 @@ class Execution:
             if self._closing.is_set() and run.id not in self._cancelled:
                 return None  # the next server recovers it
             if is_deposed and run.id not in self._cancelled:
-                return await self._requeue(job, run)  # written only if it leads again
+                return await self._interrupted(job, run)  # written only if it leads again
             reason = self._cancelled.get(run.id, "The run was canceled.")
             left = await asyncio.to_thread(self._launcher.leftovers, job, run)
             await self._ended(run, "cancelled", error=reason, **left)
@@ -280,10 +285,16 @@ class Execution:
         await self.write(partial(self._store[RunTable].save, run, ready=ready))
         return ready
 
-    async def _requeue(self, job: Job, run: JobRun, wait_s: float = 0.0) -> float | None:
-        """Requeue a run that a stopped server interrupted; return its start time, if any."""
-        if run.attempt > job.retries.times + MAX_RESTARTS:
-            return await self._failed(job, run, STOPPED)
+    async def _interrupted(self, job: Job, run: JobRun, wait_s: float = 0.0) -> float | None:
+        """Requeue or fail a run that a stopped server interrupted; return its next start time."""
+        reason = _reason_not_to_repeat(job, run)
+        outcome = reason or "The run was restarted and may repeat work."
+        note = f"{run.interruption} The server stopped during attempt {run.attempt}. {outcome}"
+        run = run.model_copy(update={"interruption": note.lstrip()})
+        if reason:
+            left = await asyncio.to_thread(self._launcher.leftovers, job, run)
+            await self._ended(run, "failed", error=STOPPED, **left)
+            return None
         ready = self._clock() + wait_s
         facts = {"state": "queued", "attempt": run.attempt + 1, "error": STOPPED}
         await self.write(
@@ -359,3 +370,14 @@ class Execution:
                     await self._closing.wait()
             if self._closing.is_set():
                 raise ClosingError
+
+
+def _reason_not_to_repeat(job: Job, run: JobRun) -> str:
+    """Return why a run that was running when its server stopped must fail; else empty."""
+    if run.state != "running":
+        return ""
+    if job.on_interrupt == "fail":
+        return "The job is unsafe to repeat. Check what the run did before you run it again."
+    if run.attempt > job.retries.times + MAX_RESTARTS:
+        return "No attempts are left. Check whether the run itself stops the server."
+    return ""

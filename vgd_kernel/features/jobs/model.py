@@ -180,7 +180,7 @@ class Notify(_Part):
 
     Attributes:
         on: ``failure``: no further try is left, and no run failed in the hour before; ``recovery``:
-            a success after a failure; ``success``: every success.
+            a success after a failure or an interruption; ``success``: every success.
         to: ``log``, an address (``https://…`` gets a POST, ``mailto:…`` a mail), an
             Apprise URL (``slack://…``, or ``notify:`` and a service's webhook URL), or
             ``flow:DEPLOYMENT/NODE``, whose node gets a message.
@@ -221,6 +221,7 @@ class JobPlan(_Part):
         kernel: Name of the kernel that runs the notebook; empty for the notebook's own.
         trigger: When it runs.
         retries: The retry policy.
+        on_interrupt: Whether a run that a stopping server interrupts is repeated or fails.
         timeout_s: A run that takes longer is stopped and fails; None for no limit.
         at_once: Maximum concurrent runs of this job.
         when_busy: Whether a run that is due at that maximum is queued or skipped.
@@ -237,6 +238,7 @@ class JobPlan(_Part):
     kernel: str = ""
     trigger: Trigger = Field(default_factory=NoTrigger)
     retries: Retries = Field(default_factory=Retries)
+    on_interrupt: Literal["rerun", "fail"] = "rerun"
     timeout_s: OptionalSeconds = Field(default=None, gt=0, allow_inf_nan=False)
     at_once: int = Field(default=1, ge=1, le=1000)
     when_busy: Literal["wait", "skip"] = "wait"
@@ -244,6 +246,14 @@ class JobPlan(_Part):
     notify: tuple[Notify, ...] = ()
     keep: Keep = Field(default_factory=Keep)
     placement: Placement | None = None
+
+    @model_serializer(mode="wrap")
+    def _without_default(self, dump: Callable[[JobPlan], dict[str, Any]]) -> dict[str, Any]:
+        """Leave out the default of a newer field, so that the previous release can read the job."""
+        fields = dump(self)
+        if self.on_interrupt == "rerun":
+            fields.pop("on_interrupt", None)
+        return fields
 
 
 class Job(JobPlan):
@@ -300,6 +310,7 @@ class JobRun(_Part):
         files: Paths of the other files that it wrote.
         results: Values that it recorded.
         error: Why it failed or was skipped; while it waits, the previous attempt's error.
+        interruption: Which attempts a stopping server interrupted, and what happened next.
         progress: The progress of an active run.
         undelivered: Why a notification has not reached every recipient, by its ``to``.
     """
@@ -325,6 +336,7 @@ class JobRun(_Part):
     files: tuple[str, ...] = ()
     results: dict[str, Any] = Field(default_factory=dict)
     error: str = ""
+    interruption: str = ""
     progress: Progress | None = None
     undelivered: dict[str, str] = Field(default_factory=dict)
 
@@ -332,10 +344,16 @@ class JobRun(_Part):
     def _without_empty(self, dump: Callable[[JobRun], dict[str, Any]]) -> dict[str, Any]:
         """Leave out newer fields that are empty, so that the previous release can read the run."""
         fields = dump(self)
-        for name in ("undelivered", "retry_of"):
+        for name in ("undelivered", "retry_of", "interruption"):
             if not getattr(self, name):
                 fields.pop(name, None)
         return fields
+
+    @property
+    def due_s(self) -> int:
+        """The due time in seconds since the epoch; runs of earlier releases have no due time."""
+        due = datetime.fromisoformat(self.due_time).timestamp() if self.due_time else self.scheduled
+        return int(due)
 
 
 class Notice(_Part):
@@ -383,6 +401,11 @@ def trigger_text(trigger: Mapping[str, Any]) -> str:
         case {"kind": "topic", "topic": topic}:
             return f"on messages of {topic}"
     return "on demand"
+
+
+def run_remarks(run: Mapping[str, Any]) -> str:
+    """Return the error and the interruptions in a run's JSON, as one text."""
+    return f"{run['error']} {run.get('interruption', '')}".strip()
 
 
 def utc_text(epoch_s: float) -> str:

@@ -10,7 +10,6 @@ import contextlib
 import logging
 import sqlite3
 from collections.abc import Iterable, Sequence
-from datetime import datetime
 from functools import partial
 from pathlib import Path
 from textwrap import shorten
@@ -136,15 +135,17 @@ _VERBS = {"failure": "failed", "recovery": "recovered", "success": "succeeded"}
 def occasion(run: JobRun, before: JobRun | None) -> Occasion | None:
     """Return ``failure`` or ``recovery`` if a finished run should be reported as one.
 
-    ``before`` is the job's previous run that succeeded or failed.
+    ``before`` is the job's previous run that succeeded or failed. An interrupted run is always
+    reported, because it may have done its work twice or only in part.
     """
     failed_before = before is not None and before.state == "failed"
     if run.state == "succeeded":
-        return "recovery" if failed_before else None
+        return "recovery" if failed_before or run.interruption else None
     if run.state != "failed":
         return None
     if (
         failed_before
+        and not run.interruption
         and before is not None
         and (run.finished or 0) - (before.finished or 0) < QUIET_S
     ):
@@ -181,13 +182,10 @@ def text(notice: Notice, settings: ScheduleSettings | None = None) -> str:
     """
     settings = settings or ScheduleSettings()
     run = notice.run
-    due = utc_text(
-        datetime.fromisoformat(run.due_time).timestamp() if run.due_time else run.scheduled
-    )
     lines = [
         f"{subject(notice, settings)}.",
         "",
-        f"Due: {due}",
+        f"Due: {utc_text(run.due_s)}",
         f"Run: {run.id}, attempt {run.attempt}",
     ]
     facts = {
@@ -198,6 +196,8 @@ def text(notice: Notice, settings: ScheduleSettings | None = None) -> str:
         "Report": link(notice, settings),
     }
     lines += [f"{name}: {value}" for name, value in facts.items() if value]
+    if run.interruption:
+        lines += ["", run.interruption]
     if notice.on != "failure" and run.results:
         results = list(run.results.items())[:MAX_RESULTS]
         lines += ["", *(f"{name}: {shorten(result_text(value), 200)}" for name, value in results)]

@@ -313,6 +313,30 @@ paths:
               schema: {$ref: "#/components/schemas/Backfill"}
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/retry-check:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+    get:
+      summary: Check whether a manual retry may overwrite the files of a newer run.
+      operationId: checkRetry
+      x-permission: jobs:read
+      parameters:
+        - {name: run, in: query, schema: {type: string}, description: "The ID of the run to retry, resume or run again."}
+        - {name: due_time, in: query, schema: {type: string}, description: "Instead of a run, the date or time to run again, in ISO format."}
+      responses:
+        "200":
+          description: The warnings, if any.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [warnings]
+                additionalProperties: false
+                properties:
+                  warnings: {type: array, items: {type: string}}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
   /jobs/{id}/runs:
     parameters:
       - {$ref: "#/components/parameters/id"}
@@ -567,6 +591,7 @@ components:
             delay_s: {type: number, minimum: 0}
             factor: {type: number, minimum: 1}
             most_s: {type: number, minimum: 0}
+        on_interrupt: {enum: [rerun, fail], description: "What happens to a run that a stopping server interrupts. Responses omit the default, rerun."}
         timeout_s: {type: [number, "null"], exclusiveMinimum: 0}
         at_once: {type: integer, minimum: 1, description: The maximum number of concurrent runs.}
         when_busy: {enum: [wait, skip]}
@@ -720,6 +745,7 @@ components:
         results: {type: object}
         warnings: *warnings
         error: {type: string}
+        interruption: {type: string, description: "Which attempts a stopping server interrupted, and what happened next. Omitted if there are none."}
         undelivered: {type: object, additionalProperties: {type: string}, description: "The reason for each failed notification, keyed by its `to`. Omitted if there are none."}
         progress:
           type: [object, "null"]

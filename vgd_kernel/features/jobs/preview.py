@@ -61,7 +61,7 @@ def preview(fields: Mapping[str, Any], checks: JobValidator, now: float) -> Prev
         try:
             checked = checks.check(read_job({**subset, **generated}), now)
             warnings = warnings or [
-                *checks.undeclared(checked, checked.parameters),
+                *checks.parameter_warnings(checked, checked.parameters),
                 *checks.misplaced_pattern(checked),
             ]
         except FieldError as error:

@@ -5,6 +5,9 @@ order, but a blocked run does not hold up others.
 
 Runs of a backfill wait in a backlog and join the queue a few at a time. So they alternate with
 other runs, and do not count as busy for the overlap rule and the queue limit.
+
+In a job that has one run at a time, a run that waits for a retry holds up the job's other runs.
+Otherwise its retry would overwrite their newer results.
 """
 
 from __future__ import annotations
@@ -26,6 +29,7 @@ class QueuedRun:
         awaited: Another run waits for it, so it ignores the overall limit to avoid a deadlock.
         name: Its job's name.
         is_backfill: It belongs to a backfill.
+        is_retry: An earlier attempt of it has failed or was interrupted.
     """
 
     run: str
@@ -34,6 +38,7 @@ class QueuedRun:
     awaited: bool = False
     name: str = ""
     is_backfill: bool = False
+    is_retry: bool = False
 
 
 class RunQueue:
@@ -54,11 +59,14 @@ class RunQueue:
         self._of_job: Counter[str] = Counter()
         self._backlog: dict[str, dict[str, QueuedRun]] = {}
         self._admitted: Counter[str] = Counter()
+        self._retries: dict[str, set[str]] = {}
 
     def add(self, waiting: QueuedRun, *, ready: float, now: float) -> None:
         """Queue a run that may start at the time ``ready``."""
         if not waiting.is_backfill:
             self._of_job[waiting.job] += 1
+        if waiting.is_retry:
+            self._retries.setdefault(waiting.job, set()).add(waiting.run)
         if ready <= now:
             self._enter(waiting)
         else:
@@ -66,8 +74,12 @@ class RunQueue:
             heapq.heappush(self._later, (ready, self._sequence, waiting))
 
     def _enter(self, waiting: QueuedRun) -> None:
-        queue = self._backlog.setdefault(waiting.job, {}) if waiting.is_backfill else self._waiting
-        queue[waiting.run] = waiting
+        if waiting.is_backfill and not waiting.is_retry:
+            self._backlog.setdefault(waiting.job, {})[waiting.run] = waiting
+            return
+        self._waiting[waiting.run] = waiting
+        if waiting.is_backfill:
+            self._admitted[waiting.job] += 1
 
     def _admit(self) -> None:
         """Move runs from each backlog into the queue, up to their job's concurrency limit."""
@@ -86,14 +98,37 @@ class RunQueue:
         self._admit()
         full = self._running.total() >= self.at_once
         for waiting in self._waiting.values():
-            if full and not waiting.awaited:
+            if (full and not self._is_awaited(waiting)) or self._blocking_retry(waiting):
                 continue
             most = min(waiting.at_once, self.job_limits.get(waiting.job, waiting.at_once))
             if self._running[waiting.job] < most:
                 del self._waiting[waiting.run]
+                self._forget_retry(waiting)
                 self._running[waiting.job] += 1
                 return waiting
         return None
+
+    def _is_awaited(self, waiting: QueuedRun) -> bool:
+        """Return whether an active run waits for this one, or for one that this one holds up."""
+        return waiting.awaited or (
+            waiting.is_retry
+            and any(each.awaited and each.job == waiting.job for each in self._waiting.values())
+        )
+
+    def _blocking_retry(self, waiting: QueuedRun) -> str:
+        if waiting.at_once > 1 or waiting.is_retry:
+            return ""
+        return min(self._retries.get(waiting.job, ()), default="")
+
+    def _forget_retry(self, waiting: QueuedRun) -> None:
+        if waiting.is_retry:
+            self._retries[waiting.job].remove(waiting.run)
+            if not self._retries[waiting.job]:
+                del self._retries[waiting.job]
+
+    def blocked_by(self, run: str) -> str:
+        """Return the id of the run whose retry a queued run waits for; empty if there is none."""
+        return self._blocking_retry(self._waiting[run]) if run in self._waiting else ""
 
     def ended(self, job: str, *, is_backfill: bool = False) -> None:
         """Record that a run which `next` returned has ended."""
@@ -104,6 +139,7 @@ class RunQueue:
         """Remove a queued run; return False if it is not queued."""
         if waiting := self._waiting.pop(run, None):
             _decrement(self._admitted if waiting.is_backfill else self._of_job, waiting.job)
+            self._forget_retry(waiting)
             return True
         if any(backlog.pop(run, None) for backlog in self._backlog.values()):
             return True
@@ -112,13 +148,14 @@ class RunQueue:
             return False
         self._later.remove(later)
         heapq.heapify(self._later)
+        self._forget_retry(later[2])
         if not later[2].is_backfill:
             _decrement(self._of_job, later[2].job)
         return True
 
     def ready(self) -> list[QueuedRun]:
         """Return the runs that wait only for a free slot."""
-        return list(self._waiting.values())
+        return [each for each in self._waiting.values() if not self._blocking_retry(each)]
 
     def busy(self, job: str) -> int:
         """Return the number of a job's active and queued runs."""

@@ -7,14 +7,14 @@ import contextlib
 import json
 import secrets
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from datetime import datetime, tzinfo
 from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.approvals import Approvals
 from vgd_kernel.features.jobs.backfill import Backfills
-from vgd_kernel.features.jobs.decisions import Limits
+from vgd_kernel.features.jobs.decisions import Limits, overwrite_warning
 from vgd_kernel.features.jobs.delivery import SendToFlow
 from vgd_kernel.features.jobs.due_times import DueTimes
 from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
@@ -22,7 +22,7 @@ from vgd_kernel.features.jobs.execution import Execution, Leadership
 from vgd_kernel.features.jobs.file_trigger import FileTriggers
 from vgd_kernel.features.jobs.histories import prepare_retry, remove_histories
 from vgd_kernel.features.jobs.launcher import RunLauncher
-from vgd_kernel.features.jobs.model import Job, JobRun, JobTrigger, TimeTrigger
+from vgd_kernel.features.jobs.model import Job, JobRun, JobTrigger, Progress, TimeTrigger
 from vgd_kernel.features.jobs.moved_jobs import move_jobs
 from vgd_kernel.features.jobs.notifier import Notifier
 from vgd_kernel.features.jobs.preview import Calendar, Preview, describe, preview
@@ -378,6 +378,26 @@ class Schedule:
         self._execution.add(job, [run])
         return run
 
+    async def retry_warnings(self, id: str, *, run: str = "", due_time: str = "") -> list[str]:
+        """Return the warnings to show before a manual retry of a run, or of a past due time.
+
+        A due time stands for the runs of its day, because users often give only the date.
+
+        Raises:
+            FieldError: The due time is invalid.
+            UnknownJobError: There is no such job or run.
+        """
+        job, runs = await self.get(id), await self.runs(id)
+        if due_time:
+            due = self._due_time(job, due_time, {}, None)
+            same_day = [each for each in runs if each.due_time[:10] == due[:10]]
+            same = [each for each in same_day if each.due_time == due] or same_day
+            retried = max(same, key=lambda each: (each.due_s, each.scheduled), default=None)
+        else:
+            retried = await self.run(id, run)
+        warning = overwrite_warning(retried, runs) if retried else ""
+        return [warning] if warning else []
+
     def _due_time(
         self, job: Job, requested: str, values: Mapping[str, Any], origin: JobRun | None
     ) -> str:
@@ -432,6 +452,8 @@ class Schedule:
     def _with_progress(self, run: JobRun) -> JobRun:
         """Return a run with its current progress."""
         progress = self._launcher.progress.get(run.id)
+        if earlier := self._execution.line.blocked_by(run.id):
+            progress = Progress(done=0, of=0, text=f"waiting for the retry of run {earlier}")
         return run if progress is None else run.model_copy(update={"progress": progress})
 
     async def log(self, id: str, run_id: str, *, after: int = 0) -> dict[str, Any]:
@@ -440,18 +462,20 @@ class Schedule:
         text, upto = await asyncio.to_thread(self._launcher.log, run, after)
         return {"text": text, "next": upto}
 
-    async def undeclared(self, id: str, names: Iterable[str] | None = None) -> list[str]:
-        """Warn of each parameter name (by default, the job's) that its notebook lacks."""
+    async def parameter_warnings(
+        self, id: str, values: Mapping[str, Any] | None = None
+    ) -> list[str]:
+        """Warn of likely mistakes in parameter values (by default, the job's)."""
         job = await self.get(id)
-        chosen = job.parameters if names is None else names
-        return await asyncio.to_thread(self._validator.undeclared, job, chosen)
+        chosen = job.parameters if values is None else values
+        return await asyncio.to_thread(self._validator.parameter_warnings, job, chosen)
 
     async def remarks(self, id: str) -> dict[str, Any]:
         """Return the nonempty ``warnings`` and ``watches`` for a job's author."""
         job = await self.get(id)
         misplaced = await asyncio.to_thread(self._validator.misplaced_pattern, job)
         remarks = {
-            "warnings": [*await self.undeclared(id), *misplaced],
+            "warnings": [*await self.parameter_warnings(id), *misplaced],
             "watches": self._validator.watched(job),
         }
         return {name: value for name, value in remarks.items() if value}

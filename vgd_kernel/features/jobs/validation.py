@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -29,7 +29,7 @@ from vgd_kernel.features.jobs.running.due_time import due_value
 from vgd_kernel.features.jobs.running.flow_parameters import STARTING, read_flow, secret_parameters
 from vgd_kernel.features.jobs.running.kernels import check_kernel, kernel_of
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
-from vgd_kernel.features.jobs.running.parameters import ParameterError, TargetError
+from vgd_kernel.features.jobs.running.parameters import ParameterError, TargetError, type_warnings
 from vgd_kernel.features.jobs.running.targets import (
     FLOW,
     kind_of,
@@ -252,11 +252,13 @@ class JobValidator:
         except ParameterError as error:
             raise FieldError((f"parameters.{error.name}", str(error))) from None
 
-    def undeclared(self, job: Job, names: Iterable[str]) -> list[str]:
-        """Return a warning for each name that a job's notebook does not declare."""
+    def parameter_warnings(self, job: Job, values: Mapping[str, Any]) -> list[str]:
+        """Warn of names that a job's notebook does not declare, and of unexpected types."""
         into = job.trigger.parameter if isinstance(job.trigger, EventTrigger | TimeTrigger) else ""
         try:
-            return undeclared(self.path(job.target), [*names, *([into] if into else [])])
+            path = self.path(job.target)
+            unknown = undeclared(path, [*values, *([into] if into else [])])
+            return [*unknown, *type_warnings(read_parameters(path) or {}, values)]
         except TargetError:
             return []  # the run says so
 

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
+from typing import Any
+
 from vgd_kernel.app import Hooks, Platform
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.jobs.delivery import NotificationSender
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.monitoring.alerts import Alerts
 from vgd_kernel.features.monitoring.collector import ClusterSamples, Collector
+from vgd_kernel.features.monitoring.series.overview import overview_now
 from vgd_kernel.features.monitoring.series.recorder import Recorder
 from vgd_kernel.features.monitoring.settings import SeriesSettings
 from vgd_kernel.features.monitoring.store import AlertTable
@@ -24,6 +28,13 @@ def setup(platform: Platform) -> Hooks:
     recorder = Recorder(platform.store.folder, settings[SeriesSettings], alerts)
     collector.subscribe(recorder.take)
     platform.provide(collector=collector, alerts=alerts, recorder=recorder, series=recorder.store)
+
+    async def overviews(rows: list[dict[str, Any]]) -> dict[str, dict[str, str]]:
+        facts = collector.latest, rows, alerts.overview()["alerts"]
+        flows = (await asyncio.to_thread(overview_now, *facts))["flows"]
+        return {it["name"]: {"health": it["health"], "reason": it["reason"]} for it in flows}
+
+    deployments.overviews = overviews
 
     async def start() -> None:
         await alerts.start()

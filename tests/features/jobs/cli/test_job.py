@@ -45,6 +45,12 @@ class Server:
     def runs(self, _):
         return [{**RUN, "state": "running", "finished": None, "error": ""}, RUN]
 
+    def retry_warnings(self, _, *, run, due_time):
+        return ["A later run has succeeded."] if run == "old" else []
+
+    def job_form(self, _):
+        return {"parameters": [{"name": "zip", "kind": "str"}]}
+
     def wait_run(self, *_, timeout_s):
         return self.run
 
@@ -159,8 +165,6 @@ def test_values_have_the_spellings_of_papermill_and_of_json(server, typed, value
 
 def test_a_number_typed_for_a_text_is_sent_as_it_was_typed(server, capsys):
     def run_job(id, values, *, resume, due_time):
-        if not isinstance(values["version"], str):
-            raise ServerError("expected str", status=400)
         server.asked.append(values)
         return {**RUN, "warnings": ["a slip?"]}
 
@@ -169,6 +173,46 @@ def test_a_number_typed_for_a_text_is_sent_as_it_was_typed(server, capsys):
     assert main(["job", "run", "daily", "--no-wait", "-p", "version=1.10", "-p", "n=2"]) == 0
     assert server.asked == [{"version": "1.10", "n": 2}]
     assert "vgd: warning: a slip?" in capsys.readouterr().err
+
+
+def test_none_is_text_only_if_the_server_refuses_it(server):
+    def run_job(id, values, **_):
+        server.asked.append(values)
+        if values["zip"] is None:
+            raise ServerError("expected str", status=400)
+        return RUN
+
+    server.run_job = run_job
+    assert main(["job", "run", "daily", "--no-wait", "-p", "zip=None"]) == 0
+    assert server.asked == [{"zip": None}, {"zip": "None"}]
+
+
+@pytest.mark.parametrize(
+    ("is_terminal", "answer", "options", "is_started"),
+    [
+        (False, "n", [], True),
+        (True, "", [], False),
+        (True, "y", [], True),
+        (True, "n", ["--yes"], True),
+    ],
+)
+def test_a_retry_of_an_old_run_warns_and_asks_only_at_a_terminal(
+    server, capsys, monkeypatch, is_terminal, answer, options, is_started
+):
+    for stream in ("stdin", "stdout"):
+        monkeypatch.setattr(f"sys.{stream}.isatty", lambda: is_terminal)
+    monkeypatch.setattr("builtins.input", lambda _: answer)
+    code = main(["job", "run", "daily", "--no-wait", "--resume", "old", *options])
+    assert (code, bool(server.asked)) == (0 if is_started else 1, is_started)
+    assert "vgd: warning: A later run has succeeded." in capsys.readouterr().err
+
+
+def test_a_job_can_be_unsafe_to_repeat_and_its_runs_show_interruptions(server, capsys):
+    assert main(["job", "add", "report.ipynb", "--on-interrupt", "fail"]) == 0
+    assert server.asked[0][2]["on_interrupt"] == "fail"
+    server.runs = lambda _: [{**RUN, "error": "", "interruption": "The server stopped."}]
+    assert main(["job", "runs", "daily"]) == 0
+    assert "The server stopped." in capsys.readouterr().out
 
 
 def test_the_list_says_when_a_job_runs_and_how_its_last_run_ended(server, capsys):

@@ -57,6 +57,9 @@ class FakeClient:
     def run_job(self, id: str, parameters: object, resume: str, due_time: str) -> dict[str, Any]:
         return {**RUNS[2], "output": "runs/a/a.ipynb", "files": ["runs/a/table.csv"]}
 
+    def retry_warnings(self, id: str, run: str, due_time: str) -> list[str]:
+        return []
+
     def run_log(self, id: str, run: str) -> dict[str, Any]:
         return {"text": f"printed by {run}", "next": 1}
 

@@ -12,7 +12,7 @@ LEAP_DAY = {**NIGHTLY, "cron": "0 3 29 2 *"}
 
 @pytest.fixture
 def report(jp_root_dir):
-    cell = {"cell_type": "code", "metadata": {"tags": ["parameters"]}, "source": "n = 1\n"}
+    cell = {"cell_type": "code", "metadata": {"tags": ["parameters"]}, "source": "n: int = 1\n"}
     text = json.dumps({"cells": [cell], "metadata": {"kernelspec": {"name": "python3"}}})
     (jp_root_dir / "report.ipynb").write_text(text)
     return "report.ipynb"

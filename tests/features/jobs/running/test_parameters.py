@@ -5,7 +5,7 @@ import json
 import pytest
 
 from vgd_kernel.features.jobs.running.flow_parameters import with_values
-from vgd_kernel.features.jobs.running.parameters import ParameterError, TargetError
+from vgd_kernel.features.jobs.running.parameters import ParameterError, TargetError, type_warnings
 from vgd_kernel.features.jobs.running.targets import read_parameters, typed_values, undeclared
 
 SOURCE = """
@@ -74,17 +74,41 @@ def test_a_value_gets_the_type_of_its_parameter(report, name, given, value):
         ("days", "many"),
         ("days", 2.5),
         ("days", True),
-        ("fresh", 1),
-        ("city", 3),
-        ("rows", "{}"),
         ("days", None),
-        ("limit", "nan"),
+        ("options", "[]"),
     ],
 )
 def test_a_value_of_another_type_is_refused_with_the_expected_one(report, name, given):
     with pytest.raises(ParameterError, match="expected") as caught:
         typed_values(report, {name: given})
     assert caught.value.name == name
+
+
+@pytest.mark.parametrize(
+    ("kind", "default", "given", "value", "warnings"),
+    [
+        ("int", "0", 0.05, 0.05, 0),
+        ("int", "0", "0.05", 0.05, 0),
+        ("int", "0", "many", "many", 1),
+        ("int", "0", True, True, 1),
+        ("float", "1.5", "nan", "nan", 1),
+        ("str", "'all'", ["north"], ["north"], 1),
+        ("str", "'all'", 3, 3, 1),
+        ("bool", "False", 1, 1, 1),
+        ("bool", "False", "auto", "auto", 1),
+        ("list", "[1]", "{}", {}, 1),
+    ],
+)
+def test_an_inferred_type_gives_at_most_a_warning_and_a_declared_one_is_strict(
+    tmp_path, kind, default, given, value, warnings
+):
+    source = f"a = {default}\nb: {kind} = {default}\nc = {default}  # type: {kind}"
+    path = notebook(tmp_path / "a.ipynb", source)
+    assert repr(typed_values(path, {"a": given})["a"]) == repr(value)
+    assert len(type_warnings(read_parameters(path), {"a": given})) == warnings
+    for name in "bc":
+        with pytest.raises(ParameterError, match=f"expected {kind}"):
+            typed_values(path, {name: given})
 
 
 def test_a_value_that_is_not_declared_is_taken_with_a_warning(report, tmp_path):

@@ -38,11 +38,15 @@ def run(arguments: argparse.Namespace) -> int:
             rows = client.deployments()
             columns = ("name", "revision", "state", "worker", "reason")
             if not arguments.json:
-                rows = [
-                    shown(row) for deployment in rows for row in (deployment, *_parts(deployment))
-                ]
+                rows = [row for deployment in rows for row in _rows(deployment)]
     print_rows(rows, columns, as_json=arguments.json)
     return 0
+
+
+def _rows(deployment: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    # the overview's reason is that of `vgd top`; an older server sends none
+    yield shown(deployment) | deployment.get("overview", {})
+    yield from map(shown, _parts(deployment))
 
 
 def _parts(deployment: dict[str, Any]) -> Iterator[dict[str, Any]]:

@@ -71,8 +71,12 @@ class DeploymentsHandler(VGDHandler):
     @allowed("deployments:read", share="any")
     async def get(self) -> None:
         """Return all deployments."""
-        platform = await self.platform()
-        self.answer({"deployments": platform[Deployments].all()})
+        deployments = (await self.platform())[Deployments]
+        rows = deployments.all()
+        if deployments.overviews is not None:
+            overviews = await deployments.overviews(rows)
+            rows = [row | {"overview": overviews[row["name"]]} for row in rows]
+        self.answer({"deployments": rows})
 
 
 class DeploymentHandler(VGDHandler):

@@ -13,6 +13,7 @@ from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.history.rows import comparison_row, last_run, node_row
 from vgd_kernel.features.jobs.cli.progress import watch_run
+from vgd_kernel.features.jobs.cli.retry_prompt import add_yes, confirm_retry
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.values.serialize import to_jsonable, to_line
 
@@ -56,6 +57,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parsers["retry"].add_argument(
         "--no-wait", action="store_true", help="do not wait for the run to finish"
     )
+    add_yes(parsers["retry"])
     parsers["messages"].add_argument("name", metavar="NAME", help="name of the deployment")
     parsers["messages"].add_argument("id", metavar="MESSAGE", nargs="?", help="message ID")
     for verb in ("show", "messages"):
@@ -80,9 +82,12 @@ def run(arguments: argparse.Namespace) -> int:
             shown = rows if arguments.json else map(comparison_row, rows)
             print_rows(shown, columns, as_json=arguments.json)
             return 0
+        warnings = client.retry_warnings(job, run=run_id)
+        if not confirm_retry(warnings, arguments):
+            return 1
         started = client.retry_run(job, run_id)
         if not arguments.json:
-            say(started["note"], error=True)
+            say(started["note"].removesuffix(" ".join(warnings)).strip(), error=True)
         if not arguments.no_wait:
             started |= watch_run(client, job, started["id"], timeout_s=float("inf"))
         print_rows([started], ("id", "state", "error"), as_json=arguments.json)

@@ -8,7 +8,7 @@ from typing import Any
 from vgd_kernel.features.history.notebook.run_history import RunHistory
 from vgd_kernel.features.history.rows import last_run
 from vgd_kernel.features.jobs.cli.progress import watch_run
-from vgd_kernel.features.jobs.notebook.base_job import BaseJob
+from vgd_kernel.features.jobs.notebook.base_job import BaseJob, show_warnings
 from vgd_kernel.features.jobs.notebook.job_runs import ShownRun
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.units.times import Duration, to_seconds
@@ -46,7 +46,8 @@ class JobHistory(BaseJob):
     ) -> dict[str, Any]:
         """Retry a failed run from the point of failure with the current flow; return the new run.
 
-        Nodes that had finished do not run again.
+        Nodes that had finished do not run again. If the retry may overwrite the files of a newer
+        run, a warning is issued before it starts.
 
         Args:
             run: The run ID. Defaults to the latest failed run.
@@ -59,6 +60,7 @@ class JobHistory(BaseJob):
         """
         server = self._server()
         run = run or last_run(server.runs(self.id), "failed")
+        show_warnings({"warnings": server.retry_warnings(self.id, run=run)})
         started = server.retry_run(self.id, run, node=node)
         if wait:
             started |= watch_run(server, self.id, started["id"], timeout_s=to_seconds(timeout_s))

@@ -25,7 +25,8 @@ from vgd_kernel.features.jobs.cli.job_fields import (
     send_parameters,
 )
 from vgd_kernel.features.jobs.cli.progress import watch_run
-from vgd_kernel.features.jobs.model import ENDED, trigger_text
+from vgd_kernel.features.jobs.cli.retry_prompt import add_yes, confirm_retry
+from vgd_kernel.features.jobs.model import ENDED, run_remarks, trigger_text
 from vgd_kernel.model.errors import FlowError
 
 if TYPE_CHECKING:
@@ -101,6 +102,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--due", metavar="TIME", default="",
         help="date or time that the run is for, in the job's time zone (default: now)",
     )  # fmt: skip
+    add_yes(parsers["run"])
     add_backfill_arguments(parsers["backfill"])
     parsers["logs"].add_argument(
         "run_id", metavar="RUN", nargs="?", help="run ID (default: the latest run)"
@@ -149,6 +151,11 @@ def run(arguments: argparse.Namespace) -> int:
                 print_rows(rows, ("field", "value"), as_json=arguments.json)
             case "run":
                 _warn_unapproved(job)
+                warnings = client.retry_warnings(
+                    job["id"], run=arguments.resume, due_time=arguments.due
+                )
+                if not confirm_retry(warnings, arguments):
+                    return 1
 
                 def start(values: dict[str, Any]) -> dict[str, Any]:
                     return client.run_job(
@@ -262,7 +269,7 @@ def _run_rows(runs: list[dict[str, Any]]) -> Iterator[dict[str, Any]]:
         ended = run["finished"] is not None and run["started"] is not None
         took = f"{run['finished'] - run['started']:.1f} s" if ended else None
         due = run.get("due_time", "").replace("T", " ") or _local_time(run["scheduled"])
-        yield {**run, "due": due, "took": took, "try": run["attempt"]}
+        yield {**run, "due": due, "took": took, "try": run["attempt"], "error": run_remarks(run)}
 
 
 def _local_time(epoch_s: float | None) -> str | None:
@@ -289,6 +296,6 @@ def _print_log(client: Client, job: dict[str, Any], arguments: argparse.Namespac
             after = part["next"]
         sys.stdout.flush()
         if run["state"] in ENDED or not arguments.follow:
-            if run["error"]:
-                say(f"vgd: {run['state']}: {run['error']}", error=True)
+            if remarks := run_remarks(run):
+                say(f"vgd: {run['state']}: {remarks}", error=True)
             return 0

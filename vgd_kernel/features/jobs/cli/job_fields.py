@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, get_args
 
 from vgd_kernel.cli import durations
@@ -98,6 +99,11 @@ def add_fields(parser: argparse.ArgumentParser) -> None:
         "--retries", type=int, default=0, metavar="N", help="retries after a failure"
     )
     parser.add_argument(
+        "--on-interrupt", choices=("rerun", "fail"),
+        help="what happens to a run if the server stops: run it again, or fail it if the job is "
+        "unsafe to repeat (default: rerun)",
+    )  # fmt: skip
+    parser.add_argument(
         "--timeout",
         type=durations.finite_seconds,
         metavar="TIME",
@@ -175,16 +181,19 @@ def send_parameters(
     """Call ``send`` with the values of ``NAME=VALUE`` strings, and print any warnings."""
     texts = list(texts)
     values = read_parameters(texts)
+    typed = {name: text for name, _, text in (each.partition("=") for each in texts)}
+    plain: dict[str, str] = {}
+    if not all(isinstance(value, str) for value in values.values()):
+        # 10115 parses as a number, but the parameter may be a string
+        with suppress(ServerError):  # `send` reports a target that cannot be used
+            known = client.job_form(target)["parameters"] or ()
+            strings = {each["name"] for each in known if each["kind"] == "str"}
+            plain = {name: text for name, text in typed.items() if name in strings}
+    values |= {name: text for name, text in plain.items() if values[name] is not None}
     try:
         answer = send(values)
-    except ServerError as error:
-        if error.status != BAD_REQUEST or not texts:
-            raise
-        # 10115 parses as a number, but the notebook may declare a string
-        kinds = {each["name"]: each["kind"] for each in client.job_form(target)["parameters"] or ()}
-        typed = {name: text for name, _, text in (each.partition("=") for each in texts)}
-        plain = {name: text for name, text in typed.items() if kinds.get(name) == "str"}
-        if all(isinstance(values[name], str) for name in plain):
+    except ServerError as error:  # None is text for a string that is not optional
+        if error.status != BAD_REQUEST or all(values[name] is not None for name in plain):
             raise
         answer = send({**values, **plain})
     for warning in answer.get("warnings", ()):
@@ -251,6 +260,7 @@ def read_fields(arguments: argparse.Namespace) -> dict[str, Any]:
         "paused": arguments.paused,
         **({"kernel": arguments.kernel} if arguments.kernel else {}),
         "retries": {"times": arguments.retries},
+        **({"on_interrupt": arguments.on_interrupt} if arguments.on_interrupt else {}),
         "timeout_s": arguments.timeout,
         "at_once": arguments.at_once,
         "when_busy": arguments.when_busy or "wait",

@@ -8,7 +8,7 @@ from datetime import date
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.jobs.cli.progress import watch_backfill, watch_run
-from vgd_kernel.features.jobs.model import BACKFILL_ACTIONS, trigger_text, utc_text
+from vgd_kernel.features.jobs.model import BACKFILL_ACTIONS, run_remarks, trigger_text, utc_text
 from vgd_kernel.features.jobs.notebook.job_runs import (
     ShownRun,
     comparison,
@@ -119,6 +119,8 @@ class BaseJob:
     ) -> dict[str, Any]:
         """Run the job now, outside its schedule, and show a progress bar.
 
+        If this repeats a run that is older than another, a warning is issued before it starts.
+
         Args:
             parameters: Parameter overrides for this run.
             resume: The ID of a failed run. Notebooks in its flow that succeeded are not run again.
@@ -133,12 +135,12 @@ class BaseJob:
             ServerError: No server is available, or a parameter is unknown.
         """
         timeout_s = to_seconds(timeout_s)
-        run = self._server().run_job(
-            self.id, parameters, resume=resume, due_time=str(due_time or "")
-        )
+        server, due_time = self._server(), str(due_time or "")
+        show_warnings({"warnings": server.retry_warnings(self.id, run=resume, due_time=due_time)})
+        run = server.run_job(self.id, parameters, resume=resume, due_time=due_time)
         show_warnings(run)
         if wait:
-            run = watch_run(self._server(), self.id, run["id"], timeout_s=timeout_s)
+            run = watch_run(server, self.id, run["id"], timeout_s=timeout_s)
         return ShownRun(run)
 
     def backfill(
@@ -261,7 +263,7 @@ class BaseJob:
             rows=[
                 (
                     run["id"], run["state"], _moment(run["started"]), duration_of(run) or "",
-                    run["error"] or run["results"],
+                    run_remarks(run) or run["results"],
                 )
                 for run in runs
             ],

@@ -22,10 +22,14 @@ def attach(backend: CanvasBackend) -> None:
         client = known_server()
         return str(file) if client is None else path_on_server(file, client.url)
 
-    def schedule(cron: str = "", timezone: str = "", every_s: float = 0) -> dict[str, Any]:
+    def schedule(
+        cron: str = "", timezone: str = "", every_s: float = 0, on_interrupt: str = ""
+    ) -> dict[str, Any]:
         """Run the flow by a cron expression or at an interval; return the job."""
         connect(tell=lambda text: backend.notify("info", text))
-        return backend.flow.schedule(every_s or cron, timezone=timezone, replace=False).status()
+        fields: dict[str, Any] = {"on_interrupt": on_interrupt} if on_interrupt else {}
+        job = backend.flow.schedule(every_s or cron, timezone=timezone, replace=False, **fields)
+        return job.status()
 
     backend.copies.finders["job"] = lambda: jobs_of(backend.flow)
     backend.questions.add(

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, TypeGuard
 
+from vgd_kernel.features.jobs.model import run_remarks
 from vgd_kernel.notebook.cards import COLORS, PENDING, card
 
 if TYPE_CHECKING:
@@ -28,7 +29,7 @@ class ShownRun(dict[str, Any]):
         return card(
             f"run {self['id']}",
             state=self["state"],
-            about=self["error"],
+            about=run_remarks(self),
             facts={
                 "due time": self.get("due_time", ""),
                 "took": "" if took is None else f"{took:.1f} s",

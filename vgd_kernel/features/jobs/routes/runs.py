@@ -61,7 +61,7 @@ class RunsHandler(VGDHandler):
             due_time=body.due_time,
             traceparent=trace.headers()["traceparent"] if trace and trace.is_sampled else "",
         )
-        warnings = await schedule.undeclared(id, body.parameters)
+        warnings = await schedule.parameter_warnings(id, body.parameters)
         extra = {"warnings": warnings} if warnings else {}
         self.answer({**run.model_dump(mode="json"), **extra}, 202)
 
@@ -77,6 +77,17 @@ class RunHandler(VGDHandler):
         wait_s = self.query_number("wait_s", 0, most=MAX_WAIT_S, unit="s")
         await schedule.wait(run, timeout_s=wait_s)
         self.answer((await schedule.run(id, run)).model_dump(mode="json"))
+
+
+class RetryCheckHandler(VGDHandler):
+    """``/jobs/{id}/retry-check``."""
+
+    @allowed("jobs:read", share="job")
+    async def get(self, id: str) -> None:
+        """Return the warnings to show before a manual retry."""
+        run, due_time = (self.get_query_argument(name, "") for name in ("run", "due_time"))
+        schedule = (await self.platform())[Schedule]
+        self.answer({"warnings": await schedule.retry_warnings(id, run=run, due_time=due_time)})
 
 
 class CancelHandler(VGDHandler):
@@ -179,6 +190,7 @@ class ComingHandler(VGDHandler):
 ROUTES = [
     ("/jobs/{id}/backfills", BackfillsHandler),
     ("/jobs/{id}/backfills/{backfill}/cancel", CancelBackfillHandler),
+    ("/jobs/{id}/retry-check", RetryCheckHandler),
     ("/jobs/{id}/runs", RunsHandler),
     ("/jobs/{id}/runs/{run}", RunHandler),
     ("/jobs/{id}/runs/{run}/cancel", CancelHandler),

@@ -13,12 +13,18 @@ from pathlib import Path
 from typing import Any
 
 from jupyter_client.manager import AsyncKernelManager
+from nbclient.exceptions import DeadKernelError
 from papermill.clientwrap import PapermillNotebookClient
 from papermill.engines import Engine
 from papermill.log import logger
 from traitlets.config import Config
 
 from vgd_kernel.features.jobs.running.child import ParentChannel
+from vgd_kernel.features.jobs.running.kernel_exit import (
+    EXIT_GUARD,
+    KernelEndedError,
+    has_exited_cleanly,
+)
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import RESULT_TYPE
 from vgd_kernel.services.interrupts import STOP_GRACE_S
@@ -93,6 +99,7 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
     def __init__(self, nb_man: Any, **options: Any) -> None:
         super().__init__(nb_man, **options)
         self._budget = OutputBudget()
+        self._cell: Any = {}
         self._is_in_cell = False
         self._cell_began = threading.Event()
 
@@ -109,22 +116,37 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
 
         Raises:
             TargetError: A flow that the notebook started has failed.
+            KernelEndedError: The kernel's process ended.
         """
+        try:
+            self._execute_cells()
+        except DeadKernelError:
+            process = getattr(self.km.provisioner, "process", None)  # a remote kernel has none
+            raise KernelEndedError(process and process.poll(), self._cell) from None
+
+    def _execute_cells(self) -> None:
         kernel = self.wait_for_reply(self.kc.kernel_info())["content"]
         if is_ipython := kernel.get("implementation") == "ipython":
             self._execute_hidden(KERNEL_GUARD, limit=MAX_PRINTED)
+            self._execute_hidden(EXIT_GUARD)
         super().papermill_execute_cells()
-        if is_ipython and not self.nb.metadata.papermill.get("exception"):
+        has_stopped = self.nb.metadata.papermill.get("exception")
+        if is_ipython and (not has_stopped or has_exited_cleanly(self._cell)):
             reply = self._execute_hidden(_FINISH_FLOWS)
             if reply["status"] == "error":
                 raise TargetError(reply["evalue"] or reply["ename"])
 
     def _execute_hidden(self, source: str, **names: int) -> Any:
-        request = self.kc.execute(f"exec({source!r}, {names!r})", silent=True, stop_on_error=False)
-        return self.wait_for_reply(request)["content"]
+        code = f"exec({source!r}, {names!r})"
+        while True:
+            request = self.kc.execute(code, silent=True, stop_on_error=False)
+            reply = self.wait_for_reply(request)["content"]
+            if reply["status"] != "aborted":  # for a moment after a cell has raised
+                return reply
 
     def execute_cell(self, cell: Any, cell_index: int) -> Any:
         """Run a cell; when the run was stopped meanwhile, save the notebook and exit."""
+        self._cell = cell
         self._budget.next_cell()
         self._cell_began.clear()
         self._is_in_cell = True

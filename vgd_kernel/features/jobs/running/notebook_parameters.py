@@ -87,6 +87,7 @@ def _parse(source: str) -> dict[str, Parameter]:
         default = _literal(statement.value)
         about = comments.get(statement.end_lineno or 0, "")
         type_comment = _TYPE_COMMENT.match(about)
+        is_declared = isinstance(statement, ast.AnnAssign) or bool(type_comment)
         if isinstance(statement, ast.AnnAssign):
             kind, optional = _kind(statement.annotation)
         elif type_comment:
@@ -108,6 +109,7 @@ def _parse(source: str) -> dict[str, Parameter]:
                     optional or default is None,
                     time_type,
                     _time_format(statement.value),
+                    is_inferred=bool(kind) and not is_declared,
                 )
     return parameters
 

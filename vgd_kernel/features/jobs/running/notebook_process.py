@@ -15,6 +15,7 @@ from typing import Any
 from vgd_kernel.features.jobs.running.child import ParentChannel, serve
 from vgd_kernel.features.jobs.running.due_time import due_source
 from vgd_kernel.features.jobs.running.folder import KERNEL_START_VARIABLE
+from vgd_kernel.features.jobs.running.kernel_exit import KernelEndedError
 from vgd_kernel.features.jobs.running.kernels import missing_kernel
 from vgd_kernel.features.jobs.running.notebook_parameters import (
     notebook_parameters,
@@ -72,10 +73,12 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
         ) from None
     except NoSuchKernel as error:
         raise TargetError(missing_kernel(notebook, error.name, kernel)) from None
+    except KernelEndedError as error:
+        line = _at_line(error.line, error.source) if error.line else ""
+        raise TargetError(f"{notebook.name}, cell {at.number}{line}: {error}") from None
     except DeadKernelError:
         raise TargetError(
-            f"{notebook.name}, cell {at.number}: the kernel died while running the cell. This "
-            "usually means that the machine ran out of memory. Process less data at a time."
+            f"{notebook.name}: the kernel died after the last cell. See the run's log."
         ) from None
     except RuntimeError as error:  # jupyter_client's, for a kernel that does not answer
         if at.number:
@@ -183,11 +186,15 @@ def _raise_for_errors(executed: Any, output: str) -> None:
 def _line(error: Any) -> str:
     """Return the location of an error in its cell; other languages get no line number."""
     if match := _ARROW.search(_COLOURS.sub("", "\n".join(error.traceback))):
-        return f", line {match[1]} ({match[2].strip()[:80]})"
+        return _at_line(int(match[1]), match[2])
     lines = (error.source or "").strip().split("\n")
     if match := _NO_PYTHON.search(error.evalue):
-        return f", line {match[1]} ({lines[int(match[1]) - 1].strip()[:80]})"
+        return _at_line(int(match[1]), lines[int(match[1]) - 1])
     return f" ({lines[0][:80]})"
+
+
+def _at_line(number: int, source: str) -> str:
+    return f", line {number} ({source.strip()[:80]})"
 
 
 def _language(notebook: Path, kernel: str | None) -> str | None:

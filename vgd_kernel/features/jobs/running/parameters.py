@@ -55,6 +55,7 @@ class Parameter:
         optional: Whether it may be None: it has no annotation, or one that says so.
         time_type: ``date``, ``datetime`` or ``Timestamp`` when it is such an object, else empty.
         time_format: The ``strftime`` format in which its default is computed; may be empty.
+        is_inferred: ``kind`` is only the type of the default, so other values are accepted too.
     """
 
     name: str
@@ -64,6 +65,7 @@ class Parameter:
     optional: bool = False
     time_type: str = ""
     time_format: str = ""
+    is_inferred: bool = False
 
 
 def read_text(text: str) -> Any:
@@ -105,7 +107,7 @@ def in_types(
     ``of`` names the target in errors: ``the flow a.flow.json``. ``more`` accepts unknown names.
 
     Raises:
-        ParameterError: No such parameter, or a value of another type.
+        ParameterError: No such parameter, or a value of another type than the declared one.
     """
     values: dict[str, Any] = {}
     for name, value in arguments.items():
@@ -129,22 +131,46 @@ def in_types(
     return values
 
 
+def type_warnings(known: Mapping[str, Parameter], arguments: Mapping[str, Any]) -> list[str]:
+    """Return a warning for each value that is accepted although its default has another type."""
+    warnings = []
+    for name, value in arguments.items():
+        parameter = known.get(name)
+        if parameter and parameter.is_inferred and not _fits(parameter, _typed(parameter, value)):
+            warnings.append(
+                f"The parameter {name!r} gets {value!r}, but its default {parameter.default!r} has "
+                f"the type {parameter.kind}. The value is passed anyway. Check it for typos."
+            )
+    return warnings
+
+
+def _fits(parameter: Parameter, value: Any) -> bool:
+    if value is None:
+        return parameter.optional
+    if isinstance(value, bool):
+        return parameter.kind == "bool"
+    if parameter.is_inferred and parameter.kind == "int" and isinstance(value, float):
+        return True
+    return isinstance(value, TYPES[parameter.kind])
+
+
 def _typed(parameter: Parameter, value: Any) -> Any:
     expected = TYPES.get(parameter.kind)
     if expected is None:
         return _WORDS.get(value, value) if isinstance(value, str) else value
     read = _read(expected, value) if isinstance(value, str) else value
-    if read is None and parameter.optional:
-        return None
     if expected is float and isinstance(read, int) and not isinstance(read, bool):
         return float(read)
     if expected is int and isinstance(read, float) and read.is_integer():
         return int(read)
-    if isinstance(read, expected) and (expected is bool or not isinstance(read, bool)):
+    if _fits(parameter, read):
         return read
+    if parameter.is_inferred:
+        return value if isinstance(read, str) else read
     raise ParameterError(
         f"Invalid value {value!r} for the parameter {parameter.name!r}: expected "
-        f"{parameter.kind}, like its default {parameter.default!r}.",
+        f"{parameter.kind}, like its default {parameter.default!r}. Correct the value, or change "
+        "the parameter's declared type.",
         name=parameter.name,
     )
 

@@ -1,7 +1,8 @@
 """The health overview of all flows, now or at a past time. Pure, except for reading the store.
 
 A flow is *failing* when it does not run or 5 % of its messages fail, and *degraded* when it has any
-other problem. Its ``reason`` describes the most serious one.
+other problem. Its ``reason`` describes the most serious one; ``vgd ps``, ``vgd top`` and the
+Deployments panel all show it.
 
 ``health`` is for programs, sorting and colors. Users see the ``label``: the state of the
 deployment's condition, as in ``vgd ps``, refined by the health for a running flow.
@@ -94,7 +95,7 @@ def _by_state(deployment: Mapping[str, Any]) -> list[Verdict]:
     condition = shown(deployment)
     state, reason = condition["state"], condition["reason"]
     if deployment["desired"] != "running":
-        return [("stopped", "")]
+        return [("stopped", reason)]
     if state == "running":
         return []
     health = "degraded" if state in ("starting", "busy", "degraded") else "failing"

@@ -21,12 +21,14 @@ import { useChange } from '../../../lab/sidebar/useChange.js';
 
 export function DeploymentItem({ deployment }: { readonly deployment: Deployment }): JSX.Element {
   const { permissions } = useCluster();
-  const { name, state, reason, revision, worker, owner, problems, rollout, health } = deployment;
+  const { name, state, revision, worker, owner, problems, rollout, health } = deployment;
   const store = useClusterStore();
   const change = useChange(store);
   const sharePage = useSharePage(store, 'deployment', name, permissions);
   const { sandbox } = deployment;
-  const healthProblem = health?.state === 'unhealthy' ? health.text : '';
+  const unhealthy = health?.state === 'unhealthy' ? `Unhealthy: ${health.text}.` : '';
+  // the overview's reason is that of `vgd top`; an older server sends none
+  const reason = deployment.overview?.reason ?? (deployment.reason || unhealthy);
   const about = [
     worker ? `on ${worker}` : '',
     `revision ${revision}`,
@@ -42,7 +44,7 @@ export function DeploymentItem({ deployment }: { readonly deployment: Deployment
         .filter(Boolean)
         .map(text => ` · ${text}`)
         .join('')}
-      reason={reason || (healthProblem ? `Unhealthy: ${healthProblem}.` : '')}
+      reason={reason === rollout?.text ? '' : reason} // the rollout's progress shows its text
       below={
         rollout ? (
           <RolloutProgress deployment={deployment} change={change} rollout={rollout} />

@@ -6,11 +6,13 @@ import { momentOfDay } from '../../../model/time.js';
 import { reasonOf } from '../../../model/reason.js';
 import { useEditor } from '../../../canvas/context.js';
 import { Dialog } from '../../../canvas/dialog/Dialog.js';
+import { InterruptRow } from './InterruptRow.js';
 import { DAILY, SchedulePicker, ZONE } from './SchedulePicker.js';
 
 export function ScheduleDialog(): JSX.Element {
   const { ui, host, live } = useEditor();
   const [trigger, setTrigger] = useState(DAILY);
+  const [onInterrupt, setOnInterrupt] = useState('');
   const [finding, setFinding] = useState('');
   const [isBusy, setBusy] = useState(false);
   const close = (): void => {
@@ -20,7 +22,8 @@ export function ScheduleDialog(): JSX.Element {
     setBusy(true);
     try {
       const { kind: _, ...fields } = trigger;
-      const job = await host.ask('hosting.schedule', fields);
+      const options = onInterrupt ? { on_interrupt: onInterrupt } : {};
+      const job = await host.ask('hosting.schedule', { ...fields, ...options });
       const next = isObject(job) ? job['next_run'] : null;
       close();
       const when = typeof next === 'number' ? ` Next run: ${momentOfDay(next * 1000)}.` : '';
@@ -61,6 +64,7 @@ export function ScheduleDialog(): JSX.Element {
         problem={undefined}
         onChange={setTrigger}
       />
+      <InterruptRow value={onInterrupt} testId="schedule.on_interrupt" onChange={setOnInterrupt} />
       {finding ? (
         <p className="vgd-finding" role="alert">
           {finding}

@@ -46,7 +46,11 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
         .join('')}
       reason={
         problem ||
-        [last_run?.state === 'failed' ? last_run.error : '', undeliveredText(last_run)]
+        [
+          last_run?.state === 'failed' ? last_run.error : '',
+          last_run?.interruption,
+          undeliveredText(last_run)
+        ]
           .filter(Boolean)
           .join('\n')
       }

@@ -11,10 +11,7 @@ export function ProgressBar(props: {
   return (
     <div className="vgd-run-progress" data-testid="progress">
       <progress aria-label={`Progress of ${props.of}`} value={done} max={Math.max(1, of)} />
-      <span>
-        {done} of {of}
-        {text ? ` · ${text}` : ''}
-      </span>
+      <span>{[of ? `${done} of ${of}` : '', text].filter(Boolean).join(' · ')}</span>
     </div>
   );
 }

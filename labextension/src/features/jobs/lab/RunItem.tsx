@@ -6,6 +6,7 @@ import { Icon } from '../../../canvas/icons.js';
 import { dueText } from '../model/backfills.js';
 import { typedText, type JsonObject } from '../../../model/entry.js';
 import { durationOf, isOver, undeliveredText, type Job, type JobRun } from '../model/jobs.js';
+import { reasonOf } from '../../../model/reason.js';
 import { momentText, spanText } from '../../../model/time.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
 import { RequestError } from '../../../lab/sidebar/RequestError.js';
@@ -25,7 +26,7 @@ interface RunProps {
 }
 
 export function RunItem({ run, job }: RunProps): JSX.Element {
-  const { state, attempt, scheduled, started, progress, error } = run;
+  const { state, attempt, scheduled, started, progress, error, interruption } = run;
   const [open, setOpen] = useState(false);
   const took = durationOf(run);
   return (
@@ -54,6 +55,11 @@ export function RunItem({ run, job }: RunProps): JSX.Element {
       {error && open ? (
         <p className="vgd-side-reason" data-testid="run-error">
           {error}
+        </p>
+      ) : null}
+      {interruption ? (
+        <p className="vgd-side-reason" data-testid="run-interruption">
+          {interruption}
         </p>
       ) : null}
       {undeliveredText(run) ? (
@@ -119,30 +125,63 @@ function Details({ run, job }: RunProps): JSX.Element {
 
 function Actions({ run, job }: RunProps): JSX.Element | null {
   const { mayRun } = useJobs();
-  const { busy, refused, ask } = useChange(useJobsStore());
+  const store = useJobsStore();
+  const { busy, refused, ask } = useChange(store);
+  const [isChecking, setChecking] = useState(false);
+  const [question, setQuestion] = useState<{ text: string; body: JsonObject } | null>(null);
   if (!mayRun) return null;
   const runs = ['jobs', job.id, 'runs'];
-  const button = (testId: string, text: string, path: string[], body: JsonObject): JSX.Element => (
-    <button
-      type="button"
-      disabled={busy}
-      data-testid={testId}
-      onClick={() => {
-        ask('POST', path, body);
-      }}
-    >
+  const retry = async (body: JsonObject): Promise<void> => {
+    setChecking(true);
+    const text = await store.api
+      .request('GET', ['jobs', job.id, 'retry-check'], undefined, { run: run.id })
+      .then(answer => (answer as Rest.Responses['checkRetry']).warnings.join(' '))
+      .catch((error: unknown) => `Could not check for newer runs: ${reasonOf(error)}`);
+    setChecking(false);
+    if (text) setQuestion({ text, body });
+    else ask('POST', runs, body);
+  };
+  const button = (testId: string, text: string, onClick: () => void): JSX.Element => (
+    <button type="button" disabled={busy || isChecking} data-testid={testId} onClick={onClick}>
       {text}
     </button>
   );
+  if (question) {
+    return (
+      <div className="vgd-side-actions" role="group" aria-label="Retry an older run">
+        <span role="alert">{question.text}</span>
+        {button('retry-yes', 'Run anyway', () => {
+          setQuestion(null);
+          ask('POST', runs, question.body);
+        })}
+        <button
+          type="button"
+          autoFocus
+          data-testid="retry-no"
+          onClick={() => {
+            setQuestion(null);
+          }}
+        >
+          Cancel
+        </button>
+      </div>
+    );
+  }
   const { parameters, due_time = '' } = run;
   return (
     <>
       <div className="vgd-side-actions">
         {isOver(run)
-          ? button('run-again', 'Run again', runs, { parameters, due_time })
-          : button('run-cancel', 'Cancel', [...runs, run.id, 'cancel'], {})}
+          ? button('run-again', 'Run again', () => void retry({ parameters, due_time }))
+          : button('run-cancel', 'Cancel', () => {
+              ask('POST', [...runs, run.id, 'cancel'], {});
+            })}
         {run.state === 'failed' && !job.target.endsWith('.ipynb') // a notebook has no steps
-          ? button('run-resume', 'Resume from failure', runs, { parameters, resume: run.id })
+          ? button(
+              'run-resume',
+              'Resume from failure',
+              () => void retry({ parameters, resume: run.id })
+            )
           : null}
       </div>
       <RequestError refused={refused} />

@@ -41,6 +41,7 @@ const ANSWERS: Answers = {
   'GET me': { permissions: ['jobs:read', 'jobs:run', 'jobs:change'] },
   'GET jobs': { jobs: [JOB] },
   'GET jobs/j1/runs': { runs: [RUN] },
+  'GET jobs/j1/retry-check': { warnings: [] },
   'GET jobs/form': {
     parameters: [{ name: 'rows', default: 20, kind: 'int', help: 'rows a page' }]
   },
@@ -150,6 +151,29 @@ describe('the panel of jobs', () => {
     await press('run-resume');
     const body = { parameters: { region: 'west' }, resume: 'r1' };
     expect(changes()).toEqual([['POST', ['jobs', 'j1', 'runs'], body]]);
+  });
+
+  it('asks before a retry that may overwrite a newer run', async () => {
+    await show({ 'GET jobs/j1/retry-check': { warnings: ['A later run has succeeded.'] } });
+    for (const id of ['job-daily-open', 'run-open', 'run-again']) await press(id);
+    expect(screen.getByTestId('run').textContent).toContain('A later run has succeeded.');
+    await press('retry-no');
+    await press('run-again');
+    expect(changes()).toEqual([]);
+    await press('retry-yes');
+    const body = { parameters: { region: 'west' }, due_time: '' };
+    expect(changes()).toEqual([['POST', ['jobs', 'j1', 'runs'], body]]);
+  });
+
+  it('says that a successful run was interrupted', async () => {
+    const run = { ...RUN, state: 'succeeded', error: '', interruption: 'The server stopped.' };
+    await show({
+      'GET jobs': { jobs: [{ ...JOB, last_run: run }] },
+      'GET jobs/j1/runs': { runs: [run] }
+    });
+    expect(screen.getByTestId('job-daily').textContent).toContain('The server stopped.');
+    await press('job-daily-open');
+    expect(screen.getByTestId('run').textContent).toContain('The server stopped.');
   });
 
   it('asks for the runs again only while one goes on', async () => {

@@ -28,6 +28,7 @@ import { NotifyFields } from './NotifyFields.js';
 import { BUILT_IN, BuiltInParameters, ParameterFields, useParameters } from './ParameterFields.js';
 import { PlanContext, usePlan, type JobFormState } from './plan.js';
 import { Amount, Choice, Text } from './rows.js';
+import { InterruptRow } from '../../canvas/InterruptRow.js';
 import { DAILY } from '../../canvas/SchedulePicker.js';
 import { TriggerFields, TriggerParameter } from './TriggerFields.js';
 import { useChecked } from './useChecked.js';
@@ -132,6 +133,13 @@ export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
         <Text path="name" title="Name" description="Default: the file name." />
         <ParameterFields />
         <TriggerFields when={checked?.when ?? ''} next={checked?.next ?? []} />
+        <InterruptRow
+          value={textOf(plan['on_interrupt'])}
+          testId="job-on_interrupt"
+          onChange={value => {
+            formState.set('on_interrupt', value);
+          }}
+        />
         <NotifySection />
         <RetrySection />
         <Limits />
