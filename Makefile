@@ -103,10 +103,11 @@ $(STAMPS)/python: requirements.lock
 	@$(BIN)/uv pip install --quiet --python $(BIN)/python -r requirements.lock 2>/dev/null \
 	  || $(PIP) --no-compile -r requirements.lock
 	@# installed for their tests alone: JupyterLab here is what people get without these extras
-	@cd .venv/etc/jupyter && mkdir -p labconfig && for extra in jupyter_scheduler notebook; do \
-	    file=jupyter_server_config.d/$$extra.json; rm -f $$file; \
+	@cd .venv/etc/jupyter && mkdir -p labconfig && for extra in jupyter_scheduler notebook jupyterlab_jupytext; do \
+	    file=jupyter_server_config.d/$${extra#jupyterlab_}.json; rm -f $$file; \
 	    echo "{\"ServerApp\": {\"jpserver_extensions\": {\"$$extra\": false}}}" > $$file; \
-	  done && echo '{"disabledExtensions": {"@jupyterlab/scheduler": true, "@jupyter-notebook/lab-extension": true}}' \
+	  done && rm -f labconfig/page_config.json \
+	  && echo '{"disabledExtensions": {"@jupyterlab/scheduler": true, "@jupyter-notebook/lab-extension": true, "jupyterlab-jupytext": true}}' \
 	    > labconfig/page_config.json
 	@mkdir -p $(STAMPS) && touch $@
 

@@ -14,7 +14,16 @@ from pathlib import Path
 from typing import Any
 
 import nbformat
-from page_scripts import GO_ON, RESTART, SETTLE, STAND_STILL, THEME, TIDY, WATCH_PROMPT
+from page_scripts import (
+    GO_ON,
+    RESTART,
+    SETTLE,
+    STAND_STILL,
+    THEME,
+    TIDY,
+    WATCH_PROMPT,
+    WRITES_CELLS,
+)
 from patience import PATIENCE_MS, server_variables
 from playwright.sync_api import Locator, Page, expect
 from ports import KERNEL_PORTS, free_port
@@ -197,11 +206,18 @@ def stand_still(page: Page) -> None:
     page.evaluate(STAND_STILL)
 
 
-def open_canvas(page: Page, lab: Lab, notebook: str, node: str) -> Locator:
+def use_stored_mode(page: Page, is_used: bool = True) -> None:
+    """Have the notebook in front store canvas changes, as a page that cannot write cells does."""
+    page.evaluate(WRITES_CELLS, not is_used)
+
+
+def open_canvas(page: Page, lab: Lab, notebook: str, node: str, *, stored: bool = False) -> Locator:
     """Open a notebook, run its first cell and return the canvas, once a node shows; no palette."""
     tidy(page, lab)
     open_lab(page, lab, notebook)
     wait_for_kernel(page)
+    if stored:
+        use_stored_mode(page)
     run_cell(page, 0)
     editor = page.get_by_test_id("flow-editor").first
     expect(editor.get_by_test_id(f"node-{node}")).to_be_visible()
@@ -250,6 +266,13 @@ def write_notebook(server: Lab, name: str, *cells: str) -> str:
 def code_cell(page: Page, index: int) -> Locator:
     """Return a code cell of the notebook."""
     return page.locator(".jp-Notebook .jp-CodeCell").nth(index)
+
+
+def source_of(page: Page, index: int) -> str:
+    """Return the text of a code cell, once the canvas has written its edits."""
+    code_cell(page, index).evaluate(SETTLE)
+    cells = page.evaluate("window.jupyterapp.shell.currentWidget.context.model.toJSON().cells")
+    return [cell["source"] for cell in cells if cell["cell_type"] == "code"][index]
 
 
 def begin_cell(page: Page, index: int) -> None:

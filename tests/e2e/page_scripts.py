@@ -29,6 +29,8 @@ GO_ON = """async path => {
 }"""
 
 SETTLE = """async cell => {
+  const isWriting = () => document.querySelector('.vgd-code-progress[aria-busy=true]');
+  do await new Promise(done => setTimeout(done, 10)); while (isWriting());
   const main = [...(window.jupyterapp?.shell.widgets('main') ?? [])];
   const kernel = main.find(each => each.node.contains(cell))?.sessionContext?.session?.kernel;
   if (!kernel?.supportsSubshells) return;
@@ -49,6 +51,16 @@ SETTLE = """async cell => {
 
 So each of these threads is asked something; one that has just been ended never answers.
 """
+
+WRITES_CELLS = """isAble => {
+  const { kernel } = window.jupyterapp.shell.currentWidget.sessionContext.session;
+  const send = Object.getPrototypeOf(kernel).sendShellMessage.bind(kernel);
+  kernel.sendShellMessage = (message, ...rest) => {
+    if (!isAble) delete message.metadata.vgd?.writesCells;
+    return send(message, ...rest);
+  };
+}"""
+"""Without that claim in its requests, the page is one of an earlier release to the kernel."""
 
 WATCH_PROMPT = """cell => {
   const prompt = cell.querySelector('.jp-InputPrompt');

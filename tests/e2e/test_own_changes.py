@@ -50,7 +50,7 @@ def test_changes_outlive_a_reload_a_rename_and_cleared_outputs_but_not_a_checkou
 ) -> None:
     name = write_notebook(plain_lab, "a.ipynb", FLOW, "flow['out'].entry['name']")
     committed = (plain_lab.root / name).read_bytes()
-    editor = open_canvas(page, plain_lab, name, "out")
+    editor = open_canvas(page, plain_lab, name, "out", stored=True)
 
     # 1. The page is reloaded before the change is saved, and saves before any cell has run.
     rename(editor, "out", "drawn")

@@ -16,6 +16,7 @@ from lab_driver import (
     output_text,
     read_whole,
     run_cell,
+    source_of,
     stand_still,
     wait_for_kernel,
     write_json,
@@ -77,7 +78,7 @@ def draw_limit(editor: Locator) -> None:
     expect(editor.get_by_test_id("tool-run")).to_be_visible()
     limit(editor).fill("50")
     editor.get_by_test_id("form-done").click()
-    expect(editor.get_by_test_id("kept-text")).to_have_text("1 canvas change")
+    assert source_of(editor.page, 0) == DRAWN.replace('"40"', '"50"')
 
 
 def leave_when_saved(page: Page, file: Path, text: str) -> None:
@@ -90,7 +91,6 @@ def bring_to_life(editor: Locator) -> None:
     """Press the one button of a saved flow."""
     editor.page.get_by_test_id("run-cells").click()
     expect(editor.get_by_test_id("tool-run")).to_be_visible()
-    expect(editor.get_by_test_id("kept-text")).to_have_text("1 canvas change")
 
 
 @pytest.mark.long(
@@ -103,7 +103,7 @@ def test_what_was_drawn_is_there_the_next_day_and_a_job_uses_it(lab: Lab, page: 
     editor = open_canvas(page, lab, name, "large")
     draw_limit(editor)
     run_cell(page, 0)
-    expect(editor.get_by_test_id("kept-text")).to_have_text("1 canvas change")
+    expect(editor.get_by_test_id("tool-run")).to_be_visible()
     expect(editor.get_by_test_id("palette")).to_have_count(0)
     run_cell(page, 1)
     assert output_text(page, 1) == "large = [60]"

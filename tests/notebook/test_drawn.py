@@ -257,7 +257,7 @@ def test_a_flow_from_a_file_takes_its_edits_in_when_it_is_saved(kernel, monkeypa
     assert stored_edits(kernel) == []
 
 
-def test_edits_are_written_into_the_cell(kernel):
+def test_edits_are_offered_as_code(kernel):
     source = (
         'from vgd_kernel import Flow\nflow = Flow("first")\nflow.add("debug", name="one")\nflow'
     )
@@ -275,11 +275,6 @@ def test_edits_are_written_into_the_cell(kernel):
     assert answer["before"] == source
     assert answer["after"] == source.replace('name="one"', 'active=False, name="one"')
     assert flow.edits.code() == answer["after"]
-    hand.ask("kept.written")
-    assert len(flow.edits) == 0
-    assert flow.entry("one")["active"] is False
-    kernel.reload()  # it was saved
-    assert stored_edits(kernel) == []
 
 
 def test_a_revision_that_is_brought_back_stays_when_the_cell_runs_again(kernel, monkeypatch):

@@ -9,8 +9,8 @@ import os
 import textwrap
 import time
 import warnings
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, cast
@@ -39,7 +39,12 @@ from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook import cell_runs
 from vgd_kernel.notebook.cells.recorder import recorded
 from vgd_kernel.notebook.drawn.flow_edits import FlowEdits
-from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, running_cell, this_notebook
+from vgd_kernel.notebook.drawn.notebook import (
+    Notebook,
+    notebook_elsewhere,
+    running_cell,
+    this_notebook,
+)
 from vgd_kernel.notebook.drawn.overrides import listing
 from vgd_kernel.notebook.front_ends import NOT_SAVED, MarimoCell, reconnect
 from vgd_kernel.notebook.node_ref import (
@@ -58,6 +63,7 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.canvas import Canvas
     from vgd_kernel.notebook.canvas_backend import CanvasBackend
     from vgd_kernel.notebook.cells.program import Program
+    from vgd_kernel.notebook.cells.session import CellSession
     from vgd_kernel.notebook.drawn.tracker import EditTracker
     from vgd_kernel.notebook.flow import Flow
     from vgd_kernel.notebook.live_run import LiveRun, State
@@ -73,13 +79,15 @@ _MARGIN_X, _MARGIN_Y = 110, 60
 class BaseFlow(FlowDocument):
     """The core methods of `Flow`: files, nodes, canvas changes, revisions and runs.
 
-    In a notebook, canvas changes are stored in the notebook. Everywhere else (scripts, commands,
-    workers, the kernel of a flow file), a flow is defined only by its code or file.
+    In a notebook, canvas changes are written into the cells (``_session``) or, where that is not
+    possible, stored beside them (``_tracker``). Everywhere else (scripts, commands, workers, the
+    kernel of a flow file), a flow is defined only by its code or file.
     """
 
     name: str
     path: Path | None
     registry: Registry
+    _session: CellSession | None = None
     _tracker: EditTracker | None = None
     _program: Program | None = None
     _is_recorded = True
@@ -515,14 +523,25 @@ class BaseFlow(FlowDocument):
 
     def take_edits(self) -> None:
         """Apply the canvas changes to the flow, including those from earlier sessions."""
-        if self._tracker is None:
-            notebook = this_notebook()
-            if notebook is None:
-                return
-            from vgd_kernel.notebook.drawn.tracker import EditTracker
+        if self._tracker is None and self._session is None and (notebook := this_notebook()):
+            self._choose_mode(notebook)
+        if self._tracker is not None:
+            self._tracker.settle()
+        elif self._session is not None:
+            self._session.settle()
 
-            self._tracker = EditTracker(cast("Flow", self), notebook)
-        self._tracker.settle()
+    def _choose_mode(self, notebook: Notebook) -> None:
+        """Write canvas edits into the cells if the front end can, and no changes are stored."""
+        from vgd_kernel.notebook.cells.session import CellSession
+        from vgd_kernel.notebook.drawn.tracker import EditTracker
+
+        flow = cast("Flow", self)
+        tracker = self._tracker = EditTracker(flow, notebook)
+        if self._program is not None and self._cell is not None and self._cell.can_be_written:
+            self._session = CellSession(flow, self._program, self._cell)
+            tracker.settle()  # drops the changes that the code has by now
+            if not (tracker.edits or tracker.store.problem):
+                tracker.close()
 
     def find(self, id_or_name: str | NodeId) -> Mapping[str, Any]:
         """Return the entry with this ID or name; see `FlowDocument.find`."""
@@ -563,14 +582,11 @@ class BaseFlow(FlowDocument):
         """Return whether this ID is in use, in the flow or in what the code built."""
         return id in self or (self._tracker is not None and id in self._tracker.code)
 
-    @contextmanager
-    def drawing(self) -> Iterator[None]:
-        """Record changes as canvas changes, which rerunning the cells does not recreate."""
-        if self._tracker is None:
-            yield
-            return
-        with self._tracker.by_hand():
-            yield
+    def drawing(self) -> AbstractContextManager[None]:
+        """Treat the changes of a block like edits on the canvas, since no cell recreates them."""
+        if self._tracker is not None:
+            return self._tracker.by_hand()
+        return nullcontext() if self._session is None else self._session.drawing()
 
     # Revisions
 
@@ -607,7 +623,7 @@ class BaseFlow(FlowDocument):
             UnknownRevisionError: There is no such revision.
         """
         self.take_edits()
-        with self.drawing():
+        with self.drawing() if self._tracker else nullcontext():  # otherwise this call is the code
             self.replace(self.at_revision(number).entries())
 
     def diff(self, other: int | str | Path | Iterable[Mapping[str, Any]]) -> Differences:
@@ -679,7 +695,9 @@ class BaseFlow(FlowDocument):
             self.serve(self._canvas)
             if self._tracker is not None:
                 self._tracker.shown()
-            else:
+            if self._session is not None:
+                self._session.shown()
+            elif self._tracker is None:
                 self._canvas.post(NOT_SAVED)
         reconnect(self._canvas.widget)
         return self._canvas

@@ -45,7 +45,7 @@ class FrameCache:
             self._debugger = frame.get("debugger", self._debugger)
             self._engines = frame.get("engines", self._engines)
             self._verdict = frame.get("verdict", self._verdict)
-        elif frame.get("kind") in ("kept", "tables", "freshness", "proposal"):
+        elif frame.get("kind") in ("kept", "code", "tables", "freshness", "proposal"):
             self._latest[frame["kind"]] = frame
 
     def frames(self) -> list[dict[str, Any]]:

@@ -21,6 +21,7 @@ import { isSubflow } from '../model/subflows.js';
 import { useActions } from './actions.js';
 import { BrokenFlow } from './BrokenFlow.js';
 import { Chooser } from './Chooser.js';
+import { CodeOverlay } from './code/CodeOverlay.js';
 import { isEnabled, labelOf, type Scope } from './commands/command.js';
 import { commandOf } from './commands/index.js';
 import { EditorContext, useSnapshot } from './context.js';
@@ -226,6 +227,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
           <DataPanel graph={graph} />
           <OverrideList />
         </Memoized>
+        {host.code ? <CodeOverlay code={host.code} selected={graph.selected} /> : null}
         {view.menu ? <ContextMenu menu={view.menu} /> : null}
         {view.dialog?.kind === 'import' ? <ImportDialog initial={view.dialog.text} /> : null}
         {view.dialog?.kind === 'export' ? <ExportDialog /> : null}

@@ -4,6 +4,7 @@ import { Handle, Position, type NodeProps } from '@xyflow/react';
 import { memo, type CSSProperties, type JSX } from 'react';
 import { nodeLabel } from '../model/labels.js';
 import { outputLabel } from '../model/palette.js';
+import { useCode } from './code/link.js';
 import { useEditor } from './context.js';
 import type { CanvasNode, NodeData } from './elements.js';
 import { Icon, iconPicture } from './icons.js';
@@ -22,12 +23,14 @@ export const FlowNode = memo(function FlowNode({
   width,
   height
 }: NodeProps<CanvasNode>): JSX.Element {
-  const { actions, waiting } = useEditor();
+  const { actions, waiting, host } = useEditor();
+  const isAtCursor = useCode(host.code, state => state.atCursor.includes(id));
   const { entry, type, inputs, outputs } = data;
   const label = nodeLabel(entry, type);
   const off = entry['d'] === true;
   const names = ['vgd-node'];
   if (selected) names.push('vgd-selected');
+  if (isAtCursor) names.push('vgd-at-cursor');
   if (off) names.push('vgd-off');
   const unknown = !type && !waiting;
   if (unknown) names.push('vgd-unknown');

@@ -53,7 +53,9 @@ export function Stage({
   const flow = useReactFlow<CanvasNode, Wire>();
   const stage = useRef<HTMLDivElement>(null);
   useAutoFit(stage, graph, ui.tab);
-  const { sight, moving, controls } = useViewportTracker(stage);
+  const { sight, moving, controls } = useViewportTracker(stage, viewport => {
+    host.code?.storeViewport(ui.tab, viewport);
+  });
   const { far, covered } = useFarView(graph, sight, moving);
   const nearby = useNearby(graph, sight, { moving: moving !== '', far, covered });
   const grouping = useDragHandlers(stage);

@@ -6,6 +6,7 @@
 import type { Json, JsonObject } from '../model/entry.js';
 import type { Presence } from '../model/presence.js';
 import type { History } from '../model/revisions/history.js';
+import type { CodeLink } from './code/link.js';
 import type { Extras } from './extras.js';
 
 /** A window event: packages were installed or removed, so node types must be reloaded. */
@@ -101,6 +102,8 @@ export interface Host {
   ask(question: string, args?: JsonObject): Promise<Json>;
   /** Loads the lazy parts of the editor on first use. */
   extras(): Promise<Extras>;
+  /** The cells that build the flow. Absent where the host cannot write them. */
+  readonly code?: CodeLink;
   /** The collaborators. Absent for a single-user flow. */
   readonly presence?: Presence;
   /** Absent where the host knows no workers. */

@@ -6,7 +6,6 @@ import type { WireEnds } from '../model/entry.js';
 import { NO_FILTER, type DebugFilter } from './debug/filter.js';
 import type { NumberedEvent } from '../model/live.js';
 import type { Compared } from './history/diffGraph.js';
-import type { CellSource } from './changes/cell.js';
 import { releaseNode } from './focus.js';
 import { loadIds, saveIds } from './storage.js';
 import type { TestRun } from '../model/pins.js';
@@ -59,7 +58,7 @@ export type OpenDialog =
   | { readonly kind: 'import'; readonly text: string }
   | { readonly kind: 'export' }
   | { readonly kind: 'feature'; readonly render: (dark: boolean) => ReactNode }
-  | { readonly kind: 'cell'; readonly source: CellSource };
+  | { readonly kind: 'cell'; readonly source: string };
 
 /** The kind of target of a context menu. */
 export type MenuPlace = 'node' | 'wire' | 'pane' | 'group' | 'tab';

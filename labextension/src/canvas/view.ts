@@ -37,7 +37,7 @@ const LINE: Size = { width: 130, height: 20 };
 /** A new node whose name is not known yet, with some room around it. */
 const NEW = { w: 140, h: 50 };
 
-type Parts = Pick<EditorState, 'graph' | 'live' | 'palette' | 'snapshot' | 'ui'>;
+type Parts = Pick<EditorState, 'graph' | 'host' | 'live' | 'palette' | 'snapshot' | 'ui'>;
 
 /** Placement hints for a new node: the pointer position and the nodes it is wired to. */
 export interface Neighbors {
@@ -179,6 +179,7 @@ export class View {
   /** Fits the view to these nodes, or to all. */
   fit = (ids?: ReadonlySet<string>): void => {
     this.show(() => this.around(ids), GLIDE_MS);
+    if (!ids) this.now().host.code?.storeViewport(this.tab, null);
   };
 
   /** Centers a point, even on a tab that is not shown yet. */
@@ -203,6 +204,8 @@ export class View {
     this.tab = tab;
     if (this.stage.getState().width === 0) return;
     this.measure();
+    const stored = this.saved.has(tab) ? undefined : this.now().host.code?.viewport(tab);
+    if (stored) this.save(tab, stored);
     const saved = this.saved.get(tab);
     if (saved && (working || !saved.find)) this.follow(saved);
     else this.show(saved?.find ?? this.first, 0);

@@ -10,7 +10,7 @@
 
 import * as Y from 'yjs';
 import { canonicalText } from './canonical.js';
-import { sameJson, type Entry, type Json } from './entry.js';
+import { newId, sameJson, type Entry, type Json } from './entry.js';
 import { FlowSyntaxError, parseEntries } from './parse.js';
 import { decide, merge, type Conflict } from './revisions/merge.js';
 
@@ -62,8 +62,17 @@ export interface FlowStore {
   decide(conflicts: readonly Conflict[], side: 'ours' | 'theirs'): void;
 }
 
+/** One action, undo or redo. It is complete when the call that made it has returned. */
+export interface UndoStep {
+  /** Identifies the action, which shares it with its undo and redo. */
+  id: string;
+  isReplay: boolean;
+}
+
 export class FlowDoc implements FlowStore {
   readonly ydoc: Y.Doc;
+  /** The local user's latest action. */
+  lastStep: UndoStep = { id: '', isReplay: false };
   private readonly nodes: Y.Map<Fields>;
   private readonly order: Y.Array<string>;
   private readonly meta: Y.Map<unknown>;
@@ -109,6 +118,14 @@ export class FlowDoc implements FlowStore {
       this.notify();
       const own = transaction.local && transaction.origin !== null;
       for (const listener of [...this.editListeners]) listener(own);
+    });
+    this.undoManager.on('stack-item-added', ({ stackItem }) => {
+      this.lastStep = { id: newId(), isReplay: false };
+      stackItem.meta.set('step', this.lastStep);
+    });
+    this.undoManager.on('stack-item-popped', ({ stackItem }) => {
+      this.lastStep.id = (stackItem.meta.get('step') as UndoStep).id;
+      this.lastStep.isReplay = true;
     });
     for (const kind of ['stack-item-added', 'stack-item-popped', 'stack-cleared'] as const) {
       this.undoManager.on(kind, () => {

@@ -9,20 +9,13 @@ import { textTrait, type WidgetModel } from './model.js';
 
 export function hostOf(
   model: WidgetModel,
-  onLost: () => void,
+  command: (name: string, rest?: JsonObject) => void,
   ask: Host['ask'],
   presence: Presence | null,
   onChange: () => void
 ): Host {
   const names: unknown = model.get('commands');
   const offered = new Set<unknown>(Array.isArray(names) ? names : []);
-  const command = (name: string, rest: JsonObject = {}): void => {
-    try {
-      model.send({ kind: 'command', command: name, ...rest });
-    } catch {
-      onLost();
-    }
-  };
   const placement = async (): Promise<JsonObject> => {
     const response = await ask('hosting.placement');
     return isObject(response) ? response : {};

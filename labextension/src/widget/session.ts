@@ -4,9 +4,10 @@
  */
 
 import { AskError, RequestClient } from '../canvas/requestClient.js';
+import type { CodeLink } from '../canvas/code/link.js';
 import { PALETTE_CHANGED, type Host } from '../canvas/host.js';
 import { throttledSchedule } from '../canvas/throttle.js';
-import { isObject } from '../model/entry.js';
+import { isObject, type JsonObject } from '../model/entry.js';
 import { FlowDoc } from '../model/flow.js';
 import { parseFrame } from '../model/frames.js';
 import { Live } from '../model/live.js';
@@ -32,6 +33,33 @@ const AWAY =
 /** `waiting`: the flow has not arrived yet. `lost`: the kernel and its flow are gone. */
 export type Phase = 'waiting' | 'live' | 'lost';
 
+/** Writes edits into the notebook's cells. Only JupyterLab's extension has one. */
+export interface CodeWriter extends CodeLink {
+  /** Whether the flow's edits go into its cells. */
+  readonly isActive: boolean;
+  /** Handles a frame, and returns whether it is about the code. */
+  take(frame: unknown): boolean;
+  write(update: Uint8Array): void;
+  /** Resolves to whether the edits in progress were accepted. Null if there are none. */
+  pending(): Promise<boolean> | null;
+  /** Reverts the edits in progress, because the kernel is gone. */
+  lose(): void;
+}
+
+/**
+ * A document event that asks the extension for a `CodeWriter`. It also reaches the extension from
+ * the bundle of the anywidget, as when a canvas is part of an ipywidgets layout.
+ */
+export const WRITER_REQUEST = 'vgd-writer-request';
+
+export interface WriterRequest extends Pick<Host, 'ask'> {
+  readonly doc: FlowDoc;
+  readonly live: Live;
+  readonly signal: AbortSignal;
+  /** Set by the listener. */
+  writer?: CodeWriter;
+}
+
 export class FlowSession {
   readonly doc = new FlowDoc();
   readonly live = new Live(throttledSchedule());
@@ -39,6 +67,7 @@ export class FlowSession {
   palette: Palette = new Map();
   private readonly asking: RequestClient;
   private readonly presence: SharedPresence;
+  private readonly code: CodeWriter | undefined;
   private readonly listeners = new Set<() => void>();
 
   /** @param signal Ends the session. */
@@ -46,6 +75,9 @@ export class FlowSession {
     private readonly model: WidgetModel,
     signal: AbortSignal
   ) {
+    const request: WriterRequest = { doc: this.doc, live: this.live, ask: this.askNow, signal };
+    document.dispatchEvent(new CustomEvent(WRITER_REQUEST, { detail: request }));
+    this.code = request.writer;
     this.asking = new RequestClient(frame => {
       try {
         model.send(frame);
@@ -60,7 +92,8 @@ export class FlowSession {
       model,
       ['msg:custom'],
       message => {
-        if (this.asking.take(message) || awareness.take(message)) return;
+        if (this.asking.take(message) || awareness.take(message) || this.code?.take(message))
+          return;
         if (isObject(message) && message['kind'] === 'palette') {
           this.palette = parsePalette(message['types']);
           this.notify();
@@ -77,7 +110,8 @@ export class FlowSession {
         this.live.setBanner('');
         this.enter('live');
       },
-      onLost: this.onLost
+      onLost: this.onLost,
+      code: this.code
     });
     const onAway = (): void => {
       if (!this.live.banner()) this.live.setBanner(AWAY); // also fires for a dead kernel
@@ -99,17 +133,37 @@ export class FlowSession {
   }
 
   host(): Host {
-    return hostOf(this.model, this.onLost, this.ask, this.presence, () => {
+    const host = hostOf(this.model, this.command, this.ask, this.presence, () => {
       this.notify();
     });
+    return this.code ? { ...host, code: this.code } : host;
   }
 
+  /** Sends a command once the kernel has the edits before it. Only Stop survives their refusal. */
+  private readonly command = (command: string, rest: JsonObject = {}): void => {
+    const send = (isAccepted: boolean): void => {
+      try {
+        if (isAccepted) this.model.send({ kind: 'command', command, ...rest });
+      } catch {
+        this.onLost();
+      }
+    };
+    const pending = command === 'stop' ? null : this.code?.pending();
+    if (pending) void pending.then(send);
+    else send(true);
+  };
+
+  /** Sends a request once the kernel has the edits before it. */
   private readonly ask: Host['ask'] = (question, args) =>
+    this.code?.pending()?.then(() => this.askNow(question, args)) ?? this.askNow(question, args);
+
+  private readonly askNow: Host['ask'] = (question, args) =>
     this.phase === 'lost'
       ? Promise.reject(new AskError(GONE, 'Lost'))
       : this.asking.ask(question, args);
 
   private readonly onLost = (): void => {
+    this.code?.lose();
     this.asking.lose();
     this.live.setBanner(GONE);
     this.live.take({ ...this.live.state(), running: false, message: '' });

@@ -21,13 +21,15 @@ interface Listener {
   readonly lacksPalette: () => boolean;
   readonly onContact: () => void;
   readonly onLost: () => void;
+  /** While it is active, it delivers the user's edits to the kernel. */
+  readonly code: { readonly isActive: boolean; write(update: Uint8Array): void } | undefined;
 }
 
 export function syncFlow(
   model: WidgetModel,
   doc: FlowDoc,
   signal: AbortSignal,
-  { lacksPalette, onContact, onLost }: Listener
+  { lacksPalette, onContact, onLost, code }: Listener
 ): { readonly ask: () => void } {
   const remote = Symbol('kernel');
   let isSynced = false;
@@ -45,15 +47,19 @@ export function syncFlow(
     (message, buffers) => {
       const [bytes] = bytesOf(buffers);
       if (!isObject(message) || !bytes) return;
-      if (message['kind'] === 'y-sv') send('y-up', Y.encodeStateAsUpdate(doc.ydoc, bytes));
-      else if (message['kind'] === 'y-up') Y.applyUpdate(doc.ydoc, bytes, remote);
-      if (message['kind'] === 'y-sv') isSynced = true;
+      if (message['kind'] === 'y-up') Y.applyUpdate(doc.ydoc, bytes, remote);
+      if (message['kind'] === 'y-sv') {
+        isSynced = true;
+        if (!code?.isActive) send('y-up', Y.encodeStateAsUpdate(doc.ydoc, bytes));
+      }
       onContact();
     },
     signal
   );
   const onUpdate = (update: Uint8Array, origin: unknown): void => {
-    if (origin !== remote) send('y-up', update);
+    if (origin === remote) return;
+    if (code?.isActive) code.write(update);
+    else send('y-up', update);
   };
   doc.ydoc.on('update', onUpdate);
   signal.addEventListener('abort', () => {

@@ -1,4 +1,4 @@
-"""The canvas in a real JupyterLab: edits that reach Python, and a flow that is busy."""
+"""The canvas in a real JupyterLab: edits that reach Python and the code, and a busy flow."""
 
 from __future__ import annotations
 
@@ -16,7 +16,9 @@ from lab_driver import (
     open_lab,
     output_text,
     run_cell,
+    source_of,
     wait_for_kernel,
+    write_code,
     write_notebook,
 )
 from playwright.sync_api import Browser, Locator, Page
@@ -36,6 +38,26 @@ flow.add("inject", name="start") >> flow.add("debug", name="out")
 seen = []
 flow.observe(lambda change: seen.append(time.time() * 1000))
 flow"""
+
+CHAIN = "\n".join(
+    [
+        "from vgd_kernel import Flow, col",
+        'flow = Flow("chain")',
+        "(",
+        '    flow.read_table("sales.csv")',
+        *(f'    .filter_rows(col("units") > {i}, name="step{i}")' for i in range(49)),
+        ")",
+        "flow",
+    ]
+)
+
+WRITTEN = """() => {
+  const cell = window.jupyterapp.shell.currentWidget.context.model.sharedModel.cells[0];
+  let clicked;
+  window.written = [];
+  document.addEventListener('click', event => { clicked = event.timeStamp; }, true);
+  cell.ysource.observe(() => window.written.push(performance.now() - clicked));
+}"""
 
 BUSY = f"""from vgd_kernel import Flow
 flow = Flow("busy", {busy_flow(CHAINS, RATE)!r})
@@ -77,6 +99,7 @@ def lab_rows(browser: Browser, *, quick: bool) -> Iterator[Row]:
         server.start()
         try:
             yield from _edits(browser, server, 20 if quick else 100)
+            yield _code_changes(browser, server, 10 if quick else 40)
             yield from _busy(browser, server, 10 if quick else 40)
         finally:
             server.stop()
@@ -104,6 +127,21 @@ def _edits(browser: Browser, server: Lab, count: int) -> Iterator[Row]:
         "growth of a saved notebook, excluding its SVG", "kB", 2, _growth(page, server, name)
     )
     page.close()
+
+
+def _code_changes(browser: Browser, server: Lab, count: int) -> Row:
+    """Measure from the click that applies a form to the change of the cell's text."""
+    page, editor = _open(browser, server, write_notebook(server, "chain.ipynb", CHAIN))
+    page.evaluate(WRITTEN)
+    for index in range(count):
+        editor.get_by_test_id("node-step24").dispatch_event("dblclick")
+        write_code(editor.get_by_test_id("field-expression"), f"units > {100 + index}")
+        editor.get_by_test_id("form-done").click()
+        assert f'> {100 + index}, name="step24"' in source_of(page, 0)
+    times = page.evaluate("window.written")
+    assert len(times) == count, times
+    page.close()
+    return worst_of("an action changes the code, 50 nodes", "ms", 100, times)
 
 
 def _growth(page: Page, server: Lab, name: str) -> float:

@@ -1,25 +1,24 @@
 import { act, fireEvent, screen, waitFor } from '@testing-library/react';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { CellRequest } from '../../../labextension/src/canvas/changes/cell.js';
+import type { CodeLink } from '../../../labextension/src/canvas/code/link.js';
 import type { JsonObject } from '../../../labextension/src/model/entry.js';
 import { parseFrame } from '../../../labextension/src/model/frames.js';
 import { askedHost, type Answers } from '../askedHost.js';
 import { ENTRIES, PALETTE } from '../samples.js';
 import { pressTool, showEditor, type Shown } from './host.js';
 
-const SOURCE = { before: 'flow', after: 'flow.add("debug")\nflow', file: '' };
+const SOURCE = { before: 'flow', after: 'flow.add("debug")\nflow' };
 
 const drawn = ENTRIES.map(entry => (entry.id === 'b' ? { ...entry, name: 'Drawn' } : entry));
 
-function showNotebook(frame: JsonObject = {}, answers: Answers = {}): Shown {
+function showNotebook(frame: JsonObject = {}, answers: Answers = {}, code?: CodeLink): Shown {
   const host = askedHost({
     'kept.flows': () => ({ code: ENTRIES, canvas: drawn }),
     'kept.write': () => SOURCE,
-    'kept.written': () => null,
     'kept.drop': () => null,
     ...answers
   });
-  const shown = showEditor(drawn, PALETTE, host);
+  const shown = showEditor(drawn, PALETTE, code ? { ...host, code } : host);
   tell(shown, { edits: 1, key: 'first', missing: '', ...frame });
   return shown;
 }
@@ -38,25 +37,22 @@ const press = async (name: string): Promise<void> => {
   fireEvent.click(await screen.findByTestId(name));
 };
 
-let leaving = new AbortController();
-
-/** Stands around the canvas like a notebook that has its cell. */
-function notebook(answer: () => Promise<void>): CellRequest[] {
-  const requests: CellRequest[] = [];
-  const listener = (event: Event): void => {
-    const { detail } = event as CustomEvent<CellRequest>;
-    requests.push(detail);
-    detail.take(answer());
+/** Stands for a notebook whose cells can be written. */
+function notebook(isMoved: boolean): CodeLink {
+  const state = { isLinked: true, bindings: {}, choice: null, atCursor: [], isPending: false };
+  return {
+    state: () => state,
+    subscribe: () => () => undefined,
+    highlight: vi.fn(),
+    moveChanges: vi.fn(() => Promise.resolve(isMoved)),
+    viewport: () => undefined,
+    storeViewport: vi.fn()
   };
-  document.addEventListener('vgd-cell', listener, { signal: leaving.signal });
-  return requests;
 }
 
 describe('the edits of a canvas that are stored in the notebook', () => {
   afterEach(() => {
     sessionStorage.clear();
-    leaving.abort();
-    leaving = new AbortController();
   });
 
   it('are told in one line, as many as there are', () => {
@@ -108,24 +104,15 @@ describe('the edits of a canvas that are stored in the notebook', () => {
     expect(screen.queryByTestId('kept-comparison')).toBeNull();
   });
 
-  it('are written into the cell by the notebook, and then stand in the code', async () => {
-    const requests = notebook(() => Promise.resolve());
-    const shown = showNotebook();
+  it.each([true, false])('are reported as moved only if the notebook did so: %s', async isMoved => {
+    const code = notebook(isMoved);
+    const shown = showNotebook({}, {}, code);
     await press('kept-write');
     await waitFor(() => {
-      expect(asked(shown)).toEqual(['kept.write', 'kept.written']);
+      expect(code.moveChanges).toHaveResolved();
     });
-    expect(requests).toMatchObject([SOURCE]);
-  });
-
-  it('stay kept when the cell cannot be written, and the reason is told', async () => {
-    notebook(() =>
-      Promise.reject(new Error('The cell has changed since it was last run. Run it first.'))
-    );
-    const shown = showNotebook();
-    await press('kept-write');
-    expect((await screen.findByTestId('notice')).textContent).toContain('Run it first.');
-    expect(asked(shown)).toEqual(['kept.write']);
+    expect(shown.live.notice()?.message.includes('now in the code') ?? false).toBe(isMoved);
+    expect(asked(shown)).toEqual([]);
   });
 
   it('are given as text to copy where no notebook answers, and stay kept', async () => {

@@ -1,103 +1,61 @@
-import { Signal } from '@lumino/signaling';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { createStandaloneCell, YCodeCell } from '@jupyter/ydoc';
+import { describe, expect, it } from 'vitest';
 import {
-  writeSource,
-  type NotebookCell,
+  writeCells,
+  type CellChange,
   type NotebookPanel
 } from '../../../labextension/src/lab/cell/cellWriter.js';
 
-interface Notebook {
-  readonly panel: NotebookPanel;
-  readonly sources: () => string[];
-  readonly canvasOf: (cell: number) => Element;
+function notebook(...sources: readonly string[]): { panel: NotebookPanel; cells: YCodeCell[] } {
+  const cells = sources
+    .map((source, index) => createStandaloneCell({ id: `c${index}`, cell_type: 'code', source }))
+    .filter(cell => cell instanceof YCodeCell);
+  const widgets = cells.map(sharedModel => ({ model: { type: 'code', sharedModel } }));
+  const panel = { node: document.createElement('div'), content: { widgets } };
+  return { panel: panel as unknown as NotebookPanel, cells };
 }
 
-function notebook(...sources: readonly string[]): Notebook {
-  const node = document.createElement('div');
-  const texts = [...sources];
-  const widgets = sources.map((_, index): NotebookCell => {
-    const cell = node.appendChild(document.createElement('div'));
-    cell.append(document.createElement('canvas'));
-    return {
-      node: cell,
-      readOnly: texts[index]?.startsWith('# locked') ?? false,
-      model: {
-        sharedModel: {
-          getSource: () => texts[index] ?? '',
-          updateSource: (start, end, value) => {
-            const text = texts[index] ?? '';
-            texts[index] = text.slice(0, start) + value + text.slice(end);
-          }
-        }
-      }
-    };
-  });
-  const save = vi.fn(() => Promise.resolve());
-  const context = { model: {}, fileChanged: new Signal({}), save };
-  const panel = { node, content: { widgets }, context };
-  return {
-    panel,
-    sources: () => texts,
-    canvasOf: cell => widgets[cell]?.node.firstElementChild ?? node
-  };
-}
-
-const source = (before: string, after: string) => ({ before, after, file: '' });
-
-afterEach(() => {
-  vi.useRealTimers();
+const change = (id: string, before: string): CellChange => ({
+  id,
+  before,
+  replacements: [
+    { start: 0, end: 1, text: 'first' },
+    { start: 4, end: 5, text: '22' }
+  ]
 });
 
 describe('a canvas writes into its notebook', () => {
-  it('changes the cell around it, and saves the notebook', async () => {
-    const { panel, sources, canvasOf } = notebook('a = 1', 'flow = 1\nflow', 'flow = 1\nflow');
-    await writeSource(panel, canvasOf(2), source('flow = 1\nflow', 'flow = 12\nflow'));
-    expect(sources()).toEqual(['a = 1', 'flow = 1\nflow', 'flow = 12\nflow']);
-    expect(panel.context.save).toHaveBeenCalledOnce();
+  it('changes the cell with the ID, as one undo step of its own', () => {
+    const { panel, cells } = notebook('a = 1', 'a = ');
+    cells[1]?.updateSource(4, 4, '1');
+    writeCells(panel, [change('c1', 'a = 1')]);
+    expect(cells.map(cell => cell.source)).toEqual(['a = 1', 'first = 22']);
+    cells[1]?.undo();
+    expect(cells[1]?.source).toBe('a = 1');
   });
 
-  it.each([
-    { autosaves: true, saves: 0 },
-    { autosaves: false, saves: 1 }
-  ])('saves a shared notebook only if its server does not: %j', async ({ autosaves, saves }) => {
-    vi.useFakeTimers();
-    const { panel, canvasOf } = notebook('flow');
-    const fileChanged = new Signal<unknown, unknown>({});
-    const context = { ...panel.context, model: { collaborative: true }, fileChanged };
-    const written = writeSource({ ...panel, context }, canvasOf(0), source('flow', 'flow # 2'));
-    if (autosaves) fileChanged.emit({});
-    await vi.runAllTimersAsync();
-    await written;
-    expect(context.save).toHaveBeenCalledTimes(saves);
+  it('restores the text when the kernel does not commit, unless it was typed in since', () => {
+    const { panel, cells } = notebook('a = 1', 'b = 1');
+    const restore = writeCells(panel, [change('c0', 'a = 1'), change('c1', 'b = 1')]);
+    cells[1]?.updateSource(0, 0, '#');
+    restore();
+    expect(cells.map(cell => cell.source)).toEqual(['a = 1', '#first = 22']);
   });
 
-  it('changes the cell that built the flow when another one shows it again', async () => {
-    const { panel, sources, canvasOf } = notebook('build()', 'build()', 'flow');
-    await writeSource(panel, canvasOf(2), source('build()', 'build(); more()'));
-    expect(sources()).toEqual(['build()', 'build(); more()', 'flow']);
-  });
-
-  it('changes nothing when the cell is another one since it ran, or may not be changed', async () => {
-    const { panel, sources, canvasOf } = notebook('flow # new', '# locked');
-    const write = (before: string): Promise<void> =>
-      writeSource(panel, canvasOf(0), source(before, 'x'));
-    await expect(write('flow')).rejects.toThrow(
-      'The cell has changed since it was last run. Run it first.'
-    );
-    await expect(write('# locked')).rejects.toThrow('read-only');
-    expect(sources()).toEqual(['flow # new', '# locked']);
-    expect(panel.context.save).not.toHaveBeenCalled();
-  });
-
-  it.each([
-    ['aaa', 'aa'],
-    ['aa', 'aaa'],
-    ['', 'all'],
-    ['abc', 'axc'],
-    ['same', 'same']
-  ])('turns %j into %j', async (before, after) => {
-    const { panel, sources, canvasOf } = notebook(before);
-    await writeSource(panel, canvasOf(0), source(before, after));
-    expect(sources()).toEqual([after]);
+  it.each<[string, (cell: YCodeCell) => unknown]>([
+    ['has changed', cell => (cell.source = 'b = 2')],
+    [
+      'read-only',
+      cell => {
+        cell.setMetadata('editable', false);
+      }
+    ],
+    ['running', cell => (cell.executionState = 'running')],
+    ['deleted', cell => cell.ymodel.set('id', 'other')]
+  ])('changes no cell if one of them refuses: %s', (reason, prepare) => {
+    const { panel, cells } = notebook('a = 1', 'b = 1');
+    if (cells[1]) prepare(cells[1]);
+    expect(() => writeCells(panel, [change('c0', 'a = 1'), change('c1', 'b = 1')])).toThrow(reason);
+    expect(cells[0]?.source).toBe('a = 1');
   });
 });

@@ -15,6 +15,7 @@ from vgd_kernel.app import secret_store
 from vgd_kernel.model.builder.defaults import first_tab
 from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.model.document.file_style import FileStyle
+from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.flow import Entry, FlowDocument, parse_entries, strings_in
 from vgd_kernel.model.security.literal_secrets import literals_in
 from vgd_kernel.notebook.cells import sources as other_sources
@@ -26,6 +27,7 @@ from vgd_kernel.notebook.cells.comparison import (
     changed_keys,
     is_config,
     settings,
+    wires_in,
     with_appearance,
 )
 from vgd_kernel.notebook.cells.editor import ChoiceNeeded as ChoiceNeeded
@@ -225,10 +227,10 @@ class Program(Recorder):
                 continue
             is_typed = "vgd" in keys and marked(entry) and not has_moved_mark(entry)
             if is_typed:
-                entry = secret_store(registry).with_own_secrets(entry)  # noqa: PLW2901
+                entry = secret_store(registry).with_own_secrets(entry)
             if is_typed or keys & {"credentials", "env"}:
                 name = re.sub(r"\W+", "-", entry["type"])
-                entry = intake.mark(entry | {"id": name}) | {"id": id}  # noqa: PLW2901
+                entry = intake.mark(entry | {"id": name}) | {"id": id}
             own = literals_in(built, registry.get(entry["type"]))
             changed = {key: entry[key] for key in keys - {"credentials"} if key in entry}
             entries[id] = entry | intake.fields(changed, entry["type"], besides=own)
@@ -467,6 +469,19 @@ class Program(Recorder):
                     can_assign = isinstance(code, ast.Name) and is_assignable(code.id)
                     own[key] = Binding(step.statement.text.plain(code), value, can_assign)
         return {id: own for id, own in bindings.items() if own and id in self.flow}
+
+    def input_orders(self) -> list[list[str]]:
+        """Return the senders of each node that orders them by position, in the code's order."""
+        live = self.flow.by_id()
+        ids = [id for id, entry in live.items() if writer.orders_inputs(self.flow.registry, entry)]
+        if not ids or (replay := self._replayed()) is None:
+            return []
+        wires = {(source, target) for source, _, target in wires_in(live)}
+        return [
+            in_input_order([each for each in replay.entries if (each, id) in wires], replay.entries)
+            for id in ids
+            if not live[id].get("order")
+        ]
 
     def fresh_ids(self) -> Mapping[str, str]:
         """Return the ID that a new execution of the code gives each entry, by its live ID."""

@@ -12,6 +12,7 @@ from typing import Any
 
 from vgd_kernel.model import Registry
 from vgd_kernel.model.builder.defaults import first_tab, new_tab
+from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.flow import Entry
@@ -72,6 +73,13 @@ def finish(editor: Editor) -> Draft:
     return tidy.finished(editor)
 
 
+def orders_inputs(registry: Registry, entry: Mapping[str, Any]) -> bool:
+    """Return whether the order of a node's senders affects its result."""
+    cls = registry.get(entry["type"])
+    parameter = cls and signature_of(cls).parameters.get("order")
+    return parameter is not None and parameter.refers_to == "nodes"
+
+
 def order_inputs(editor: Editor, previous: Mapping[str, Mapping[str, Any]]) -> None:
     """Give the target an ``order`` wherever the code alone would order a node's inputs otherwise.
 
@@ -81,9 +89,7 @@ def order_inputs(editor: Editor, previous: Mapping[str, Mapping[str, Any]]) -> N
     """
     replay, target, changed = editor.replay, editor.target, {}
     for id, entry in target.items():
-        signature = signature_for(replay, entry["type"])
-        parameter = signature and signature.parameters.get("order")
-        if not parameter or parameter.refers_to != "nodes" or id not in replay.entries:
+        if not orders_inputs(replay.draft.registry, entry) or id not in replay.entries:
             continue
         senders = list(dict.fromkeys(a for a, _, b in wires_in(target) if b == id))
         if not replay.entries.keys() >= {*senders}:
@@ -133,7 +139,7 @@ def result(editor: Editor) -> list[Entry]:
         built = editor.replay.entries.get(id, {})
         if isinstance(built.get("wires"), list) and isinstance(entry.get("wires"), list):
             ports = editor.replay.to_live({"wires": built["wires"]}, entry["type"])["wires"]
-            entry = entry | {"wires": [*ports, *([] for _ in entry["wires"][len(ports) :])]}  # noqa: PLW2901
+            entry = entry | {"wires": [*ports, *([] for _ in entry["wires"][len(ports) :])]}
         entries.append(entry)
     return entries
 

@@ -106,10 +106,6 @@ def edit_questions(flow: Flow) -> dict[str, Ask]:
     async def write() -> dict[str, str]:
         return await asyncio.to_thread(lambda: rewrite(drawn()))
 
-    async def written() -> None:
-        await asyncio.to_thread(lambda: drawn().adopt())
-        drawn().store.save_notebook()  # or the file would have the edits twice
-
     async def use(source: str) -> None:
         await asyncio.to_thread(lambda: drawn().use(source))
 
@@ -117,7 +113,6 @@ def edit_questions(flow: Flow) -> dict[str, Ask]:
         "kept.flows": flows,
         "kept.drop": drop,
         "kept.write": write,
-        "kept.written": written,
         "kept.use": use,
     }
 

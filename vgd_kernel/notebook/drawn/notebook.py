@@ -7,6 +7,8 @@ add an *origin* to the metadata of each execute request, under ``vgd``:
 - ``path``: its current path; from a page, relative to ``root``.
 - ``keepsDirectory``: true if the user chose the kernel's working directory (``papermill --cwd``).
 - ``session``, ``page``, ``received``: only from a page; see `store`.
+- ``writesCells``: only from a page that can edit the cells: its ``page`` ID, their ``sources`` and
+  the notebook's ``layouts``; see `vgd_kernel.notebook.cells.session`.
 
 With other front ends, the kernel finds the file through its environment or its parent process.
 """
@@ -76,6 +78,16 @@ class Cell:
     def notebook_order(self) -> list[str]:
         """The IDs of the notebook's code cells from top to bottom; empty if they were not sent."""
         return [id for id, _ in (self.origin.get("writesCells") or {}).get("sources", ())]
+
+    @property
+    def can_be_written(self) -> bool:
+        """Whether the front end writes canvas edits into the cells."""
+        return bool(self.id and self.origin.get("writesCells"))
+
+    @property
+    def notebook_sources(self) -> dict[str, str]:
+        """The text of all code cells by ID, in order. Empty unless the cell `can_be_written`."""
+        return dict(self.origin["writesCells"]["sources"]) if self.can_be_written else {}
 
     def is_same(self, other: Cell) -> bool:
         """Return whether two executions are of one cell."""

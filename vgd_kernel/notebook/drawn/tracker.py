@@ -86,7 +86,13 @@ class EditTracker:
         self._stale, self._differs = True, False
         self.store = EditStore(self, notebook)
         self.take(self.store.read())
-        flow.observe(self._changed)
+        self._unobserve = flow.observe(self._changed)
+
+    def close(self) -> None:
+        """Stop tracking a flow without edits, because its canvas now writes into the cells."""
+        self._unobserve()
+        self.store.hand_over()
+        self.flow._tracker = None
 
     # Merging
 

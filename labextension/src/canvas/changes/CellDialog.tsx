@@ -3,9 +3,8 @@
 import { useState, type JSX } from 'react';
 import { useEditor } from '../context.js';
 import { Dialog } from '../dialog/Dialog.js';
-import type { CellSource } from './cell.js';
 
-export function CellDialog({ source }: { source: CellSource }): JSX.Element {
+export function CellDialog({ source }: { source: string }): JSX.Element {
   const { ui } = useEditor();
   const [note, setNote] = useState('');
   const close = (): void => {
@@ -13,7 +12,7 @@ export function CellDialog({ source }: { source: CellSource }): JSX.Element {
   };
   const copy = async (): Promise<void> => {
     try {
-      await navigator.clipboard.writeText(source.after);
+      await navigator.clipboard.writeText(source);
       setNote('Copied.');
     } catch {
       setNote('The browser blocked clipboard access. Select the text and press Ctrl+C.');
@@ -48,7 +47,6 @@ export function CellDialog({ source }: { source: CellSource }): JSX.Element {
       <p className="vgd-description vgd-form-intro">
         The canvas cannot edit the notebook in this environment. Replace the code in the cell with
         this text, then run the cell. Your canvas changes are preserved until then.
-        {source.file ? ` The code loads ${source.file}, which is next to the notebook.` : ''}
       </p>
       <textarea
         className="vgd-mono vgd-export-text"
@@ -57,7 +55,7 @@ export function CellDialog({ source }: { source: CellSource }): JSX.Element {
         wrap="off"
         aria-label="New cell source"
         data-testid="cell-source-text"
-        value={source.after}
+        value={source}
         onFocus={event => {
           event.currentTarget.select();
         }}

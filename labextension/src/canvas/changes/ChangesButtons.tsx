@@ -1,9 +1,12 @@
-/** Buttons that write canvas changes to the cell or, after confirmation, discard them. */
+/** Buttons that move canvas changes into the code or, after confirmation, discard them. */
 
 import { useState, type JSX } from 'react';
+import { useCode } from '../code/link.js';
+import { useEditor } from '../context.js';
 import { useChanges } from './useChanges.js';
 
 export function ChangesButtons({ edits }: { edits: number }): JSX.Element {
+  const isLinked = useCode(useEditor().host.code, state => state.isLinked);
   const { write, drop } = useChanges();
   const [confirming, setConfirming] = useState(false);
   if (confirming) {
@@ -34,7 +37,7 @@ export function ChangesButtons({ edits }: { edits: number }): JSX.Element {
   return (
     <>
       <button type="button" className="vgd-button" data-testid="kept-write" onClick={write}>
-        Write to cell
+        {isLinked ? 'Move into the code' : 'Copy as code'}
       </button>
       <button
         type="button"

@@ -1,13 +1,12 @@
 /** A hook with the actions on a notebook's canvas changes: compare, write and discard. */
 
 import { useMemo } from 'react';
-import { isObject } from '../../model/entry.js';
+import { isObject, textOf } from '../../model/entry.js';
 import { checkEntries } from '../../model/parse.js';
 import { reasonOf } from '../../model/reason.js';
 import { differences } from '../../model/revisions/difference.js';
 import { useEditor } from '../context.js';
 import type { Compared } from '../history/diffGraph.js';
-import { parseCellSource, writeCell } from './cell.js';
 
 export interface ChangesActions {
   /** Compares the code's flow with the canvas. */
@@ -19,7 +18,7 @@ export interface ChangesActions {
 }
 
 export function useChanges(): ChangesActions {
-  const { host, live, store, ui, scope } = useEditor();
+  const { host, live, store, ui } = useEditor();
   const { set } = ui;
   return useMemo(() => {
     const compare = async (): Promise<Compared> => {
@@ -32,15 +31,18 @@ export function useChanges(): ChangesActions {
       set({ comparing: await compare(), showing: '' });
     };
     const write = async (): Promise<void> => {
-      const source = parseCellSource(await host.ask('kept.write'));
-      const { root } = scope();
-      const written = root && writeCell(root, source);
-      set({ comparing: null, ...(written ? {} : { dialog: { kind: 'cell', source } }) });
-      if (!written) return;
-      await written;
-      await host.ask('kept.written');
-      const loads = source.file ? ` It loads ${source.file}, which is next to the notebook.` : '';
-      live.say('info', `The cell code now matches the canvas.${loads}`);
+      set({ comparing: null });
+      if (!host.code?.state().isLinked) {
+        const answer = await host.ask('kept.write');
+        const { after, note } = isObject(answer) ? answer : {};
+        set({ dialog: { kind: 'cell', source: textOf(after) } });
+        if (note) live.say('warn', textOf(note));
+      } else if (await host.code.moveChanges()) {
+        live.say(
+          'info',
+          'The changes are now in the code. From now on, each edit changes the code.'
+        );
+      }
     };
     const drop = async (): Promise<void> => {
       const { before } = await compare();
@@ -63,5 +65,5 @@ export function useChanges(): ChangesActions {
       })();
     };
     return { show: withNotice(show), write: withNotice(write), drop: withNotice(drop), choose };
-  }, [host, live, store, scope, set]);
+  }, [host, live, store, set]);
 }

@@ -23,6 +23,7 @@ import {
   type Field
 } from '../../model/schema.js';
 import type { FieldErrors } from '../../model/validate.js';
+import { FieldBinding } from '../code/FieldBinding.js';
 import { BrowseField } from '../files/BrowseField.js';
 import { CodeInput } from './CodeInput.js';
 import { ConfigInput } from './ConfigInput.js';
@@ -102,6 +103,7 @@ function FieldRow(props: FieldsProps & { field: Field }): JSX.Element {
       data-invalid={finding !== ''}
     >
       <label htmlFor={id}>{field.title}</label>
+      <FieldBinding field={path + field.key} />
       <BrowseField {...props} testId={`field-${path}${field.key}`}>
         <Control {...props} id={id} describedBy={described} />
       </BrowseField>

@@ -43,11 +43,16 @@ interface ViewportState {
   };
 }
 
-export function useViewportTracker(stage: RefObject<HTMLElement>): ViewportState {
+/** @param onMoved Called when the user has panned or zoomed. */
+export function useViewportTracker(
+  stage: RefObject<HTMLElement>,
+  onMoved: (view: Viewport) => void
+): ViewportState {
   const store = useStoreApi<CanvasNode, Wire>();
   const [sight] = useState(() => new ViewportTracker());
   const [moving, setMoving] = useState<Moving>('');
   const byHand = useRef(false);
+  const start = useRef(START);
 
   const syncStore = (): void => {
     const { x, y, zoom } = sight.view;
@@ -66,6 +71,7 @@ export function useViewportTracker(stage: RefObject<HTMLElement>): ViewportState
     const wheel = event instanceof WheelEvent;
     // with a button held down the wheel moves the view under something that is dragged
     byHand.current = event !== null && !(wheel && event.buttons > 0);
+    start.current = sight.view;
     setMoving(wheel ? 'zoom' : 'pan');
   });
   // also on mouse down, because a drag uses React Flow's viewport
@@ -74,6 +80,7 @@ export function useViewportTracker(stage: RefObject<HTMLElement>): ViewportState
     byHand.current = false;
   });
   const onMoveEnd = useStable(() => {
+    if (byHand.current && sight.view !== start.current) onMoved(sight.view);
     settle();
     setMoving('');
   });

@@ -1,63 +1,121 @@
-/** Writes a canvas's code into a notebook cell, as one undo step, or inserts a new cell. */
+/** Writes a canvas edit into a notebook's cells, as one undo step each, or inserts a new cell. */
 
-import type { ISignal } from '@lumino/signaling';
-import type { CellSource } from '../../canvas/changes/cell.js';
+import type { EditorView } from '@codemirror/view';
+import type { YCodeCell, YNotebook } from '@jupyter/ydoc';
+import type { DocumentRegistry } from '@jupyterlab/docregistry';
+import { highlightText } from './highlights.js';
 
-/** The server of a shared notebook saves a second after an edit, unless autosave is off. */
-const AUTOSAVE_MS = 10_000;
+/** How long the text that was written stays highlighted. */
+const WRITTEN_MS = 1500;
 
 /** The parts of JupyterLab's notebook that are used: the extension does not bundle its package. */
 export interface NotebookPanel {
   readonly node: HTMLElement;
   readonly content: {
     readonly widgets: readonly NotebookCell[];
+    readonly outerNode?: HTMLElement;
     activeCellIndex: number;
     deselectAll(): void;
   };
-  readonly context: {
-    readonly model: {
-      readonly collaborative?: boolean;
-      readonly sharedModel: { insertCell(index: number, cell: object): unknown };
-    };
-    readonly fileChanged: ISignal<unknown, unknown>;
-    save(): Promise<void>;
-  };
+  readonly context: DocumentRegistry.Context & { model: { sharedModel: YNotebook } };
 }
 
 export interface NotebookCell {
   readonly node: HTMLElement;
   readonly readOnly: boolean;
-  readonly model: {
-    readonly sharedModel: {
-      getSource(): string;
-      updateSource(start: number, end: number, value: string): void;
-    };
-  };
+  /** Null until the cell has been on screen. */
+  readonly editor: { readonly editor?: EditorView } | null;
+  readonly model: { readonly type: string; readonly sharedModel: YCodeCell };
+}
+
+/** The change of one cell; see `vgd_kernel/notebook/cells/page.py`. */
+export interface CellChange {
+  readonly id: string;
+  readonly before: string;
+  readonly replacements: readonly {
+    readonly start: number;
+    readonly end: number;
+    readonly text: string;
+  }[];
+}
+
+/** The reason that an edit cannot be written. `cell` is set if running cells can resolve it. */
+export class Refusal extends Error {
+  constructor(
+    message: string,
+    readonly cell = ''
+  ) {
+    super(message);
+  }
+}
+
+export function cellOf({ content }: NotebookPanel, id: string): NotebookCell | undefined {
+  return content.widgets.find(cell => cell.model.sharedModel.id === id);
 }
 
 /**
- * Writes into the cell that has the source `before`: the one around the canvas, else the nearest one
- * above it, since a later cell may show the flow again. The notebook is saved, because the stored
- * edits are discarded once they are in the code.
+ * Changes all of the cells or none, and returns a function that restores their text.
+ *
+ * @throws Refusal
  */
-export async function writeSource(
-  panel: NotebookPanel,
-  canvas: Element,
-  { before, after }: CellSource
-): Promise<void> {
-  const cells = panel.content.widgets;
-  const around = cells.findIndex(({ node }) => node.contains(canvas));
-  const sourceOf = (cell: NotebookCell): string => cell.model.sharedModel.getSource();
-  const cell =
-    cells.slice(0, around + 1).findLast(each => sourceOf(each) === before) ??
-    cells.find(each => sourceOf(each) === before);
-  if (!cell) throw new Error('The cell has changed since it was last run. Run it first.');
-  if (cell.readOnly) throw new Error('The cell is read-only. Make it editable first.');
-  const { start, end, text } = difference(before, after);
-  if (start < end || text) cell.model.sharedModel.updateSource(start, end, text);
-  const { context } = panel;
-  // a save concurrent with the server's would show the "File Changed" dialog
-  if (!context.model.collaborative || !(await isSavedByServer(context))) await context.save();
+export function writeCells(panel: NotebookPanel, changes: readonly CellChange[]): () => void {
+  const targets = changes.map(change => ({ ...change, cell: writableCell(panel, change) }));
+  keepingCanvasInPlace(panel, () => {
+    for (const { cell, replacements } of targets) replace(cell, replacements);
+  });
+  const written = targets.map(({ cell }) => cell.model.sharedModel.getSource());
+  return () => {
+    for (const [index, { cell, before }] of targets.entries()) {
+      const text = cell.model.sharedModel.getSource();
+      if (text === written[index]) replace(cell, [{ start: 0, end: text.length, text: before }]);
+    }
+  };
+}
+
+function writableCell(panel: NotebookPanel, { id, before }: CellChange): NotebookCell {
+  const cell = cellOf(panel, id);
+  if (cell?.model.type !== 'code') {
+    throw new Refusal('A cell that built this flow was deleted. Run the remaining cells.', id);
+  }
+  const { sharedModel } = cell.model;
+  if (cell.readOnly || sharedModel.getMetadata('editable') === false) {
+    throw new Refusal('The cell is read-only. Make it editable, and repeat the change.');
+  }
+  if (sharedModel.executionState === 'running') {
+    throw new Refusal('The cell is running. Repeat the change when it has finished.');
+  }
+  if (sharedModel.getSource() !== before) {
+    throw new Refusal('The cell has changed since it ran. Run it, and repeat the change.', id);
+  }
+  return cell;
+}
+
+function replace(cell: NotebookCell, replacements: CellChange['replacements']): void {
+  const { sharedModel } = cell.model;
+  sharedModel.undoManager?.stopCapturing();
+  sharedModel.transact(() => {
+    for (const { start, end, text } of replacements.toReversed()) {
+      sharedModel.updateSource(start, end, text);
+    }
+  });
+  sharedModel.undoManager?.stopCapturing();
+  const view = cell.editor?.editor;
+  if (!view) return;
+  let shift = 0;
+  const ranges = replacements.map(({ start, end, text }) => {
+    const at = start + shift;
+    shift += text.length - (end - start);
+    return { view, start: at, end: at + text.length };
+  });
+  setTimeout(highlightText('vgd-written', ranges), WRITTEN_MS);
+}
+
+/** Scrolls by as much as the code grows, so that the canvas does not move under the pointer. */
+function keepingCanvasInPlace({ node, content }: NotebookPanel, write: () => void): void {
+  const canvas = node.querySelector('.vgd-editor:is(:hover, :focus-within)');
+  const top = canvas?.getBoundingClientRect().top ?? 0;
+  write();
+  if (canvas) content.outerNode?.scrollBy(0, canvas.getBoundingClientRect().top - top);
 }
 
 /** Adds a code cell below the one around the canvas, and makes it the active one. */
@@ -71,36 +129,4 @@ export function insertCell(
   context.model.sharedModel.insertCell(index, cell);
   content.activeCellIndex = index;
   content.deselectAll();
-}
-
-function isSavedByServer({ fileChanged }: NotebookPanel['context']): Promise<boolean> {
-  return new Promise(resolve => {
-    const end = (isSaved: boolean): void => {
-      clearTimeout(timer);
-      fileChanged.disconnect(onSaved);
-      resolve(isSaved);
-    };
-    const onSaved = (): void => {
-      end(true);
-    };
-    const timer = setTimeout(end, AUTOSAVE_MS, false);
-    fileChanged.connect(onSaved);
-  });
-}
-
-/** The smallest single edit between two strings, so that nearby marks and cursors do not move. */
-function difference(
-  before: string,
-  after: string
-): { readonly start: number; readonly end: number; readonly text: string } {
-  const max = Math.min(before.length, after.length);
-  let start = 0;
-  while (start < max && before[start] === after[start]) start += 1;
-  let same = 0;
-  while (same < max - start && before.at(-1 - same) === after.at(-1 - same)) same += 1;
-  return {
-    start,
-    end: before.length - same,
-    text: after.slice(start, after.length - same)
-  };
 }

@@ -2,7 +2,7 @@
  * Stores the canvas changes of a notebook in its metadata, and sends them along when a cell runs.
  *
  * So the kernel never has to guess which file it belongs to, and clearing the outputs loses nothing.
- * The kernel's side is `vgd_kernel/notebook/drawn`: `notebook.py` and `page.py`.
+ * The kernel's side is `vgd_kernel/notebook/drawn`: `notebook.py` and `store.py`.
  */
 
 import type { ISharedNotebook } from '@jupyter/ydoc';
@@ -13,6 +13,7 @@ import type { JSONObject, JSONValue } from '@lumino/coreutils';
 import { isObject, newId, textOf } from '../../model/entry.js';
 import { FLOW_MIME, WIDGET_MIME } from '../output/savedFlow.js';
 import { SaveQueue } from '../output/saveQueue.js';
+import { objectOf, PAGE } from './notebookCode.js';
 
 const COMM_ID = 'vgd.changes';
 const METADATA = 'vgd';
@@ -92,6 +93,7 @@ class NotebookChanges {
       .filter(cell => cell.cell_type === 'code')
       .map(({ id, source }) => ({ id, source, outputs: this.olderOutputs.get(id) ?? [] }));
     const hasFlows = Object.keys(canvases).length > 0 || this.olderOutputs.size > 0;
+    const mayHaveFlows = cells.some(({ source }) => /flow|vgd/i.test(source));
     const metadata = { [METADATA]: { canvases }, language_info: this.language };
     return {
       notebook: {
@@ -103,7 +105,12 @@ class NotebookChanges {
       path: context.localPath,
       session: context.sessionContext.session?.id ?? '',
       page,
-      received: { ...this.received }
+      received: { ...this.received },
+      writesCells: {
+        page: PAGE,
+        sources: mayHaveFlows ? cells.map(({ id, source }) => [id, source]) : [],
+        layouts: objectOf(objectOf(this.notebook.getMetadata(METADATA))['layouts']) as JSONObject
+      }
     };
   }
 
@@ -188,10 +195,6 @@ class NotebookChanges {
       return flows.length > 0 ? [[cell.id, flows] as [string, Data[]]] : [];
     });
   }
-}
-
-function objectOf(value: unknown): Data {
-  return isObject(value) ? value : {};
 }
 
 function revisionOf(record: unknown): number {

@@ -1,33 +1,32 @@
 /**
- * The JupyterLab plugin that saves canvas changes in a notebook's metadata or cell code, and adds
- * and runs the new cells that a canvas requests.
+ * The JupyterLab plugin that lets canvases edit a notebook's cells and metadata, and adds and runs
+ * the new cells that a canvas requests.
  */
 
 import type { JupyterFrontEnd, JupyterFrontEndPlugin } from '@jupyterlab/application';
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
 import { NEW_CELL, type NewCellRequest } from '../../canvas/host.js';
-import { CELL_EVENT, type CellRequest } from '../../canvas/changes/cell.js';
+import { WRITER_REQUEST, type WriterRequest } from '../../widget/session.js';
 import { storeChanges } from './changes.js';
-import { insertCell, writeSource, type NotebookPanel } from './cellWriter.js';
+import { insertCell, type NotebookPanel } from './cellWriter.js';
+import { FlowCode } from './flowCode.js';
+import { NotebookCode } from './notebookCode.js';
 
 export const cellPlugin: JupyterFrontEndPlugin<void> = {
   id: '@visualgriddev/labextension:cell',
-  description: 'Saves canvas changes in the notebook.',
+  description: 'Writes canvas edits into the notebook.',
   autoStart: true,
   activate: (app: JupyterFrontEnd) => {
+    document.addEventListener(WRITER_REQUEST, event => {
+      const request = (event as CustomEvent<WriterRequest>).detail;
+      request.writer = new FlowCode(request);
+    });
     app.docRegistry.addWidgetExtension('Notebook', {
       createNew: (widget, context) => {
         storeChanges(context);
         const panel = widget as unknown as NotebookPanel;
         const closed = new AbortController();
-        panel.node.addEventListener(
-          CELL_EVENT,
-          event => {
-            const request = (event as CustomEvent<CellRequest>).detail;
-            request.take(writeSource(panel, event.target as Element, request));
-          },
-          { signal: closed.signal }
-        );
+        new NotebookCode(app, panel).connect(closed.signal);
         panel.node.addEventListener(
           NEW_CELL,
           event => {

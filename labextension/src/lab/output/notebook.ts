@@ -96,10 +96,21 @@ export async function runCellsTo(
   const content = cellsOf(notebook);
   const cell = cellOf(notebook, node);
   if (!content || !cell) return 'The cell that created this flow no longer exists.';
+  return runCells(app, notebook, content.widgets.slice(0, content.widgets.indexOf(cell) + 1));
+}
+
+/** Runs cells of a notebook until one fails. Returns the error text, or empty. */
+export async function runCells(
+  app: JupyterFrontEnd,
+  notebook: OutputHost,
+  cells: readonly Widget[]
+): Promise<string> {
+  const content = cellsOf(notebook);
+  if (!content) return '';
   app.shell.activateById(notebook.id);
   content.deselectAll();
   // one by one: JupyterLab clears the outputs of all that it is asked to run, also after an error
-  for (const each of content.widgets.slice(0, content.widgets.indexOf(cell) + 1)) {
+  for (const each of content.widgets.filter(cell => cells.includes(cell))) {
     if (each.model.type !== 'code') continue;
     content.activeCellIndex = content.widgets.indexOf(each);
     await app.commands.execute('notebook:run-cell');

@@ -1,0 +1,56 @@
+/** The interface between a canvas and the notebook cells that build its flow. */
+
+import type { Viewport } from '@xyflow/react';
+import { useCallback, useSyncExternalStore } from 'react';
+
+/** A field whose value comes from Python, such as a variable or a parameter. */
+export interface Binding {
+  readonly expression: string;
+  /** Its current value, as Python shows it. */
+  readonly value: string;
+}
+
+/** A question that must be answered before an edit can be written. */
+export interface CodeChoice {
+  readonly question: string;
+  readonly options: readonly { readonly value: string; readonly label: string }[];
+  /** Null cancels the edit. */
+  readonly answer: (value: string | null) => void;
+}
+
+export interface CodeState {
+  /** A notebook in this page has built the flow, so that its cells can be written. */
+  readonly isLinked: boolean;
+  /** By node ID and field. */
+  readonly bindings: Readonly<Record<string, Readonly<Record<string, Binding>>>>;
+  readonly choice: CodeChoice | null;
+  /** The nodes whose call has the text cursor. */
+  readonly atCursor: readonly string[];
+  /** An edit has not been written or refused yet. */
+  readonly isPending: boolean;
+}
+
+export interface CodeLink {
+  state(): CodeState;
+  subscribe(listener: () => void): () => void;
+  /** Highlights the code of these nodes. */
+  highlight(nodes: ReadonlySet<string>): void;
+  /** Moves the notebook's stored canvas changes into the cells, and returns whether it did. */
+  moveChanges(): Promise<boolean>;
+  /** The viewport in which the user left a tab, if the notebook has one. */
+  viewport(tab: string): Viewport | undefined;
+  /** Stores a tab's viewport in the notebook. Null fits the tab to the view again. */
+  storeViewport(tab: string, viewport: Viewport | null): void;
+}
+
+/** Selects from the state of a link. The result is undefined where the host has none. */
+export function useCode<T>(
+  code: CodeLink | undefined,
+  select: (state: CodeState) => T
+): T | undefined {
+  const subscribe = useCallback(
+    (listener: () => void) => code?.subscribe(listener) ?? (() => undefined),
+    [code]
+  );
+  return useSyncExternalStore(subscribe, () => code && select(code.state()));
+}

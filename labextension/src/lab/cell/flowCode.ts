@@ -1,0 +1,330 @@
+/**
+ * Writes each action on a canvas into the notebook's cells, and links its nodes to their code.
+ *
+ * An action shows on this page at once, but its Yjs update waits in a queue. For one at a time, the
+ * kernel plans the text change, this page writes it, and the kernel commits. Otherwise the kernel
+ * reverts it, with all that followed. See `vgd_kernel/notebook/cells/session.py`.
+ */
+
+import { Signal } from '@lumino/signaling';
+import type { Viewport } from '@xyflow/react';
+import * as Y from 'yjs';
+import type { CodeChoice, CodeState } from '../../canvas/code/link.js';
+import { isObject, type Entry, type JsonObject } from '../../model/entry.js';
+import type { UndoStep } from '../../model/flow.js';
+import { reasonOf } from '../../model/reason.js';
+import type { CodeWriter, WriterRequest } from '../../widget/session.js';
+import { cellOf, Refusal, writeCells, type CellChange } from './cellWriter.js';
+import { highlightText } from './highlights.js';
+import { NotebookCode, objectOf, PAGE, type Cursor } from './notebookCode.js';
+
+/** The pause before asking again, while a collaborator's edit is being written. */
+const RETRY_MS = 100;
+
+/** The pause in typing after which the kernel checks whether the text is an earlier state. */
+const TYPING_MS = 120;
+
+interface Span {
+  readonly cell: string;
+  readonly start: number;
+  readonly end: number;
+}
+
+interface CodeFrame {
+  readonly kind: 'code';
+  readonly session: string;
+  /** The ID by which outputs name the flow's widget. */
+  readonly widget: string;
+  /** False while the flow has stored changes. */
+  readonly isActive: boolean;
+  /** The key of its layout. */
+  readonly key: string;
+  /** The fields by which the kernel finds that layout again. */
+  readonly owner: JsonObject;
+  /** The cells that built it, with the text that the spans refer to. */
+  readonly cells: readonly (readonly [id: string, source: string])[];
+  readonly spans: Readonly<Record<string, Span>>;
+  readonly bindings: CodeState['bindings'];
+}
+
+type PlanReply =
+  | { readonly state: 'done' | 'busy' }
+  | { readonly state: 'refused'; readonly message: string; readonly cell: string }
+  | ({ readonly state: 'choice'; readonly key: string } & Omit<CodeChoice, 'answer'>)
+  | { readonly state: 'planned'; readonly token: string; readonly cells: CellChange[] };
+
+interface Action {
+  readonly step: UndoStep;
+  update: Uint8Array;
+}
+
+export class FlowCode implements CodeWriter {
+  private frame: CodeFrame | null = null;
+  private current: CodeState = {
+    isLinked: false,
+    bindings: {},
+    choice: null,
+    atCursor: [],
+    isPending: false
+  };
+  private readonly listeners = new Set<() => void>();
+  private queue: Action[] = [];
+  private writing: Promise<boolean> | null = null;
+  /** The flow without the queued actions. */
+  private accepted: readonly Entry[] = [];
+  private isOver = false;
+  private selected: ReadonlySet<string> = new Set();
+  private unhighlight = (): void => undefined;
+  private typing: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(private readonly session: WriterRequest) {
+    session.doc.onEdit(own => {
+      if (!own && !this.writing) this.accepted = session.doc.getSnapshot().entries;
+    });
+    session.signal.addEventListener('abort', () => {
+      this.stop();
+    });
+  }
+
+  get isActive(): boolean {
+    return this.frame?.isActive ?? false;
+  }
+
+  private get notebook(): NotebookCode | undefined {
+    return NotebookCode.of(this.frame?.session ?? '');
+  }
+
+  state = (): CodeState => this.current;
+
+  subscribe = (listener: () => void): (() => void) => {
+    this.listeners.add(listener);
+    return () => this.listeners.delete(listener);
+  };
+
+  take(frame: unknown): boolean {
+    if (!isObject(frame) || frame['kind'] !== 'code') return false;
+    this.frame = frame as unknown as CodeFrame;
+    if (!this.writing) this.accepted = this.session.doc.getSnapshot().entries;
+    this.notebook?.typed.connect(this.onTyped, this);
+    this.notebook?.cursorMoved.connect(this.onCursor, this);
+    this.set({ isLinked: true, bindings: this.frame.bindings });
+    this.highlight(this.selected);
+    return true;
+  }
+
+  // The transaction
+
+  write(update: Uint8Array): void {
+    const step = this.session.doc.lastStep;
+    const last = this.queue.length > 1 ? this.queue.at(-1) : undefined; // the first is in progress
+    if (last?.step === step) last.update = Y.mergeUpdates([last.update, update]);
+    else this.queue.push({ step, update });
+    this.writing ??= this.drain();
+  }
+
+  pending(): Promise<boolean> | null {
+    return this.writing;
+  }
+
+  async moveChanges(): Promise<boolean> {
+    this.queue.push({ step: { id: '', isReplay: false }, update: Y.mergeUpdates([]) });
+    return (this.writing ??= this.drain());
+  }
+
+  lose(): void {
+    if (this.writing) {
+      this.session.doc.change(writer => {
+        writer.replace(this.accepted);
+      });
+    }
+    this.stop();
+  }
+
+  private stop(): void {
+    this.isOver = true;
+    this.current.choice?.answer(null);
+    this.unhighlight();
+    clearTimeout(this.typing);
+    Signal.disconnectReceiver(this);
+  }
+
+  /** Writes the queued actions, and returns whether all of them were accepted. */
+  private async drain(): Promise<boolean> {
+    await Promise.resolve(); // leaves the Yjs transaction
+    this.set({ isPending: true });
+    let isAccepted = true;
+    for (let action = this.queue[0]; action && !this.isOver; action = this.queue[0]) {
+      try {
+        if (await this.attempt(action)) this.queue.shift();
+        else await new Promise(resolve => setTimeout(resolve, RETRY_MS));
+      } catch (error) {
+        isAccepted = false;
+        await this.revert(error);
+      }
+    }
+    this.writing = null;
+    this.accepted = this.session.doc.getSnapshot().entries;
+    this.set({ isPending: false });
+    return isAccepted && !this.isOver;
+  }
+
+  /** Returns whether the action is committed. If not, it must be tried again. */
+  private async attempt(action: Action, choices: JsonObject = {}): Promise<boolean> {
+    const { notebook } = this;
+    if (!notebook) throw new Refusal('The notebook that built this flow is not open. Open it.');
+    const reply = (await this.request('code.plan', {
+      step: action.step.id,
+      replay: action.step.isReplay,
+      update: base64(action.update),
+      sources: notebook.sources(),
+      choices,
+      page: PAGE
+    })) as PlanReply | undefined;
+    if (!reply || this.isOver) return false;
+    if (reply.state === 'refused') throw new Refusal(reply.message, reply.cell);
+    if (reply.state === 'choice') {
+      return this.attempt(action, { ...choices, [reply.key]: await this.choose(reply) });
+    }
+    if (reply.state !== 'planned') return reply.state === 'done';
+    const restore = writeCells(notebook.panel, reply.cells);
+    const isCommitted = await this.insist('code.commit', { token: reply.token }).catch(
+      (error: unknown) => {
+        restore();
+        throw error;
+      }
+    );
+    if (isCommitted === false) restore(); // without a reply, the cell may have run its new text
+    return isCommitted === true;
+  }
+
+  /** Repeats a request until the kernel replies. Returns null if the canvas ends first. */
+  private async insist(question: string, args: JsonObject): Promise<unknown> {
+    while (!this.isOver) {
+      const reply = await this.request(question, args);
+      if (reply !== undefined) return reply;
+    }
+    return null;
+  }
+
+  /** Returns the kernel's reply, or undefined if none came in time. */
+  private async request(question: string, args: JsonObject): Promise<unknown> {
+    try {
+      return await this.session.ask(question, args);
+    } catch (error) {
+      if (isObject(error) && error['reason'] === 'Lost') return undefined; // an `AskError` of either bundle
+      throw error;
+    }
+  }
+
+  private choose({ question, options }: Omit<CodeChoice, 'answer'>): Promise<string> {
+    return new Promise((resolve, reject) => {
+      const answer = (value: string | null): void => {
+        this.set({ choice: null });
+        if (value === null) reject(new Refusal(''));
+        else resolve(value);
+      };
+      this.set({ choice: { question, options, answer } });
+    });
+  }
+
+  private async revert(error: unknown): Promise<void> {
+    const update = base64(Y.mergeUpdates(this.queue.splice(0).map(action => action.update)));
+    if (!(error instanceof Refusal) || error.message) this.explain(error);
+    await this.insist('code.revert', { update, page: PAGE }).catch((failure: unknown) => {
+      this.session.live.say('error', reasonOf(failure));
+    });
+  }
+
+  private explain(error: unknown): void {
+    const { notebook } = this;
+    const message = `The change was not made. ${reasonOf(error)}`;
+    const cell = error instanceof Refusal ? error.cell : '';
+    const built = this.frame?.cells.map(([id]) => id) ?? [];
+    const later = built.slice(Math.max(0, built.indexOf(cell)));
+    const cells = cell
+      ? (notebook?.cellsToRun([cell, ...later], this.frame?.widget ?? '') ?? [])
+      : [];
+    const label = cells.length === 1 ? 'Run the cell' : `Run ${cells.length} cells`;
+    const run = (): void => void notebook?.run(cells);
+    this.session.live.say('error', message, cells.length > 0 ? { label, run } : undefined);
+  }
+
+  /** Undo and redo in a cell take the canvas along. */
+  private onTyped(): void {
+    clearTimeout(this.typing);
+    this.typing = setTimeout(() => {
+      const sources = this.notebook?.sources();
+      if (this.writing) this.onTyped();
+      else if (sources && this.isActive) {
+        this.session.ask('code.restore', { sources }).catch((error: unknown) => {
+          if (!this.isOver) this.session.live.say('error', reasonOf(error));
+        });
+      }
+      this.highlight(this.selected);
+    }, TYPING_MS);
+  }
+
+  // Nodes and their code
+
+  highlight(nodes: ReadonlySet<string>): void {
+    this.selected = nodes;
+    this.unhighlight();
+    const ranges = [...nodes].flatMap(id => {
+      const span = this.frame?.spans[id];
+      const view = span && this.unchangedCell(span.cell)?.editor?.editor;
+      return view ? [{ ...span, view }] : [];
+    });
+    this.unhighlight = highlightText('vgd-selected', ranges);
+  }
+
+  private onCursor(_: unknown, cursor: Cursor | null): void {
+    const spans = cursor && this.unchangedCell(cursor.cell) ? (this.frame?.spans ?? {}) : {};
+    const around = Object.entries(spans).filter(
+      ([, { cell, start, end }]) =>
+        cell === cursor?.cell && start <= cursor.offset && cursor.offset <= end
+    );
+    const shortest = Math.min(...around.map(([, { start, end }]) => end - start));
+    const atCursor = around.filter(([, { start, end }]) => end - start === shortest);
+    const ids = atCursor.map(([id]) => id);
+    if (ids.join() !== this.current.atCursor.join()) this.set({ atCursor: ids });
+  }
+
+  /** Returns a cell if it has the text that the spans refer to. */
+  private unchangedCell(id: string): ReturnType<typeof cellOf> {
+    const cell = this.notebook && cellOf(this.notebook.panel, id);
+    return cell?.model.sharedModel.getSource() === new Map(this.frame?.cells).get(id)
+      ? cell
+      : undefined;
+  }
+
+  viewport(tab: string): Viewport | undefined {
+    const { x, y, zoom } = objectOf(this.viewports()[tab]);
+    const isValid = typeof x === 'number' && typeof y === 'number' && typeof zoom === 'number';
+    return isValid && zoom > 0 ? { x, y, zoom } : undefined;
+  }
+
+  storeViewport(tab: string, viewport: Viewport | null): void {
+    const { [tab]: before, ...others } = this.viewports();
+    if (!this.frame?.isActive || (!before && !viewport)) return;
+    const own = viewport && {
+      x: Math.round(viewport.x),
+      y: Math.round(viewport.y),
+      zoom: Number(viewport.zoom.toFixed(2))
+    };
+    const views = own ? { ...others, [tab]: own } : others;
+    this.notebook?.storeLayout(this.frame.key, { ...this.frame.owner, views });
+  }
+
+  private viewports(): Record<string, unknown> {
+    return objectOf(this.notebook?.layout(this.frame?.key ?? '')['views']);
+  }
+
+  private set(change: Partial<CodeState>): void {
+    this.current = { ...this.current, ...change };
+    for (const listener of [...this.listeners]) listener();
+  }
+}
+
+function base64(bytes: Uint8Array): string {
+  return btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join(''));
+}

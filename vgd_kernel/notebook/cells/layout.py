@@ -1,0 +1,214 @@
+"""Stores a flow's appearance (positions, sizes and pins) in the notebook's metadata.
+
+The records are under ``vgd.layouts``. Each lists the fingerprints of the flow's nodes, so that a
+node keeps its appearance when a code change gives it another ID; see `identity.follow`. The page
+adds the viewport of each tab as ``views``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.model.builder.defaults import free_position
+from vgd_kernel.model.document.layout import STEP_X
+from vgd_kernel.model.document.pins import pins_of, without_pin
+from vgd_kernel.model.flow import Change, Entry
+from vgd_kernel.model.security.secret_stripping import without_secrets
+from vgd_kernel.notebook.drawn.identity import Fingerprint, fingerprint, follow
+
+if TYPE_CHECKING:
+    from vgd_kernel.notebook.flow import Flow
+
+FORMAT = 1
+
+_BOX = ("x", "y", "w", "h")
+
+Appearance = dict[str, Any]
+"""Any of ``x``, ``y``, ``w``, ``h`` and ``pin``."""
+
+
+def appearance_of(entry: Mapping[str, Any], *, with_pin: bool = True) -> Appearance:
+    """Return the fields of an entry that are never written into the code."""
+    box = {key: entry[key] for key in _BOX if key in entry}
+    return box | ({"pin": pin} if with_pin and (pin := pins_of(entry)) else {})
+
+
+def _with_appearance(entry: Mapping[str, Any], appearance: Appearance) -> Entry:
+    """Return an entry with another position and size, and with or without a pin."""
+    result = without_pin(entry) | {key: appearance[key] for key in _BOX if key in appearance}
+    if "pin" in appearance:
+        result["vgd"] = {**(result.get("vgd") or {}), "pin": appearance["pin"]}
+    return result
+
+
+def layout_record(name: str, cell_id: str, entries: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
+    """Return the record for a flow whose code builds these entries, which have no secrets."""
+    nodes = [(fingerprint(without_pin(entry)), appearance_of(entry)) for entry in entries]
+    return _record(name, cell_id, nodes)
+
+
+def _record(
+    name: str, cell_id: str, nodes: Sequence[tuple[Fingerprint, Appearance]]
+) -> dict[str, Any]:
+    rows = [mark._asdict() | appearance for mark, appearance in nodes if appearance]
+    return {"format": FORMAT, "flow": name, "cell": cell_id, "nodes": rows}
+
+
+def layout_key(
+    records: Mapping[str, Any],
+    name: str,
+    cell_id: str,
+    cells: Collection[str],
+    taken: Collection[str],
+) -> str:
+    """Return the key of a flow's record, or an unused key.
+
+    A record follows its flow to another cell, and through a rename.
+
+    Args:
+        records: The notebook's records by key.
+        name: The flow's name.
+        cell_id: The cell that creates the flow.
+        cells: The IDs of all code cells.
+        taken: The keys of the other flows in this kernel.
+    """
+    owners = {
+        key: (record.get("flow"), record.get("cell"))
+        for key, record in records.items()
+        if key not in taken and isinstance(record, Mapping)
+    }
+    candidates = [
+        *(key for key, owner in owners.items() if owner == (name, cell_id)),
+        *(key for key, (flow, cell) in owners.items() if flow == name and cell not in cells),
+        *(key for key, (_, cell) in owners.items() if cell == cell_id),
+    ]
+    unused = (name, *(f"{name} ({n})" for n in range(2, len(records) + len(taken) + 2)))
+    return (candidates or [key for key in unused if key not in records and key not in taken])[0]
+
+
+class Layout:
+    """The appearance of one flow's nodes, across the executions of its cells.
+
+    Attributes:
+        pinned: The nodes that were pinned on the canvas. The code restores its own pins.
+    """
+
+    def __init__(self, flow: Flow, record: Any) -> None:
+        """Load a stored record. One that cannot be read leaves the automatic layout in place."""
+        self._flow = flow
+        self.pinned: set[str] = set()
+        self._seen: set[str] = set()
+        self._last: dict[str, Appearance] = {}  # also of deleted nodes, for undo
+        self._waiting: dict[Fingerprint, Appearance] = {}  # for nodes that no cell has built yet
+        if isinstance(record, Mapping) and record.get("format") == FORMAT:
+            rows = record.get("nodes")
+            self._waiting = dict(
+                map(_read_row, filter(_is_row, rows if type(rows) is list else ()))
+            )
+        self._is_stored = bool(self._waiting)
+
+    def changed(self, change: Change) -> None:
+        """Keep the appearance of a node that the code removes, since a rerun adds it again."""
+        if change.kind == "remove" and change.id in self._seen:
+            self._seen.remove(change.id)
+            if self._is_stored:
+                self._waiting[self._mark(change.before)] = self._appearance(change.before)
+            self.pinned.discard(change.id)
+
+    def apply(self, input_orders: Callable[[], Iterable[Sequence[str]]]) -> None:
+        """Give the nodes that the code has added since the last call their stored appearance.
+
+        Args:
+            input_orders: Returns the groups of nodes whose order from top to bottom affects the
+                result, as the code alone orders them. They swap places to keep that order.
+        """
+        flow = self._flow
+        new = [entry for entry in flow if entry["id"] not in self._seen and "x" in entry]
+        self._seen.update(entry["id"] for entry in new)
+        if not (new and self._is_stored):
+            return
+        flow.replace(_dressed(flow.by_id().values(), self._stored_for(new)))
+        for ids in input_orders():
+            spots = sorted((flow.entry(id)["y"], flow.entry(id)["x"]) for id in ids)
+            for id, (y, x) in zip(ids, spots, strict=True):
+                flow.update(id, {"x": x, "y": y})
+
+    def _stored_for(self, new: Sequence[Mapping[str, Any]]) -> dict[str, Appearance]:
+        marks = {mark.id: mark for mark in self._waiting}
+        ids = follow(list(marks.values()), [self._mark(entry) for entry in new])
+        stored = {id: self._waiting.pop(marks[old]) for old, id in ids.items()}
+        self.pinned.update(id for id, appearance in stored.items() if "pin" in appearance)
+        result = {id: appearance_of(self._flow.entry(id)) | own for id, own in stored.items()}
+        others = [entry for entry in new if entry["id"] not in stored and "wires" in entry]
+        return result | self._place(others, result) if stored else {}
+
+    def _place(
+        self, entries: Sequence[Mapping[str, Any]], moved: Mapping[str, Appearance]
+    ) -> dict[str, Appearance]:
+        """Position nodes that have no stored appearance beside their inputs, on free spots."""
+        flow, result = self._flow, {}
+        placed = {id: entry | moved.get(id, {}) for id, entry in flow.by_id().items()}
+        for entry in entries:
+            del placed[entry["id"]]
+        for entry in entries:
+            start = entry["x"], entry["y"]
+            for source in placed.values():
+                is_input = any(entry["id"] in port for port in source.get("wires") or ())
+                if is_input and flow.entry(source["id"]).get("x") == entry["x"] - STEP_X:
+                    start = source["x"] + STEP_X, source["y"]
+            x, y = free_position(start, entry["type"], placed.values(), flow.registry)
+            result[entry["id"]] = appearance_of(entry) | {"x": x, "y": y}
+            placed[entry["id"]] = {**entry, "x": x, "y": y}
+        return result
+
+    def dress(self, entries: Iterable[Entry], shown: Mapping[str, Entry]) -> list[Entry]:
+        """Return the entries of an earlier state with their latest appearance."""
+        known = self._last | {id: appearance_of(entry) for id, entry in shown.items()}
+        return _dressed(entries, known)
+
+    def edited(self, before: Mapping[str, Entry]) -> bool:
+        """Note a canvas edit, and return whether it changed the record beyond its fingerprints."""
+        old = {id: appearance_of(entry) for id, entry in before.items() if "x" in entry}
+        new = {entry["id"]: appearance_of(entry) for entry in self._flow if "x" in entry}
+        self._seen = set(new)
+        self._last |= old
+        self.pinned.update(id for id in new if new[id].get("pin") != old.get(id, {}).get("pin"))
+        self._is_stored |= old != new
+        return old != new
+
+    def record(self, cell_id: str, fresh_ids: Mapping[str, str]) -> dict[str, Any]:
+        """Return the record to store, with the IDs that a fresh execution gives."""
+        nodes = [
+            (self._mark(entry)._replace(id=fresh_ids.get(id, id)), self._appearance(entry))
+            for id, entry in self._flow.by_id().items()
+        ]
+        present = {mark.id for mark, _ in nodes}
+        nodes += [row for row in self._waiting.items() if row[0].id not in present]
+        return _record(self._flow.name, cell_id, nodes)
+
+    def _appearance(self, entry: Mapping[str, Any]) -> Appearance:
+        return appearance_of(entry, with_pin=entry["id"] in self.pinned)
+
+    def _mark(self, entry: Mapping[str, Any]) -> Fingerprint:
+        return fingerprint(without_secrets(without_pin(entry), self._flow.registry))
+
+
+def _dressed(entries: Iterable[Entry], appearances: Mapping[str, Appearance]) -> list[Entry]:
+    return [
+        _with_appearance(entry, appearances[entry["id"]]) if entry["id"] in appearances else entry
+        for entry in entries
+    ]
+
+
+def _is_row(row: Any) -> bool:
+    return (
+        isinstance(row, Mapping)
+        and all(isinstance(row.get(key), str) for key in Fingerprint._fields)
+        and all(isinstance(row[key], int | float) for key in _BOX if key in row)
+    )
+
+
+def _read_row(row: Mapping[str, Any]) -> tuple[Fingerprint, Appearance]:
+    mark = Fingerprint(*(row[key] for key in Fingerprint._fields))
+    return mark, {key: row[key] for key in (*_BOX, "pin") if key in row}

@@ -1,0 +1,418 @@
+"""The transaction that turns a canvas action into a change of the notebook's code.
+
+A page holds back the Yjs update of an action, and sends it with the text of all cells
+(``code.plan``). The flow does not change yet. The page writes the planned text if its cells still
+match, and acknowledges (``code.commit``); only then do the flow and the other pages get the edit.
+After a refusal, the page sends ``code.revert``. So a page that disappears leaves nothing behind.
+
+One plan is open at a time. Other pages are told to wait until it is committed and its text has
+reached them. The page's side is ``labextension/src/lab/cell/flowCode.ts``.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import partial, wraps
+from typing import TYPE_CHECKING, Any
+from uuid import uuid4
+from weakref import WeakSet
+
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.flow import Change, Entry, document_lock
+from vgd_kernel.notebook.cells.layout import Layout, layout_key
+from vgd_kernel.notebook.cells.page import Cells, Page, cell_changes, span_json
+from vgd_kernel.notebook.cells.program import ChoiceNeeded, EditRefused, Plan, Program
+from vgd_kernel.notebook.drawn.notebook import Cell, running_cell
+from vgd_kernel.notebook.drawn.store import Debouncer
+from vgd_kernel.notebook.output import saved_output
+from vgd_kernel.notebook.variables import after_each_cell
+
+if TYPE_CHECKING:
+    from vgd_kernel.notebook.flow import Flow
+    from vgd_kernel.notebook.ysync import FlowSync
+    from vgd_kernel.services.inspection import Ask
+
+_EXCLUSIVE_S = 3.0
+"""How long other pages wait for an open plan, and for the text of a committed one."""
+
+_OUTPUT_QUIET_S, _OUTPUT_LATEST_S = 0.5, 30.0
+"""The saved output is refreshed when the user pauses, because it is as large as the flow."""
+
+_MAX_STEPS = 200
+"""The number of actions whose undo restores the exact text. Older ones are planned again."""
+
+Sources = Sequence[Sequence[str]]
+"""The ID and text of each code cell, in order."""
+
+_sessions: WeakSet[CellSession] = WeakSet()
+
+
+@dataclass(slots=True)
+class _Transaction:
+    """An action whose text change has been planned.
+
+    Attributes:
+        page: The page that writes it.
+        step: The page's name for the action, which its undo and redo share.
+        update: Its Yjs update.
+        base: The flow when it was planned.
+        target: The flow with the update.
+        cells: The text change.
+        plan: None for an undo or redo that returns to an earlier text.
+    """
+
+    token: str
+    page: str
+    step: str
+    update: bytes
+    base: dict[str, Entry]
+    target: list[Entry]
+    cells: Cells
+    plan: Plan | None
+    began_s: float
+    is_committed: bool = False
+
+
+class CellSession:
+    """Keeps the canvas of one flow and the cells that build it equal.
+
+    It is inactive while the flow has stored changes (``flow._tracker``). Its first transaction
+    moves them into the cells.
+    """
+
+    def __init__(self, flow: Flow, program: Program, cell: Cell) -> None:
+        """Take over from the flow of an earlier execution of the cell that created this one."""
+        self._flow, self._program, self._cell = flow, program, cell
+        self._sources = cell.notebook_sources
+        self._page = Page.of(cell)
+        self._is_replaced = False
+        for other in list(_sessions):
+            if other._was_replaced_by(cell, flow.name):
+                other._is_replaced = True
+                _sessions.remove(other)
+        records = cell.origin["writesCells"].get("layouts", {})
+        taken = {other._key for other in _sessions}
+        self._key: str = layout_key(records, flow.name, cell.id, self._sources, taken)
+        self._layout = Layout(flow, records.get(self._key))
+        self._last: _Transaction | None = None
+        self._steps: dict[str, Cells] = {}
+        self._posted: Mapping[str, Any] = {}
+        self._output_timer = Debouncer(
+            self._post_output, quiet_s=_OUTPUT_QUIET_S, latest_s=_OUTPUT_LATEST_S
+        )
+        _sessions.add(self)
+        flow.observe(self._changed)
+        after_each_cell(self._after_cell)
+
+    def _was_replaced_by(self, cell: Cell, name: str) -> bool:
+        own = self._cell
+        if own.id == cell.id:
+            return own.execution != cell.execution
+        return self._flow.name == name and own.id not in cell.notebook_sources
+
+    @property
+    def is_active(self) -> bool:
+        """Whether canvas edits go into the cells."""
+        return self._flow._tracker is None
+
+    # Changes from the code
+
+    @document_lock
+    def settle(self) -> None:
+        """Give the nodes that the code has added their stored appearance."""
+        if self.is_active:
+            with self._program.unrecorded():
+                self._layout.apply(self._program.input_orders)
+
+    def _after_cell(self) -> None:
+        self._note_request()
+        self.settle()
+        self._post_code()
+
+    def _note_request(self) -> None:
+        cell = running_cell()
+        if cell and cell.can_be_written and Page.of(cell).session == self._page.session:
+            self._sources, self._page = cell.notebook_sources, Page.of(cell)
+
+    def _changed(self, change: Change) -> None:
+        if self.is_active:
+            if running_cell() is not None:
+                self._layout.changed(change)
+            if self._flow._canvas is not None:
+                self._output_timer.set()
+
+    @contextmanager
+    def drawing(self) -> Iterator[None]:
+        """Write changes that are made from Python into the cells, like a canvas action.
+
+        In a cell that builds the flow, they are part of its code already.
+
+        Raises:
+            FlowError: They cannot be written, and have been reverted.
+        """
+        flow, program, cell = self._flow, self._program, running_cell()
+        if cell and any(each.cell.execution == cell.execution for each in program.executions):
+            yield
+            return
+        self._note_request()
+        before, sources = flow.by_id(), self._sources
+        with document_lock, program.unrecorded():
+            try:
+                yield
+                if flow.by_id() == before:
+                    return
+                plan = self._plan_from_python(sources)
+            except BaseException:
+                flow.replace(before.values())
+                raise
+            program.commit(plan)
+            flow.replace(plan.entries)
+            if plan.cells:
+                self._page.write(plan.cells, on_refusal=partial(self.restore, [*sources.items()]))
+            self._committed(before, plan.cells)
+
+    def _plan_from_python(self, sources: Mapping[str, str]) -> Plan:
+        try:
+            return self._plan(self._flow.entries(), sources, {})
+        except ChoiceNeeded as choice:
+            raise FlowError(
+                f"The flow was not changed, because a decision is needed: {choice.question} Make "
+                "the change on the canvas."
+            ) from None
+
+    # The transaction
+
+    def questions(self) -> dict[str, Ask]:
+        """Return the request handlers for pages."""
+
+        def in_thread(handler: Callable[..., Any]) -> Ask:
+            return wraps(handler)(lambda **args: asyncio.to_thread(handler, **args))
+
+        handlers = (self.plan, self.commit, self.revert, self.restore)
+        return {f"code.{handler.__name__}": in_thread(handler) for handler in handlers}
+
+    @document_lock
+    def plan(
+        self,
+        update: str,
+        sources: Sources,
+        page: str,
+        *,
+        step: str = "",
+        replay: bool = False,
+        choices: Mapping[str, str] | None = None,
+    ) -> dict[str, Any]:
+        """Plan the text change for an action. One that needs none is committed at once.
+
+        Args:
+            update: The action's Yjs update, in Base64.
+            sources: The cells as the page has them.
+            page: The page.
+            step: Its name for the action.
+            replay: Whether this is the undo or redo of that action.
+            choices: The user's answers to earlier replies with the state ``choice``.
+
+        Returns:
+            A reply whose ``state`` is busy, refused, choice, planned or done.
+        """
+        texts = {id: text for id, text in sources}  # noqa: C416  # they are lists
+        if self._must_wait(page, texts):
+            return {"state": "busy"}
+        data = base64.b64decode(update)
+        target = self._sync.preview(data)
+        cells, plan = self._replayed(step, texts) if replay else {}, None
+        try:
+            if not cells:
+                plan = self._plan(target, texts, choices or {})
+                cells = plan.cells
+        except EditRefused as refusal:
+            return {"state": "refused", "message": str(refusal), "cell": refusal.cell_id or ""}
+        except ChoiceNeeded as choice:
+            options = [{"value": value, "label": label} for value, label in choice.options.items()]
+            question = {"key": choice.key, "question": choice.question, "options": options}
+            return {"state": "choice", **question}
+        self._sources, self._page = texts, Page(page, self._page.session)
+        token, base = uuid4().hex, self._flow.by_id()
+        self._last = _Transaction(
+            token, page, step, data, base, target, cells, plan, time.monotonic()
+        )
+        if not cells:
+            self.commit(token)
+            return {"state": "done"}
+        return {"state": "planned", "token": token, "cells": cell_changes(cells)}
+
+    def _must_wait(self, page: str, sources: Mapping[str, str]) -> bool:
+        last = self._last
+        if last is None or last.page == page or time.monotonic() - last.began_s > _EXCLUSIVE_S:
+            return False
+        is_behind = any(sources.get(id) != after for id, (_, after) in last.cells.items())
+        return is_behind or not last.is_committed
+
+    def _replayed(self, step: str, sources: Mapping[str, str]) -> Cells:
+        """Return the text change that undoes or redoes an action, if its cells still match."""
+        done = self._steps.get(step, {})
+        undone = {id: (after, before) for id, (before, after) in done.items()}
+        for cells in (undone, done):
+            if all(sources.get(id) == before for id, (before, _) in cells.items()):
+                return cells
+        return {}
+
+    def _plan(
+        self, target: Sequence[Entry], sources: Mapping[str, str], choices: Mapping[str, str]
+    ) -> Plan:
+        if self._is_replaced:
+            raise EditRefused(
+                "This canvas shows the flow of an earlier run of its cell. Run the cells again, "
+                "and repeat the change.",
+                self._cell.id,
+            )
+        if (tracker := self._flow._tracker) is not None:
+            tracker.refuse()
+            if (waiting := tracker.waiting()) and "waiting" not in choices:
+                question = (
+                    f"No cell has created these changed nodes yet: {', '.join(waiting)}. To keep "
+                    "their changes, cancel and run their cells first."
+                )
+                raise ChoiceNeeded("waiting", question, {"discard": "Move only the other changes"})
+        return self._program.plan(target, sources, choices=choices)
+
+    @document_lock
+    def commit(self, token: str) -> bool:
+        """Apply an action whose text the page has written.
+
+        Returns:
+            False if the plan is out of date. The page then restores the text and plans again.
+        """
+        last = self._last
+        if last is None or last.token != token:
+            return False
+        if last.is_committed:  # the first reply was lost
+            return True
+        entries = self._update_program(last) if self._flow.by_id() == last.base else None
+        if entries is None:
+            self._steps.pop(last.step, None)
+            return False
+        last.is_committed, last.began_s = True, time.monotonic()
+        if last.plan is not None:
+            self._steps[last.step] = last.cells
+            if len(self._steps) > _MAX_STEPS:
+                del self._steps[next(iter(self._steps))]
+        tracker = self._flow._tracker
+        before = last.base if tracker is None else tracker.code.by_id()
+        if tracker is not None:
+            tracker.adopt()
+            tracker.close()
+        with self._program.unrecorded():
+            self._sync.overrule(last.update, entries)
+        self._committed(before, last.cells)
+        if tracker is not None:
+            tracker.store.save_notebook()  # or the file would have the changes twice
+        return True
+
+    def _update_program(self, transaction: _Transaction) -> Sequence[Entry] | None:
+        if transaction.plan is not None:
+            self._program.commit(transaction.plan)
+            return transaction.plan.entries
+        entries = self._program.restore(self._sources | _texts_after(transaction.cells))
+        shown = {entry["id"]: entry for entry in transaction.target}
+        return None if entries is None else self._layout.dress(entries, shown)
+
+    def _committed(self, before: Mapping[str, Entry], cells: Cells) -> None:
+        self._sources = self._sources | _texts_after(cells)
+        if self._layout.edited(before):
+            record = self._layout.record(self._cell.id, self._program.fresh_ids())
+            self._page.store_layout(self._key, record)
+        self._post_code()
+
+    @document_lock
+    def revert(self, update: str, page: str) -> None:
+        """Take back the actions of a page that were refused or canceled."""
+        if self._last is not None and self._last.page == page and not self._last.is_committed:
+            self._last = None
+        self._sync.overrule(base64.b64decode(update), list(self._flow.by_id().values()))
+
+    @document_lock
+    def restore(self, sources: Sources) -> None:
+        """Follow an undo or redo in a cell, if it has led to an earlier text."""
+        texts = {id: text for id, text in sources}  # noqa: C416  # they are lists
+        if self._is_replaced or not self.is_active:
+            return
+        before = self._flow.by_id()
+        if (entries := self._program.restore(texts)) is not None:
+            self._sources = texts
+            with self._program.unrecorded():
+                self._flow.replace(self._layout.dress(entries, before))
+            self._committed(before, {})
+
+    @document_lock
+    def _receive(self, update: bytes) -> None:
+        """Refuse the edits of a view that cannot write cells, such as one in another front end."""
+        if not self.is_active:
+            self._sync.receive(update)
+            return
+        entries = list(self._flow.by_id().values())
+        if self._sync.preview(update) != entries:
+            message = (
+                "The change was not made, because this view cannot edit the notebook's cells. "
+                "Edit the flow in JupyterLab, or run its cells here."
+            )
+            self._post({"kind": "notice", "level": "error", "message": message})
+        self._sync.overrule(update, entries)
+
+    # The canvas
+
+    @property
+    def _sync(self) -> FlowSync:
+        return self._flow.canvas.widget.sync
+
+    def shown(self) -> None:
+        """Connect to the flow's newly created canvas."""
+        self._flow.canvas.widget.on_update = self._receive
+        self._flow.canvas.questions.add(self.questions())
+        self._post_code(with_nodes=running_cell() is None)  # they follow when the cell has ended
+
+    @document_lock
+    def _post_code(self, *, with_nodes: bool = True) -> None:
+        """Send the canvas the place of each node in the code, and the fields that Python sets."""
+        if self._flow._canvas is None:
+            return
+        program, with_nodes = self._program, with_nodes and self.is_active
+        cells = {each.cell_id: each.source for each in program.executions}
+        spans = program.spans() if with_nodes else {}
+        bindings = program.bindings(self._sources) if with_nodes else {}
+        frame = {
+            "kind": "code",
+            "session": self._page.session,
+            "widget": self._flow.canvas.widget.own_id,
+            "isActive": self.is_active,
+            "key": self._key,
+            "owner": {"flow": self._flow.name, "cell": self._cell.id},
+            "cells": [(id, cells[id]) for id in self._sources if id in cells],
+            "spans": {id: span_json(cells[span.cell_id], span) for id, span in spans.items()},
+            "bindings": {
+                id: {field: binding._asdict() for field, binding in fields.items()}
+                for id, fields in bindings.items()
+            },
+        }
+        if frame != self._posted:
+            self._posted = frame
+            self._post(frame)
+
+    def _post_output(self) -> None:
+        began_s = time.monotonic()
+        with document_lock:
+            data = saved_output(self._flow)
+        self._post({"kind": "output", "data": data})
+        self._output_timer.quiet_s = max(_OUTPUT_QUIET_S, 10 * (time.monotonic() - began_s))
+
+    def _post(self, frame: Mapping[str, Any]) -> None:
+        self._flow.canvas.widget.post(frame)
+
+
+def _texts_after(cells: Cells) -> dict[str, str]:
+    return {id: after for id, (_, after) in cells.items()}
