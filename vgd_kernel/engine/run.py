@@ -145,6 +145,7 @@ class Run:
         self._make_custody(self._world)
         self._make_observers(clock)
         self._starter.attach(self._world, self._scheduler, self._interception, registry)
+        self._world.holds_messages = lambda: bool(self.debugger.held())
         self.debugger.on_paused = self._starter.hosts.watching_changed
         inner = self._world, self._starter, self._scheduler
         self._deployer = Deployer(document.by_id(), registry, options.environment, *inner)

@@ -190,7 +190,7 @@ class NodeSpec:
             is reported and the node is skipped.
         extra: The visualgriddev extra that provides these modules, named in that problem.
         step: The node is a workflow step. It passes on the results of upstream steps, and can wait
-            for several of them (`PlatformContext.steps_before`).
+            for several of them (`PlatformContext.upstream`).
         run_in: Where the work runs by default. Function-based types have a field for this. A class
             passes its work to `HeavyWork` in `start`.
         tags: Search keywords, such as its names in other tools. In the palette, ``input`` puts it

@@ -31,7 +31,37 @@ class StepMemory(dict[str, tuple[str, dict[str, Any]]]):
 
     A run that starts in the middle of a flow needs the upstream results of an earlier run. So a
     caller that starts successive runs of one flow passes the same memory to each.
+
+    Attributes:
+        copies: The executed copy of each notebook node's latest run, by node ID.
+        continued_s: When the unfinished run began that the starting run continues, in epoch time.
+        oldest_s: The starting run reuses no notebook run from before this epoch time.
+        on_result: Called with a node's ID, and whether its result was reused.
     """
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.copies: dict[str, Path] = {}
+        self.continued_s: float | None = None
+        self.oldest_s = 0.0
+        self.on_result: Callable[[str, bool], None] = lambda node, was_reused: None
+
+
+@dataclass(frozen=True, slots=True)
+class StepRun:
+    """The place of a notebook's run in a flow, which limits the earlier runs that it may reuse.
+
+    Attributes:
+        flow_run: The ID of the flow's run.
+        lineage: Describes the work before it, which must be the same.
+        is_memoized: Even a run whose files a later flow run may have overwritten is reused.
+        may_repeat: A run may be reused although this flow run has already used it.
+    """
+
+    flow_run: str = ""
+    lineage: Sequence[str] = ()
+    is_memoized: bool = True
+    may_repeat: bool = True
 
 
 class ConfigNodes(dict[str, Node]):
@@ -47,12 +77,14 @@ class NotebookResult:
         results: Values that the notebook recorded with ``vgd_kernel.result(name, value)``.
         duration_s: Wall-clock seconds that it took.
         cached: It was not executed now: these are the results of an earlier run.
+        run_id: Identifies the execution, also when it is reused.
     """
 
     output: Path
     results: dict[str, Any] = field(default_factory=dict)
     duration_s: float = 0.0
     cached: bool = False
+    run_id: str = ""
 
 
 @runtime_checkable
@@ -70,6 +102,7 @@ class NotebookRunner(Protocol):
         since: float | None = None,
         progress: Callable[[str], None] | None = None,
         guard: Guard = NO_GUARD,
+        step: StepRun | None = None,
     ) -> NotebookResult:
         """Execute a notebook. Canceling the call stops the notebook's kernel.
 
@@ -84,6 +117,7 @@ class NotebookRunner(Protocol):
                 epoch time. None disables reuse.
             progress: Called with progress messages.
             guard: If it is active, the kernel gets only the files that it allows, and no network.
+            step: Its place in a flow, if a node runs it.
 
         Raises:
             FlowError: The file is missing or not a notebook, or a cell raised an exception.

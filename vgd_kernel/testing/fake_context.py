@@ -23,6 +23,7 @@ from vgd_kernel.engine.state.context_store import NamedStore, ScopeStore
 from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
 from vgd_kernel.model.errors import PlatformError, UnknownNodeError
 from vgd_kernel.model.message import UNDEFINED, Message, clone, clone_value
+from vgd_kernel.model.runtime.platform_context import UpstreamNode
 from vgd_kernel.model.telemetry.events import (
     DebugMessage,
     Displayed,
@@ -272,6 +273,17 @@ class FakeContext(CooperationMixin):
     def at_run_end(self, call: Callable[[], Awaitable[None] | None]) -> None:
         """Call something after the node has been closed."""
         self._closers.insert(0, call)
+
+    def upstream(self) -> dict[str, UpstreamNode]:
+        """Return only this node, to which no wire leads."""
+        return {self.id: UpstreamNode(self.name, None)}
+
+    def receivers(self, node: str) -> list[tuple[str, Any]]:
+        """Return no nodes: the wires end in `sent`."""
+        return []
+
+    def on_any_error(self, call: Callable[[str, Message | None], None]) -> None:
+        """Do nothing: there are no other nodes."""
 
     def watch_backlog(self, backlog: Callable[[], Iterable[Message]]) -> None:
         """Do nothing: the node is never restarted."""

@@ -23,6 +23,7 @@ from vgd_kernel.engine.execution.diagnosis import follows_untaken_branch
 from vgd_kernel.engine.execution.graph_steps import GraphSteps
 from vgd_kernel.engine.execution.sandbox_guard import guard_for
 from vgd_kernel.engine.execution.shared_state import CooperationMixin, SharedRunState
+from vgd_kernel.engine.execution.upstream import is_working, upstream_of
 from vgd_kernel.engine.execution.world import Closer, World
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.reporting.errors import error_text
@@ -35,7 +36,7 @@ from vgd_kernel.model.llm.streaming import Pieces
 from vgd_kernel.model.message import READ_FROM, Message, clone, clone_value
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.runtime.buffering import Deliveries, Release
-from vgd_kernel.model.runtime.platform_context import StreamObserver
+from vgd_kernel.model.runtime.platform_context import StreamObserver, UpstreamNode
 from vgd_kernel.model.security.confinement import TRUSTED
 from vgd_kernel.model.security.confinement_rules import is_allowed
 from vgd_kernel.model.security.guard import Guard
@@ -184,10 +185,22 @@ class NodeContext(CooperationMixin):
         """Return the number of wires per output port."""
         return tuple([len(port.inboxes) for port in self._node.ports])
 
-    @property
-    def steps_before(self) -> tuple[str, ...]:
-        """Return the ids of the nearest steps whose messages come to this node."""
-        return steps_before(self._world.plan.nodes, self.id)
+    def upstream(self) -> dict[str, UpstreamNode]:
+        """Return this node and all that lead to it."""
+        return upstream_of(self._world, self.id)
+
+    def is_working(self, nodes: Collection[str]) -> bool:
+        """Return whether some nodes may still send without a new event."""
+        return is_working(self._world, nodes)
+
+    def on_any_error(self, call: Callable[[str, Message | None], None]) -> None:
+        """Subscribe to all errors of the run's nodes."""
+
+        def hear(failed: str, author: str, error: object, msg: Message | None, _: bool) -> None:
+            call(author, msg)
+
+        self._world.reports.on_error.append(hear)
+        self.on_close(lambda: self._world.reports.on_error.remove(hear))
 
     @property
     def senders(self) -> list[tuple[str, str]]:
@@ -459,33 +472,6 @@ class NodeContext(CooperationMixin):
             observer.began(self.id, msg)
             pieces.on_end = partial(observer.ended, self.id)
         return pieces
-
-
-def steps_before(nodes: Mapping[str, NodePlan], id: str) -> tuple[str, ...]:
-    """Return the sorted IDs of the nearest workflow steps upstream of a node.
-
-    Other nodes in between (a switch, a link, a subflow) are skipped. This scans all wires, so use
-    it only in long-running nodes.
-    """
-    sources: dict[str, list[str]] = {}
-    for node in nodes.values():
-        for port in node.wires:
-            for target in port:
-                sources.setdefault(target, []).append(node.id)
-    seen = {id}
-    waiting = [*sources.get(id, ())]
-    steps = set()
-    while waiting:
-        source = waiting.pop()
-        if source in seen:
-            continue
-        seen.add(source)
-        config = nodes[source].config
-        if config is not None and config.spec.step:
-            steps.add(source)
-        else:
-            waiting += sources.get(source, ())
-    return tuple(sorted(steps))
 
 
 def senders(nodes: Mapping[str, NodePlan], id: str) -> list[tuple[str, str]]:

@@ -60,6 +60,7 @@ class World:
         custody: Tracks the messages whose sources expect an acknowledgement.
         stream_observers: The stream observer of each message, by message ID.
         hooks_read_payloads: Returns whether any hook may read payloads.
+        holds_messages: Returns whether the debugger has paused any message.
     """
 
     run_id: str
@@ -90,3 +91,4 @@ class World:
     commons: SharedRunState = field(default_factory=SharedRunState)
     stream_observers: dict[str, StreamObserver] = field(default_factory=dict)
     hooks_read_payloads: Callable[[], bool] = bool
+    holds_messages: Callable[[], bool] = bool

@@ -177,6 +177,10 @@ class Timers:
             if timer.once:
                 self._activity.end()
 
+    def is_pending(self, inboxes: Collection[Inbox]) -> bool:
+        """Return whether a one-shot timer will deliver to one of the given inboxes."""
+        return any(isinstance(t, NodeTimer) and t.once and t.inbox in inboxes for t in self._live)
+
     def cancel_of(self, inboxes: Collection[Inbox]) -> None:
         """Cancel the timers that deliver to the given inboxes."""
         for timer in tuple(self._live):

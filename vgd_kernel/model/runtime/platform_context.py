@@ -7,12 +7,32 @@ them. Every context has them at run time.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any, Protocol, cast
 
 from vgd_kernel.model.context import Context, Send
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.runtime.buffering import Deliveries, Release
+
+
+@dataclass(frozen=True, slots=True)
+class UpstreamNode:
+    """A node in `PlatformContext.upstream`.
+
+    Attributes:
+        label: Its name for messages.
+        config: None for a subflow instance, and for a node that could not be read.
+        senders: The IDs of the enabled nodes that are wired to it.
+        is_wired: A wire leads to it, if only from a disabled node.
+        is_left_out: It did not start.
+    """
+
+    label: str
+    config: Node | None
+    senders: tuple[str, ...] = ()
+    is_wired: bool = False
+    is_left_out: bool = False
 
 
 class PlatformContext(Context, Protocol):
@@ -45,9 +65,14 @@ class PlatformContext(Context, Protocol):
     def wire_counts(self) -> tuple[int, ...]:
         """Number of wires per output port."""
 
-    @property
-    def steps_before(self) -> tuple[str, ...]:
-        """The sorted IDs of the nearest upstream steps (`NodeSpec.step`)."""
+    def upstream(self) -> Mapping[str, UpstreamNode]:
+        """Return this node and all enabled nodes that lead to it, by ID. It scans all wires."""
+
+    def is_working(self, nodes: Collection[str]) -> bool:
+        """Return whether some nodes may still send without a new event from outside."""
+
+    def on_any_error(self, call: Callable[[str, Message | None], None]) -> None:
+        """Register a callback for ``(node ID, message)`` of the run's errors, caught or not."""
 
     @property
     def senders(self) -> Sequence[tuple[str, str]]:

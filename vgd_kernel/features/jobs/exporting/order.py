@@ -23,7 +23,7 @@ class Order:
 
     Attributes:
         sources: Id of each notebook, in an order in which they can run, to what leads to it: one
-            inject node, or notebooks.
+            inject node, notebooks, or nothing for a first step.
         notes: The nodes that are left behind.
     """
 
@@ -51,15 +51,16 @@ def read_order(document: FlowDocument) -> Order:
             feeders.get(target, []).append(id)
     for node in nodes.values():
         _check_step(node, nodes)
+    wired = {target for node in document for _, target in wires_of(node)}
     sources = {
-        id: _sources(node, nodes, feeders)
+        id: _sources(node, nodes, feeders) if id in wired else ()
         for id, node in nodes.items()
         if node["type"] == "notebook"
     }
     if not sources:
         raise ExportError(
-            "The flow has no enabled notebook node. Only workflows can be exported: an inject "
-            "node wired to notebook nodes. Run other flows with `vgd deploy` or `vgd job add`."
+            "The flow has no enabled notebook node. Only workflows can be exported: notebook "
+            "nodes that are wired together. Run other flows with `vgd deploy` or `vgd job add`."
         )
     graph = {id: [node["id"] for node in before] for id, before in sources.items()}
     try:

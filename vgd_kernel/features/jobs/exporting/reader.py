@@ -82,7 +82,9 @@ class _Reader:
         after = tuple(source["id"] for source in sources if source["type"] == "notebook")
         earlier = list(dict.fromkeys(id for source in after for id in self._history[source]))
         self._history[node["id"]] = [*earlier, node["id"]]
-        payload = None if after else self._payload(sources[0])
+        payload = None if sources else self._values.get("payload")
+        if sources and not after:
+            payload = self._payload(sources[0])
         offered = payload if isinstance(payload, dict) else {}
         if declared is None and after:
             self.notes.append(

@@ -1,8 +1,7 @@
-"""Shared code of the workflow step nodes (notebook and job): joining inputs, and parameters.
+"""Shared code of the workflow step nodes (notebook and job): their handler and parameters.
 
 ``msg.steps`` maps the node id of each earlier step to its results, so a step can get any of them by
-name. A step with several inputs waits for all of them: messages with a common origin share an id,
-and the last key of ``steps`` identifies the sender.
+name. Its last key identifies the step that sent the message.
 """
 
 from __future__ import annotations
@@ -13,59 +12,72 @@ from typing import Annotated, Any
 
 from pydantic import BeforeValidator
 
+from vgd_kernel.features.jobs.nodes._joiner import RUN_IDS, InputJoiner, Request
 from vgd_kernel.model import Context, Message, Receive, hidden_field, text_field, typed_field
 from vgd_kernel.model.errors import ExpressionError, PlatformError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, StepMemory
 from vgd_kernel.model.values.typed_inputs import compile_input, parse_json
 
 Perform = Callable[[Message, dict[str, Any]], Awaitable[NotebookResult]]
 """Runs a step, given the message and the values that are available by name."""
 
-MAX_WAITING = 1000
-"""Maximum incomplete joins; the oldest is dropped, since a branch may have failed."""
 
-
-def handler(ctx: Context, perform: Perform) -> Receive:
+def handler(ctx: Context, perform: Perform, rows: Iterable[Value]) -> Receive:
     """Return a step's handler, which joins its inputs, runs the step and sends the results."""
-    last = _memory_of(ctx)
-    gathering = _InputJoiner(ctx, last)
+    last = memory_of(ctx)
+    joiner = InputJoiner(ctx, _request(ctx, rows))
+    begins_here = ctx.env(RESUMED_SINCE) == "inf"
     turn = asyncio.Lock()
 
+    async def run(msg: Message) -> None:
+        id, payload = str(msg.get("_msgid")), msg.get("payload")
+        last_id, known = last.get(ctx.id, ("", {}))
+        steps = (known if id == last_id or begins_here else {}) | _object(msg.get("steps"))
+        msg["steps"], last[ctx.id] = steps, (id, steps)
+        offered = {name: value for results in steps.values() for name, value in results.items()}
+        try:
+            done = await perform(msg, offered | _object(payload))
+        except Exception:
+            ctx.status("red", "dot", "failed")
+            raise
+        took = f"{done.duration_s:.1f} s"
+        if done.cached:
+            ctx.status("green", "ring", f"cached ({took})")
+        else:
+            ctx.status("green", "dot", took)
+        msg["payload"] = done.results
+        msg["run"] = {
+            "output": str(done.output), "duration": done.duration_s, "cached": done.cached,
+        }  # fmt: skip
+        before = {id: results for id, results in steps.items() if id != ctx.id}
+        msg["steps"] = {**before, ctx.id: done.results}
+        joiner.run_id = done.run_id or str(done.output)
+        msg[RUN_IDS] = {**_object(msg.get(RUN_IDS)), ctx.id: joiner.run_id}
+        ctx.send(msg)
+
     async def receive(msg: Message) -> None:
-        joined = gathering.take(msg)
-        if joined is None:
-            return
-        async with turn:
-            steps, payload = joined["steps"], joined.get("payload")
-            last[ctx.id] = (str(joined.get("_msgid")), steps)
-            offered = {name: value for results in steps.values() for name, value in results.items()}
-            offered |= payload if isinstance(payload, dict) else {}
-            try:
-                done = await perform(joined, offered)
-            except Exception:
-                ctx.status("red", "dot", "failed")
-                raise
-            took = f"{done.duration_s:.1f} s"
-            if done.cached:
-                ctx.status("green", "ring", f"cached ({took})")
-            else:
-                ctx.status("green", "dot", took)
-            joined["payload"] = done.results
-            joined["run"] = {
-                "output": str(done.output), "duration": done.duration_s, "cached": done.cached,
-            }  # fmt: skip
-            before = {id: results for id, results in steps.items() if id != ctx.id}
-            joined["steps"] = {**before, ctx.id: done.results}
-            ctx.send(joined)
+        id = str(msg.get("_msgid"))
+        joiner.active.append(id)
+        try:
+            due = await joiner.take(msg, is_repeat=id == last.get(ctx.id, ("",))[0])
+            for joined in due:
+                try:
+                    async with turn:
+                        await run(joined)
+                except Exception as error:
+                    if joined is due[-1]:
+                        raise
+                    ctx.error(error, joined)
+        finally:
+            joiner.active.remove(id)
 
     return receive
 
 
-def _memory_of(ctx: Context) -> StepMemory:
+def memory_of(ctx: Context) -> StepMemory:
     """Return the flow's step memory, or an empty one if the run has no such service."""
     try:
         return ctx.service(StepMemory)
@@ -73,52 +85,18 @@ def _memory_of(ctx: Context) -> StepMemory:
         return StepMemory()
 
 
-class _InputJoiner:
-    """Joins the messages of several upstream steps."""
-
-    def __init__(self, ctx: Context, last: StepMemory) -> None:
-        self._last = last
-        self._ctx = platform(ctx)
-        self._begins_here = ctx.env(RESUMED_SINCE) == "inf"
-        self._waiting: dict[str, dict[str, Message]] = {}
-
-    def take(self, msg: Message) -> Message | None:
-        """Return the joined message with ``steps``, or None while inputs are missing."""
-        steps = msg.get("steps")
-        steps = dict(steps) if isinstance(steps, dict) else {}
-        source, before = next(reversed(steps), ""), self._ctx.steps_before
-        id = str(msg.get("_msgid"))
-        last_id, known = self._last.get(self._ctx.id, ("", {}))
-        again = id == last_id
-        if source in before and len(before) > 1 and not again:
-            return self._gather(id, source, before, msg)
-        msg["steps"] = {**known, **steps} if again or self._begins_here else steps
-        return msg
-
-    def _gather(
-        self, id: str, source: str, before: tuple[str, ...], msg: Message
-    ) -> Message | None:
-        arrived = self._waiting.setdefault(id, {})
-        arrived[source] = msg
-        missing = len(before) - len(arrived)
-        if missing:
-            self._ctx.status("yellow", "ring", f"waiting for {missing} more")
-            if len(self._waiting) > MAX_WAITING:
-                del self._waiting[next(iter(self._waiting))]
-            return None
-        del self._waiting[id]
-        return _merged([arrived[step] for step in before])
+def _object(value: Any) -> dict[str, Any]:
+    return value if isinstance(value, dict) else {}
 
 
-def _merged(msgs: list[Message]) -> Message:
-    """Merge messages, combining their steps and payloads."""
-    merged: Message = {}
-    for msg in msgs:
-        for key in ("steps", "payload"):
-            if isinstance(merged.get(key), dict) and isinstance(msg.get(key), dict):
-                msg[key] = {**merged[key], **msg[key]}
-        merged |= msg
-    return merged
+def _request(ctx: Context, rows: Iterable[Value]) -> Request:
+    values = compile_values(ctx, [row for row in rows if row.vt in ("msg", "jsonata")])
+    return lambda msg: {
+        **_object(msg.get("payload")),
+        **values(msg),
+        "msg.notebook": msg.get("notebook"),
+        "msg.job": msg.get("job"),
+    }
 
 
 PARAMETERS_FORM: Form = {

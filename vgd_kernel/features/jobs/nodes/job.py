@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, ClassVar
 
 from pydantic import Field
 
@@ -40,9 +40,14 @@ class Job(Node):
         form={"job": hint(), **PARAMETERS_FORM},
         labels=(Label("{job}"),),
     )
+    knows_senders: ClassVar[bool] = True
+    matches_ids: ClassVar[bool] = True
 
     job: Text = text_field("", title="Job", description="Job name or ID.")
     parameters: Values = Field(default=[], title="Parameters")
+
+    def can_be_first_step(self) -> bool:
+        return bool(self.job)
 
     def start(self, ctx: Context) -> Receive:
         starter = ctx.service(JobStarter)  # type: ignore[type-abstract]  # asked for by protocol
@@ -61,4 +66,4 @@ class Job(Node):
                 progress=lambda text: ctx.status("blue", "dot", text),
             )
 
-        return handler(ctx, perform)
+        return handler(ctx, perform, self.parameters)

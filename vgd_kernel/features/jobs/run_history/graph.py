@@ -10,6 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, expand
 from vgd_kernel.model.document.pins import without_pin
 from vgd_kernel.model.document.wiring import wires_of
@@ -55,8 +56,10 @@ class Graph:
                     self._outgoing[id].append(target)
 
     def name(self, id: str) -> str:
-        """Return a node's name, or else its type."""
+        """Return a node's name, or else a step's label or another node's type."""
         entry = self.nodes.get(id, {})
+        if self.is_step(id):
+            return node_label(entry, self.kind(id))
         return str(entry.get("name") or entry.get("type") or id)
 
     def upstream(self, ids: Iterable[str]) -> list[str]:
@@ -81,6 +84,16 @@ class Graph:
                 self._configs[id] = None
         return self._configs[id]
 
+    def is_step(self, id: str) -> bool:
+        """Return whether a node is a workflow step."""
+        kind = self.kind(id)
+        return kind is not None and kind.spec.step
+
+    def runs_notebook(self, id: str) -> bool:
+        """Return whether a node's file is a notebook that it runs."""
+        kind = self.kind(id)
+        return kind is not None and "runs notebook" in kind.spec.roles
+
     def knows_senders(self, id: str) -> bool:
         """Return whether a node needs to know the sender of each message."""
         return bool(getattr(self.kind(id), "knows_senders", False))
@@ -94,7 +107,18 @@ class Graph:
             return kind.spec.type != "split"
         if "collector" in kind.spec.roles:
             return self.nodes[id].get("mode") == "collect"
+        if kind.spec.step and len(self.incoming[id]) == 1:
+            return self._merges(self.incoming[id][0][0])
         return (kind.spec.step or self.knows_senders(id)) and len(self.incoming[id]) > 1
+
+    def _merges(self, id: str) -> bool:
+        """Return whether a node passes on the messages of several branches, one by one."""
+        for each in self.upstream([id]):
+            if self.is_step(each) or self.combines(each):
+                return False
+            if len(self.incoming[each]) > 1:
+                return True
+        return False
 
     def sends_once(self, id: str) -> bool:
         """Return whether a node is a table node, which is done with a message when it has sent."""

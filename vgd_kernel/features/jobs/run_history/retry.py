@@ -5,10 +5,10 @@ have finished do not run again. A later node that combines several inputs also g
 had received from finished branches. All failed nodes are retried together; otherwise the run would
 succeed with a branch missing.
 
-If the fix was made elsewhere (in a node, a variable, the wiring, or the file that was read), the
-stored data would ignore it. The retry then starts there too and repeats all that follows, on every
-branch, provided that it has no side effects. Whatever cannot be continued correctly is refused with
-the reason.
+If the fix was made elsewhere (in a node, a notebook, a variable, the wiring, or the file that was
+read), the stored data would ignore it. The retry then starts there too and repeats all that
+follows, on every branch, provided that it is a notebook or has no side effects. Whatever cannot be
+continued correctly is refused with the reason.
 """
 
 from __future__ import annotations
@@ -188,6 +188,8 @@ class Retry:
                 changes[id] = f"{self._name(id)} was added"
             elif self._is_rewired(id) or (self._has_run(id) and self._is_edited(id)):
                 changes[id] = f"{self._name(id)} was changed"
+            elif self._new.runs_notebook(id) and (notebooks := self._changed_files(id)):
+                changes[id] = f"{min(notebooks)} has changed"
         # A new file matters only where the stored input is certain to fail again. Otherwise it
         # may be the file of a later day, and the user wants to finish the work on the stored one.
         hopeless = [
@@ -242,7 +244,8 @@ class Retry:
         cause = f"The stored input is out of date: {'; '.join(changes.values())}."
         if plan.is_partial:
             raise RetryError(f"{cause} Starting there would repeat finished messages. {_AGAIN}")
-        if risky := [id for id in sorted(plan.repeated) if not self._new.is_repeatable(id)]:
+        others = (id for id in sorted(plan.repeated) if not self._new.runs_notebook(id))
+        if risky := [id for id in others if not self._new.is_repeatable(id)]:
             raise RetryError(
                 f"{cause} Starting there would run {self._names(risky)} again, which may have "
                 f"side effects. {_AGAIN}"
@@ -271,7 +274,7 @@ class Retry:
             or (sum(node["sent"]) == 1 and self._was_deferred(id))
         ):
             return True
-        if (kind := self._new.kind(id)) is not None and kind.spec.step:
+        if self._new.is_step(id):
             return False  # it was complete, and has run
         senders = [each["sender"] for each in node["input"]["messages"]]
         is_harmless = self._new.is_repeatable(id)

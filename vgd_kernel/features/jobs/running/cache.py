@@ -1,7 +1,11 @@
 """Caches notebook runs by their inputs: code, canvas changes, kernel, parameters and files.
 
-Outputs, Markdown cells and the file's timestamp do not count. The cache is in ``runs/cache`` next
-to the notebook, one small file per run. An entry is invalid without its executed copy.
+The work before the notebook in its flow counts too. Outputs, Markdown cells and the file's
+timestamp do not. The cache is in ``runs/cache`` next to the notebook, one small file per run. An
+entry is invalid without its executed copy.
+
+A notebook's files are as its latest run left them. So ``NAME.ipynb.latest`` lists the keys that
+the notebook's latest flow run used; its other entries are *superseded*.
 """
 
 from __future__ import annotations
@@ -9,6 +13,7 @@ from __future__ import annotations
 import hashlib
 import json
 import re
+import threading
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -18,12 +23,15 @@ from vgd_kernel.features.jobs.running.folder import RUNS
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.services import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
+from vgd_kernel.system.files import atomic_writer
 from vgd_kernel.system.live_files import file_digest, is_side_file
 
 _FLOW_MIME = "application/vnd.visualgriddev.flow+json"
 
 MAX_ENTRIES = 1000
 """Maximum cached runs per folder."""
+
+_RECORDING = threading.Lock()
 
 _DATING_NODES = re.compile(r"""write table|WriteTable|\breport\\?["']|\bReport\(""")
 """The node types that fill in `DATE_PLACEHOLDER`; without one, that text is part of an f-string."""
@@ -51,6 +59,24 @@ class CachedRun:
     begun: float
     duration_s: float
 
+    @property
+    def id(self) -> str:
+        """Tells this execution from all others."""
+        return f"{self.output.parent.name}@{self.begun}"
+
+
+@dataclass(frozen=True, slots=True)
+class Use:
+    """The earlier uses of a key, when a flow run needs it.
+
+    Attributes:
+        is_repeated: This flow run has already used it.
+        is_superseded: The notebook has since run with other inputs.
+    """
+
+    is_repeated: bool
+    is_superseded: bool
+
 
 class NotebookCache:
     """The cached runs of the notebooks in one folder."""
@@ -69,6 +95,30 @@ class NotebookCache:
             return None
         return run if run.begun >= since and run.output.is_file() else None
 
+    def use(self, notebook: Path, key: str, flow_run: str) -> Use:
+        """Record that a flow run needs a notebook's run with a key, and return its earlier uses."""
+        file = self._folder / f"{notebook.name}.latest"
+        with _RECORDING:
+            try:
+                latest = json.loads(file.read_text(encoding="utf-8"))
+                keys, before = list(latest["keys"]), list(latest["before"])
+                if latest["run"] != flow_run:
+                    keys, before = [], keys
+            except FileNotFoundError:  # earlier versions did not record this
+                keys, before = [], [key]
+            except (OSError, ValueError, KeyError, TypeError):
+                keys, before = [], []
+            use = Use(key in keys, key not in keys and key not in before)
+            keys = list(dict.fromkeys([*keys, key]))[-MAX_ENTRIES:]
+            file.parent.mkdir(parents=True, exist_ok=True)
+            with atomic_writer(file, preserve=False, sync=False) as stream:
+                stream.write(json.dumps({"run": flow_run, "keys": keys, "before": before}).encode())
+        return use
+
+    def forget(self, key: str) -> None:
+        """Remove an entry, because a new run that may fail is about to overwrite its files."""
+        (self._folder / f"{key}.json").unlink(missing_ok=True)
+
     def keep(self, key: str, run: CachedRun) -> None:
         """Remember a run under its key."""
         self._folder.mkdir(parents=True, exist_ok=True)
@@ -83,7 +133,11 @@ class NotebookCache:
 
 
 def key_of(
-    notebook: Path, values: Mapping[str, Any], inputs: Sequence[str], due_time: str = ""
+    notebook: Path,
+    values: Mapping[str, Any],
+    inputs: Sequence[str],
+    due_time: str = "",
+    lineage: Sequence[str] = (),
 ) -> str:
     """Return the digest of all that a run depends on, 64 hex digits.
 
@@ -92,6 +146,7 @@ def key_of(
         values: Its parameters.
         inputs: Files that it reads, relative to its folder; ``*`` and ``**`` stand for several.
         due_time: Of the job's run. It counts if the notebook `reads_due_time`.
+        lineage: Describes the work before it in a flow.
 
     Raises:
         TargetError: There is no such input file.
@@ -102,6 +157,8 @@ def key_of(
     digest = hashlib.sha256(
         json.dumps([cells, kernel, dict(values)], sort_keys=True, default=repr).encode()
     )
+    if lineage:
+        digest.update(json.dumps(list(lineage)).encode())
     if due_time and reads_due_time(notebook):
         digest.update(due_time.encode())
     if changes := canvas_changes(notebook, data):

@@ -24,11 +24,17 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
     notebook_parameters,
     read_notebook,
 )
-from vgd_kernel.features.jobs.running.parameters import in_types
+from vgd_kernel.features.jobs.running.parameters import NotebookError, TargetError, in_types
 from vgd_kernel.features.jobs.running.results import add_result
 from vgd_kernel.model.security.guard import NO_GUARD, Guard
-from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE, NotebookResult
+from vgd_kernel.model.services import (
+    DUE_PARAMETER_VARIABLE,
+    DUE_TIME_VARIABLE,
+    NotebookResult,
+    StepRun,
+)
 from vgd_kernel.services.run_record import FOLDER_VARIABLE
+from vgd_kernel.system.paths import relative_path
 
 
 class Notebooks:
@@ -58,6 +64,7 @@ class Notebooks:
         since: float | None = None,
         progress: Callable[[str], None] | None = None,
         guard: Guard = NO_GUARD,
+        step: StepRun | None = None,
     ) -> NotebookResult:
         """See `NotebookRunner.run`."""
         notebook = await asyncio.to_thread(notebook.absolute)
@@ -67,10 +74,11 @@ class Notebooks:
             await asyncio.to_thread(_check, guard, notebook, inputs, output, runs)
         values = await asyncio.to_thread(self._values, notebook, parameters, offered or {})
         cache = NotebookCache(runs)
-        key = await asyncio.to_thread(key_of, notebook, values, inputs, self._due_time)
-        before = None if since is None else await asyncio.to_thread(cache.find, key, since)
-        if before is not None and not guard.allows_path(before.output):
-            before = None  # a sandboxed notebook can write to its cache
+        step = step or StepRun()
+        key = await asyncio.to_thread(
+            key_of, notebook, values, inputs, self._due_time, step.lineage
+        )
+        before = await asyncio.to_thread(_reusable, cache, notebook, key, step, since, guard)
         result = before or await self._execute(notebook, values, report, guard, runs)
         if before is None:
             await asyncio.to_thread(cache.keep, key, result)
@@ -80,7 +88,11 @@ class Notebooks:
             for name, value in result.results.items():
                 add_result(self._job, name, value)
         return NotebookResult(
-            output or result.output, result.results, result.duration_s, before is not None
+            output or result.output,
+            result.results,
+            result.duration_s,
+            before is not None,
+            result.id,
         )
 
     def _values(
@@ -113,7 +125,7 @@ class Notebooks:
         if slots.locked():
             report("queued")
         async with slots:
-            report("starts")
+            report("starting")
             begun, trace = time.time(), current_trace()
             traced: dict[str, Any] = (
                 {"traceparent": trace.headers()["traceparent"]} if trace else {}
@@ -124,16 +136,44 @@ class Notebooks:
                 traced["sandbox"] = rules
             own = runs / notebook.name
             folder = step_folder(self._job, notebook) if self._job else new_folder(own)
-            outcome: Outcome = await self._runner.run(
-                notebook,
-                values,
-                run=secrets.token_hex(8),
-                folder=folder,
-                progress=lambda progress: report(_shown(progress)),
-                **traced,
-            )
+            try:
+                outcome: Outcome = await self._runner.run(
+                    notebook,
+                    values,
+                    run=secrets.token_hex(8),
+                    folder=folder,
+                    progress=lambda progress: report(_shown(progress)),
+                    **traced,
+                )
+            except TargetError as error:
+                raise await asyncio.to_thread(_with_copy, error, notebook, folder) from None
             assert outcome.output is not None, "a notebook leaves its executed copy"
             return CachedRun(outcome.output, outcome.results, begun, time.time() - begun)
+
+
+def _reusable(
+    cache: NotebookCache, notebook: Path, key: str, step: StepRun, since: float | None, guard: Guard
+) -> CachedRun | None:
+    """Return the earlier run that stands for this one; if there is none, remove its entry."""
+    use = cache.use(notebook, key, step.flow_run)
+    is_valid = (step.is_memoized or not use.is_superseded) and (
+        step.may_repeat or not use.is_repeated
+    )
+    run = cache.find(key, since) if since is not None and is_valid else None
+    if run is None or not guard.allows_path(run.output):  # a sandboxed notebook can write entries
+        cache.forget(key)
+        return None
+    return run
+
+
+def _with_copy(error: TargetError, notebook: Path, folder: Path) -> TargetError:
+    """Return the error of a run with the path of its executed copy, if it has left one."""
+    copy = folder / notebook.name
+    if not copy.is_file():
+        return error
+    path = relative_path(copy, notebook.parent)
+    text = str(error).replace(f"executed copy {copy.name}", f"executed copy {path}")
+    return NotebookError(text, output=copy)
 
 
 def _check(
@@ -151,7 +191,9 @@ def _ignore(text: str) -> None:
 
 
 def _shown(progress: Progress) -> str:
-    return f"{progress.text} ({progress.done + 1} of {progress.of})"
+    """Return ``cell 3 of 12: FIRST LINE`` for the process's ``cell 3: FIRST LINE``."""
+    cell, colon, line = progress.text.partition(":")
+    return f"{cell} of {progress.of}{colon}{line}"
 
 
 def _copy(source: Path, target: Path) -> None:

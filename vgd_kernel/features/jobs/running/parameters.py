@@ -9,6 +9,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from keyword import iskeyword
+from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError
@@ -29,6 +30,18 @@ _SHORT_NUMBER = re.compile(r"-?(\d+\.|\.\d+)([eE][+-]?\d+)?")
 
 class TargetError(FlowError):
     """A notebook or a flow that cannot be read or run."""
+
+
+class NotebookError(TargetError):
+    """A notebook that failed after it had started.
+
+    Attributes:
+        output: Its executed copy.
+    """
+
+    def __init__(self, text: str, *, output: Path) -> None:
+        super().__init__(text)
+        self.output = output
 
 
 class ParameterError(FlowError):

@@ -1,0 +1,143 @@
+"""Finds the branches that lead to a workflow step, and which of them belong together."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+
+from vgd_kernel.model import Node
+from vgd_kernel.model.catalog.community import Guest
+from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.runtime.platform_context import UpstreamNode
+
+Upstream = Mapping[str, UpstreamNode]
+
+START = ""
+"""The trigger that first steps share with the sources that send when the flow starts."""
+
+
+@dataclass(frozen=True, slots=True)
+class Branch:
+    """One way by which a message reaches a step.
+
+    Attributes:
+        sender: The node whose wire ends at the step.
+        last: Its last node before it merges with another branch; ``sender`` if it does not.
+        step: The step whose message it carries, if any.
+        nodes: ``sender`` and all nodes that lead to it.
+        triggers: The IDs of the sources that start it, or `START`.
+        id_sources: Its nodes that give messages an ID that the other branches do not have.
+        listens: A trigger listens for events, such as requests.
+        is_batch_work: It has a step or a table node, and a job starts it along with the others.
+        always_sends: Unless a node fails, it sends a message whenever it is started.
+    """
+
+    sender: str
+    last: str
+    step: str
+    nodes: frozenset[str]
+    triggers: frozenset[str]
+    id_sources: frozenset[str]
+    listens: bool
+    is_batch_work: bool
+    always_sends: bool
+
+    def may_accompany(self, other: Branch) -> bool:
+        """Return whether one event can start both branches."""
+        return bool(self.triggers & other.triggers) or (self.is_batch_work and other.is_batch_work)
+
+    def must_accompany(self, other: Branch) -> bool:
+        """Return whether this branch sends a message whenever the other one does."""
+        return self.always_sends and self.triggers >= other.triggers
+
+
+def branches_of(upstream: Upstream, id: str) -> list[Branch]:
+    """Return the branches that lead to a step, except loops that begin at the step itself."""
+    senders = [sender for sender in upstream[id].senders if id not in _leading_to(upstream, sender)]
+    return [
+        _branch(upstream, sender, last, first)
+        for sender in senders
+        for last, first in _strands(upstream, sender, set())
+    ]
+
+
+def is_step(node: UpstreamNode) -> bool:
+    """Return whether a node is a workflow step."""
+    return node.config is not None and node.config.spec.step
+
+
+def _strands(upstream: Upstream, last: str, seen: set[str]) -> Iterator[tuple[str, str]]:
+    """Yield the last and first node of each unbranched chain whose messages a node passes on."""
+    first, chain = last, set[str]()
+    while not _combines(upstream[first]) and first not in chain:
+        chain.add(first)
+        senders = upstream[first].senders
+        if len(senders) == 1:
+            first = senders[0]
+        elif senders and first not in seen:
+            seen.add(first)
+            for sender in senders:
+                yield from _strands(upstream, sender, seen)
+            return
+    yield last, first
+
+
+def _branch(upstream: Upstream, sender: str, last: str, first: str) -> Branch:
+    nodes, own = _leading_to(upstream, sender), _leading_to(upstream, last)
+    configs = {id: config for id in own if (config := upstream[id].config) is not None}
+    roots = {id for id in own if not upstream[id].senders}
+    sources = {id: configs[id] for id in roots if id in configs}
+    first_steps = {
+        id for id, node in sources.items() if node.can_be_first_step() and not upstream[id].is_wired
+    }
+    at_start = {id for id, node in sources.items() if node.fires_on() == "start"}
+    listens = any(n.listens_or_repeats() and builtin_type(n) != "inject" for n in sources.values())
+    return Branch(
+        sender,
+        last,
+        step=first if is_step(upstream[first]) else "",
+        nodes=nodes,
+        triggers=frozenset(START if id in first_steps | at_start else id for id in roots),
+        id_sources=frozenset(
+            {id for id, node in configs.items() if node.spec.category == "sequence"}
+            | {id for id, node in sources.items() if id in at_start or _has_own_ids(node)}
+        ),
+        listens=listens,
+        is_batch_work=not listens and any(n.spec.step or _is_table(n) for n in configs.values()),
+        always_sends=all(_always_sends(upstream[id]) for id in nodes),
+    )
+
+
+def _leading_to(upstream: Upstream, id: str) -> frozenset[str]:
+    reached, pending = {id}, [id]
+    while pending:
+        senders = set(upstream[pending.pop()].senders) - reached
+        reached |= senders
+        pending += senders
+    return frozenset(reached)
+
+
+def _combines(node: UpstreamNode) -> bool:
+    """Return whether a node sends one message for those of all its wires."""
+    config = node.config
+    return getattr(config, "knows_senders", False) or builtin_type(config) in ("join", "batch")
+
+
+def _has_own_ids(source: Node) -> bool:
+    """Return whether a job cannot choose a source's ID; in a retry, junctions replace sources."""
+    kind = builtin_type(source)
+    return kind == "junction" or (kind == "inject" and bool(getattr(source, "once", False)))
+
+
+def _is_table(node: Node) -> bool:
+    roles = set(node.spec.roles)
+    return node.spec.category == "data" and not roles & {"stream", "collector"}
+
+
+def _always_sends(node: UpstreamNode) -> bool:
+    config = node.config
+    # nothing shows whether a community node is still working, so its message is always awaited
+    if config is None or not node.senders or isinstance(config, Guest):
+        return True
+    spec = config.spec
+    return spec.step or spec.passes_through or spec.forwards or _is_table(config)

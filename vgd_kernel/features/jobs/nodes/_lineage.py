@@ -1,0 +1,64 @@
+"""Describes the work before a step, so that a cached run is reused only after the same work."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterable
+from pathlib import Path
+
+from vgd_kernel.features.jobs.nodes._joiner import RUN_IDS
+from vgd_kernel.model import Context, Message
+from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.runtime.folders import Input, folder_of, inputs_named
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.system.live_files import file_digest, write_ahead_log
+
+_WRITERS = ("write table", "file")
+"""Node types that may compute a file's name, which they pass on in ``msg.filename``."""
+
+
+async def lineage_of(ctx: Context, msg: Message) -> list[str]:
+    """Return the runs of all earlier steps, and the settings and files of other earlier nodes."""
+    carried = msg.get(RUN_IDS)
+    runs = dict(carried) if isinstance(carried, dict) else {}
+    settings, files = [], list[Input]()
+    for id, node in sorted(platform(ctx).upstream().items()):
+        config = node.config
+        if config is None or id == ctx.id or builtin_type(config) in ("inject", "junction"):
+            continue
+        if not config.spec.step:
+            settings.append(config.model_dump_json(exclude={"name"}))
+            files += (each for each in config.input_files() if not each.is_module)
+            if builtin_type(config) in _WRITERS and isinstance(name := msg.get("filename"), str):
+                files += inputs_named(name, access="write")
+        elif run_id := getattr(ctx.shared(id), "run_id", ""):
+            runs.setdefault(id, run_id)  # a node in between may have replaced the message
+    stamps = await asyncio.to_thread(_stamps, files, folder_of(ctx.service).path.joinpath)
+    return [*sorted(map(str, runs.values())), *settings, *stamps]
+
+
+def is_followed_by_step(ctx: Context) -> bool:
+    """Return whether the messages of a node lead to a step."""
+    reached = [ctx.id]
+    for id in reached:  # it grows
+        for receiver, config in platform(ctx).receivers(id):
+            if config is not None and config.spec.step:
+                return True
+            if receiver not in reached:
+                reached.append(receiver)
+    return False
+
+
+def _stamps(files: Iterable[Input], locate: Callable[[str], Path]) -> list[str]:
+    stamps = []
+    for each in dict.fromkeys(files):
+        path = locate(each.name)
+        try:
+            if each.access == "read" or not path.is_file():
+                status = (write_ahead_log(path) or path).stat()
+                stamps.append(f"{status.st_size} {status.st_mtime_ns}")
+            else:  # it is written anew in each run
+                stamps.append(file_digest(path))
+        except (OSError, ValueError):
+            stamps.append("")  # a pattern or a missing file, which its own node reports
+    return stamps
