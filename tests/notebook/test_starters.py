@@ -106,6 +106,7 @@ def test_the_api_answers_and_refuses(unpack, monkeypatch):
 @pytest.mark.integration
 def test_the_second_notebook_gets_the_result_of_the_first(unpack):
     with unpack("notebook-workflow").run() as run:
+        assert run.wait(PATIENCE_S)
         assert first(run, "results")["company"] == "AAPL"
 
 

@@ -59,6 +59,7 @@ def hint(
             returns its schema as JSON, which is stored in the field ``fields``;
             ``collection``: like ``offered``, above the `Node.choices` for ``contents``;
             ``database``: JSON values for a preview; `Node.choices` gives ``tables``, ``preview``;
+            ``parameters``: a list of values, with a field for each parameter of the ``notebook``;
             ``links``: IDs of nodes of the types in ``types`` on any tab (``single``: at most one);
             ``pairs``: an object of strings; ``env``: environment variables; ``texts``: a list of
             strings; ``schedule``: an interval, or the crontab in the field ``crontab``; ``span``:

@@ -22,6 +22,7 @@ from vgd_kernel.model.flow import Change
 from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.model.runtime.notebook_variables import Variables
 from vgd_kernel.model.values.preview import preview
+from vgd_kernel.notebook.continuation import Continuation
 from vgd_kernel.notebook.copies import Copies
 from vgd_kernel.notebook.drawn.flow_edits import edit_questions
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, notebook_shell
@@ -95,6 +96,8 @@ class CanvasBackend:
         self._edited = False
         self._tables: list[dict[str, Any]] = []
         self.freshness = Freshness(flow, post)
+        self._continuation = Continuation(flow)
+        flow.inspection.steps.on_result = self.freshness.note
         self.hosting: RemoteRun | None = None
         self.copies = Copies(post)
         self.secrets = secret_store(flow.registry)
@@ -159,6 +162,7 @@ class CanvasBackend:
     def started(self, run: LiveRun) -> None:
         """Show a run on the canvas."""
         self._edited = False
+        self._continuation.started(run)
         self.freshness.started(run.document, is_part=run.part is not None)
         message = why_pins_are_ignored(run.document)
         if run.part is not None:
@@ -188,7 +192,7 @@ class CanvasBackend:
                 results of unchanged nodes, unless ``full`` is true.
         """
         actions: dict[str, Callable[[], object]] = {
-            "run": lambda: self._run(command),
+            "run": lambda: self._continuation.run(is_full=bool(command.get("full"))),
             "stop": self.flow.stop,
             "press": lambda: self._send(command),
             "send": lambda: self._send(command),
@@ -215,9 +219,6 @@ class CanvasBackend:
 
         asyncio.run_coroutine_threadsafe(answer(), engine_loop().loop)
 
-    def _run(self, command: dict[str, Any]) -> None:
-        self.flow._start(self.flow, reuses=not command.get("full"))._start_first_steps()
-
     def _send(self, command: dict[str, Any]) -> None:
         run = self.flow.live or self.flow.run()
         engine_loop().call(self.flow.inspection.retention.renew)
@@ -232,6 +233,8 @@ class CanvasBackend:
             self.flow.run_part(node, part, msg)
             return
         if part == "from":
+            if (last := self.flow.inspection.steps.get(node)) and isinstance(msg, dict):
+                msg = {"_msgid": last[0], **msg}  # later steps join it with the other branches
             live.send(node, msg)
             return
         engine = live.engine

@@ -37,6 +37,11 @@ class Freshness:
         self._results = RunResults(self._store, reuses=reuses, on_change=self.update)
         return self._results
 
+    def note(self, node: str, was_reused: bool) -> None:
+        """Record whether a node with a cache of its own has reused a result."""
+        if self._results is not None:
+            self._results.note(node, was_reused=was_reused)
+
     def started(self, document: FlowDocument, *, is_part: bool) -> None:
         """Record the flow that is running. In a partial run, the other nodes stay stale."""
         ran = definitions_of(self._flow if is_part else document)

@@ -150,16 +150,16 @@ class RunResults:
         self._calls[node] += 1
         slot = node, self._calls[node]
         if slot[1] > MAX_MESSAGES:
-            self._note(node, was_reused=False)
+            self.note(node, was_reused=False)
             return work()
         key = type(config), config.model_dump_json(exclude={"name"})
         written = [writes] if writes else []
         with _WRITING if writes else nullcontext():
             old = self._store.get(slot) if self._reuses else None
             if old and old.config == key and _is_current(old, inputs, lambda: [*reads(), *written]):
-                self._note(node, was_reused=True)
+                self.note(node, was_reused=True)
                 return private_copy(old.value)
-            self._note(node, was_reused=False)
+            self.note(node, was_reused=False)
             self._store.put(slot, old := None)
             stamps, started_s = _stamps(reads), time.perf_counter()
             value = work()
@@ -175,7 +175,8 @@ class RunResults:
             self._store.put(slot, None)
         return value
 
-    def _note(self, node: str, *, was_reused: bool) -> None:
+    def note(self, node: str, *, was_reused: bool) -> None:
+        """Record whether a node's latest result was reused."""
         if self._was_reused.get(node, False) != was_reused:
             self._was_reused[node] = was_reused
             self._on_change()

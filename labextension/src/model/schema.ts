@@ -90,6 +90,8 @@ export type Field =
   | (Common & { readonly kind: 'collection' })
   | (Common & {
       readonly kind: 'list';
+      /** Set if a feature's control edits the list. */
+      readonly widget: string;
       readonly fields: readonly Field[];
       readonly blank: Json;
       readonly minimum: number;
@@ -389,6 +391,7 @@ function plainField(common: Common, schema: Schema, definitions: Schema): Field 
         return {
           ...common,
           kind: 'list',
+          widget: isObject(schema['x-vgd']) ? textOf(schema['x-vgd']['widget']) : '',
           fields: fieldsOf(item, definitions),
           blank: blankOf(item, definitions),
           minimum: bound(schema['minItems']) ?? 0,

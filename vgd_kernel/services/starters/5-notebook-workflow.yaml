@@ -1,5 +1,5 @@
 title: Notebook workflow
-summary: One notebook finds the best stock, and the next one gets its result as a parameter.
+summary: One notebook finds the best stock, and passes its name and a file to the next one.
 icon: notebook
 panel: debug
 datasets: [stocks]
@@ -17,20 +17,24 @@ notebooks:
 
       prices = pd.read_csv("stocks.csv", index_col="date").tail(weeks)
       growth = prices.iloc[-1] / prices.iloc[0] - 1
+      prices[growth.idxmax()].to_csv("best_stock.csv")
       result("company", growth.idxmax())
+      result("prices_file", "best_stock.csv")
       growth
   weekly_moves.ipynb:
     - |
       # Weekly returns
 
-      The second step. The `company` parameter comes from the previous step.
-    - company = "GOOG"
+      The second step. Both parameters come from the previous step.
+    - |
+      company = "GOOG"
+      prices_file = "stocks.csv"
     - |
       import pandas as pd
 
       from vgd_kernel import result
 
-      moves = pd.read_csv("stocks.csv", index_col="date")[company].pct_change()
+      moves = pd.read_csv(prices_file, index_col="date")[company].pct_change()
       result("company", company)
       result("best_week", moves.idxmax())
       moves.describe()
@@ -44,7 +48,6 @@ nodes:
     x: 350
     y: 70
     vgd: {note: {w: 560, h: 110}}
-  - {id: start, type: inject, name: start, once: true, x: 130, y: 200, wires: [[best]]}
-  - {id: best, type: notebook, name: best stock, notebook: starter-data/best_stock.ipynb, x: 280, y: 200, wires: [[moves]]}
-  - {id: moves, type: notebook, name: weekly moves, notebook: starter-data/weekly_moves.ipynb, x: 460, y: 200, wires: [[results]]}
-  - {id: results, type: debug, name: results, x: 620, y: 200}
+  - {id: best, type: notebook, name: best stock, notebook: starter-data/best_stock.ipynb, x: 150, y: 200, wires: [[moves]]}
+  - {id: moves, type: notebook, name: weekly moves, notebook: starter-data/weekly_moves.ipynb, x: 370, y: 200, wires: [[results]]}
+  - {id: results, type: debug, name: results, x: 570, y: 200}

@@ -132,6 +132,7 @@ export type FeatureControlProps<Kind extends Field['kind']> = InputProps & {
   readonly path: string;
   /** The values of the form or row that has the field. */
   readonly draft: Draft;
+  readonly findings: FieldErrors;
   readonly onDraft: (change: Draft) => void;
 };
 
@@ -156,6 +157,7 @@ function Control(props: ControlProps): JSX.Element {
     title: field.title,
     testId: `field-${path}${field.key}`
   };
+  const forFeature = { path: path + field.key, draft: values, findings, onDraft: onChange };
   switch (field.kind) {
     case 'text':
       return <TextInput {...common} />;
@@ -221,6 +223,9 @@ function Control(props: ControlProps): JSX.Element {
     case 'span':
       return <SpanInput {...common} labels={field.labels} />;
     case 'list':
+      if (field.widget && CONTROLS.list) {
+        return <CONTROLS.list {...common} {...forFeature} field={field} />;
+      }
       return (
         <ListInput
           {...common}
@@ -235,15 +240,7 @@ function Control(props: ControlProps): JSX.Element {
       const Input = (CONTROLS[field.kind] ?? JsonInput) as ComponentType<
         FeatureControlProps<Field['kind']>
       >;
-      return (
-        <Input
-          {...common}
-          field={field}
-          path={path + field.key}
-          draft={values}
-          onDraft={onChange}
-        />
-      );
+      return <Input {...common} {...forFeature} field={field} />;
     }
   }
 }

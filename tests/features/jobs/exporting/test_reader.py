@@ -157,3 +157,12 @@ def test_a_result_may_be_named_by_its_step(flow: Flow) -> None:
 def test_a_wrong_plan_is_refused(flow: Flow, fields, message) -> None:
     with pytest.raises(FlowError, match=message):
         read(flow, **fields)
+
+
+def test_a_pipeline_without_inject_is_exported_with_the_payload_of_its_job(tmp_path: Path) -> None:
+    flow = sample_flow(tmp_path)
+    payload = {"payload": {"weeks": "4"}}
+    expected = flow.to_airflow(parameters=payload), flow.to_argo(image="i", parameters=payload)
+    flow.remove(flow["start"].id)
+    actual = flow.to_airflow(parameters=payload), flow.to_argo(image="i", parameters=payload)
+    assert actual == expected

@@ -188,3 +188,89 @@ async def test_an_earlier_run_stands_for_this_one_when_the_node_says_so(
     assert runner.more[0]["since"] == since
     assert run.statuses()["only"].text == ("cached (1.5 s)" if since == 0.0 else "1.5 s")
     await run.stop()
+
+
+def with_nodes(entries: list[dict[str, Any]], **nodes: dict[str, Any]) -> list[dict[str, Any]]:
+    """Return a `workflow` in which some entries have another type or further fields."""
+    return [entry | nodes.get(entry["id"], {}) for entry in entries]
+
+
+def python(code: str) -> dict[str, Any]:
+    return {"type": "python", "code": code}
+
+
+def change(value: int) -> dict[str, Any]:
+    rule = {"t": "set", "p": "payload", "pt": "msg", "to": f'{{"n": {value}}}', "tot": "json"}
+    return {"type": "change", "rules": [rule]}
+
+
+SWITCH = {"type": "switch", "rules": [{"t": "else"}, {"t": "false"}], "outputs": 2}
+SLOW = {"type": "delay", "pauseType": "delay", "timeout": "60", "timeoutUnits": "milliseconds"}
+JOIN = {"type": "join", "mode": "custom", "build": "merged", "count": "2"}
+FORK = workflow(go=["a", "x"], a=["z"], x=["b"], b=["z"], z=[])
+MERGE = workflow(go=["a", "b"], a=["x"], b=["x"], x=["z"], z=[])
+PAIR = workflow(go=["x", "y"], x=["z"], y=["z"], z=[])
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(
+    ("entries", "expected"),
+    [
+        pytest.param(workflow(a=["z"], b=["z"], z=[]), "a b z", id="first steps"),
+        pytest.param(workflow(go=["a", "z"], a=["z"], z=[]), "a z", id="a shortcut"),
+        pytest.param(with_nodes(FORK, x=SLOW), "a b z", id="a delay"),
+        pytest.param(with_nodes(FORK, x=python("return None")), "a z", id="a filter"),
+        pytest.param(with_nodes(FORK, x={"d": True}), "a z", id="a disabled branch"),
+        pytest.param(with_nodes(FORK, x=python("1 / 0")), "a", id="a failed branch"),
+        pytest.param(with_nodes(FORK, x={"type": "unknown"}), "a", id="a skipped node"),
+        pytest.param(with_nodes(MERGE, x={"type": "junction"}), "a b z", id="a junction"),
+        pytest.param(with_nodes(MERGE, x=JOIN), "a b z", id="a join"),
+        pytest.param(with_nodes(PAIR, x=python("return msg"), y=SLOW), "z", id="no steps"),
+        pytest.param(with_nodes(PAIR, x=change(1), y=change(2)), "z z", id="other parameters"),
+        pytest.param(workflow(go1=["z"], go2=["z"], z=[]), "z z", id="two injects"),
+        pytest.param(workflow(go1=["a"], go2=["b"], a=["z"], b=["z"], z=[]), "a b z", id="a job"),
+        pytest.param(
+            with_nodes(
+                workflow(go=["x"], x=[], a=["z"], b=["z"], z=[]),
+                x=SWITCH | {"wires": [["a"], ["b"]]},
+            ),
+            "a z",
+            id="a switch",
+        ),
+        pytest.param(
+            with_nodes(
+                workflow(go=["a"], a=["b"], b=["x"], x=["a"]),
+                x=python("if not msg.get('again'):\n    return {**msg, 'again': True}"),
+            ),
+            "a b a b",
+            id="a loop",
+        ),
+    ],
+)
+async def test_a_step_runs_once_after_the_branches_that_are_taken(
+    entries: list[dict[str, Any]], expected: str
+) -> None:
+    runner = FakeRunner()
+    run = await begin(entries, runner)
+    for entry in entries:
+        if entry["type"] == "inject":
+            run.inject(entry["id"], {"_msgid": "1"})
+    run.start_first_steps({"_msgid": "1"})
+    assert await run.idle(60)
+    assert " ".join(name for name, _ in runner.asked) == expected
+    is_waiting = any("waiting" in status.text for status in run.statuses().values())
+    assert is_waiting == (expected == "a")
+    await run.stop()
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("trigger", ["inject", "link in"])
+async def test_independent_triggers_start_a_step_separately(trigger: str) -> None:
+    runner = FakeRunner()
+    entries = workflow(go1=["a"], go2=["b"], a=["z"], b=["z"], z=[])
+    run = await begin(with_nodes(entries, go1={"type": trigger}, go2={"type": trigger}), runner)
+    for node in ("go1", "go2", "go1"):
+        run.send(node, {})
+    assert await run.idle(60)
+    assert sorted(name for name, _ in runner.asked) == ["a", "a", "b", "z", "z", "z"]
+    await run.stop()

@@ -118,7 +118,7 @@ async def test_only_so_many_run_at_once_and_the_others_say_that_they_wait(
     async with asyncio.timeout(30):
         while "queued" not in told:
             await asyncio.sleep(0)
-    assert told == ["starts", "cell 1: n (1 of 2)", "queued"]
+    assert told == ["starting", "cell 1 of 2: n", "queued"]
     assert len(runner.asked) == 1
     runner.ends.set()
     await asyncio.gather(*runs)

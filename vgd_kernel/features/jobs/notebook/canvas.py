@@ -6,6 +6,7 @@ import asyncio
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.jobs.notebook.copies import jobs_of
+from vgd_kernel.features.jobs.notebook.step_questions import step_questions
 from vgd_kernel.notebook.server import connect, known_server
 from vgd_kernel.services.server_discovery import path_on_server
 
@@ -32,6 +33,7 @@ def attach(backend: CanvasBackend) -> None:
         return job.status()
 
     backend.copies.finders["job"] = lambda: jobs_of(backend.flow)
+    backend.questions.add(step_questions(backend))
     backend.questions.add(
         {
             "hosting.file": lambda: asyncio.to_thread(file),

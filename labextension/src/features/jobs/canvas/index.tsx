@@ -1,9 +1,11 @@
-/** The Schedule command: opens the front end's job form, or the canvas's own dialog. */
+/** The Schedule command, and the form and links of notebook nodes. */
 
 import { reasonOf } from '../../../model/reason.js';
 import type { EditorCommand, Scope } from '../../../canvas/commands/command.js';
 import type { CanvasFeature } from '../../../canvas/features.js';
 import { afterForms } from '../../../canvas/form/openForms.js';
+import { NotebookLinks, OPEN_COMMANDS } from './notebookLinks.js';
+import { NotebookParameters } from './NotebookParameters.js';
 import { ScheduleDialog } from './ScheduleDialog.js';
 
 async function schedule({ host, live, ui }: Scope): Promise<void> {
@@ -30,6 +32,11 @@ const SCHEDULE: EditorCommand = {
 };
 
 export default {
-  commands: [{ before: 'stop', items: [SCHEDULE] }],
+  controls: { list: NotebookParameters },
+  slots: { nodeFooters: [NotebookLinks] },
+  commands: [
+    { before: 'stop', items: [SCHEDULE] },
+    { before: 'peek', items: OPEN_COMMANDS }
+  ],
   buttons: [{ before: 'record', items: [SCHEDULE] }]
 } satisfies CanvasFeature;

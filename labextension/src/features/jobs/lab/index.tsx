@@ -8,6 +8,7 @@ import {
 import { ICommandPalette } from '@jupyterlab/apputils';
 import { LabIcon } from '@jupyterlab/ui-components';
 import { SCHEDULING } from '../../../canvas/host.js';
+import { OPENING } from '../canvas/notebookLinks.js';
 import { parsePermissions } from '../../../model/spaces.js';
 import { Api } from '../../../lab/api.js';
 import { CATEGORY } from '../../../lab/commands.js';
@@ -94,6 +95,11 @@ const jobsPlugin: JupyterFrontEndPlugin<void> = {
       event.preventDefault(); // so the canvas does not open its own dialog
       const { path } = (event as CustomEvent<{ path: string }>).detail;
       void app.commands.execute(SCHEDULE, { path });
+    });
+    window.addEventListener(OPENING, event => {
+      event.preventDefault();
+      const { path } = (event as CustomEvent<{ path: string }>).detail;
+      void app.commands.execute('docmanager:open', { path });
     });
     palette?.addItem({ command: SCHEDULE, category: CATEGORY });
     app.shell.currentChanged?.connect(() => {

@@ -1,0 +1,93 @@
+/** The links from a notebook node to its notebook and executed copy: in its footer and its menu. */
+
+import type { JSX } from 'react';
+import type { EditorCommand, Scope } from '../../../canvas/commands/command.js';
+import { useEditor, useLive, useSnapshot } from '../../../canvas/context.js';
+import { textOf, type Entry } from '../../../model/entry.js';
+import { builtinType, type Palette } from '../../../model/palette.js';
+import { reasonOf } from '../../../model/reason.js';
+
+/** A document event that asks to open the file in `detail.path`. A listener that does cancels it. */
+export const OPENING = 'vgd-opening';
+
+type Linked = 'notebook' | 'copy';
+
+function isNotebook(palette: Palette, entry: Entry | undefined): entry is Entry {
+  return entry !== undefined && builtinType(palette, entry.type) === 'notebook';
+}
+
+async function open({ host, live }: Scope, entry: Entry, linked: Linked): Promise<void> {
+  try {
+    const path = textOf(
+      linked === 'copy'
+        ? await host.ask('notebook.copy', { node: entry.id })
+        : await host.ask('notebook.path', { notebook: textOf(entry['notebook']) })
+    );
+    const event = new CustomEvent(OPENING, { detail: { path }, bubbles: true, cancelable: true });
+    // an absolute path is outside the server's folder
+    const isAbsolute = /^(\/|[a-z]:)/iu.test(path);
+    if (isAbsolute || document.dispatchEvent(event)) live.say('info', `The file is ${path}.`);
+  } catch (error) {
+    live.say('error', reasonOf(error));
+  }
+}
+
+export function NotebookLinks({ id }: { readonly id: string }): JSX.Element | null {
+  const { live, host, store, palette } = useEditor();
+  const fill = useLive(live, state => state.node(id).status?.fill, `node:${id}`);
+  const isNotebookNode = isNotebook(palette, store.getSnapshot().byId.get(id));
+  if (!isNotebookNode || host.capabilities.parts !== true) return null;
+  return <Links id={id} hasEnded={fill === 'green' || fill === 'red'} />;
+}
+
+function Links({ id, hasEnded }: { id: string; hasEnded: boolean }): JSX.Element | null {
+  const { store, scope } = useEditor();
+  const entry = useSnapshot(store).byId.get(id);
+  if (!entry) return null;
+  const link = (linked: Linked, text: string): JSX.Element => (
+    <button
+      type="button"
+      className="vgd-link"
+      data-testid={`open-${linked}-${id}`}
+      onClick={event => {
+        event.stopPropagation();
+        void open(scope(), entry, linked);
+      }}
+    >
+      {text}
+    </button>
+  );
+  return (
+    <div className="vgd-notebook-links">
+      {entry['notebook'] ? link('notebook', 'Open') : null}
+      {hasEnded ? link('copy', 'Executed copy') : null}
+    </div>
+  );
+}
+
+function selected({ graph, snapshot, palette, host }: Scope): Entry | undefined {
+  const [id = ''] = graph.selected;
+  const entry = snapshot.byId.get(id);
+  const isOffered = graph.selected.size === 1 && host.capabilities.parts === true;
+  return isOffered && isNotebook(palette, entry) ? entry : undefined;
+}
+
+function openCommand(linked: Linked, label: string): EditorCommand {
+  return {
+    id: `open-${linked}`,
+    label,
+    group: 'Edit',
+    icon: 'notebook',
+    menus: ['node'],
+    offered: scope => selected(scope) !== undefined,
+    run: scope => {
+      const entry = selected(scope);
+      if (entry) void open(scope, entry, linked);
+    }
+  };
+}
+
+export const OPEN_COMMANDS = [
+  openCommand('notebook', 'Open notebook'),
+  openCommand('copy', 'Open executed copy')
+];

@@ -1,0 +1,333 @@
+"""Pipelines of notebooks: a run that succeeds leaves the outputs of a clean run.
+
+The light tests execute cells and job flows in this process; the long ones start real kernels.
+"""
+
+import asyncio
+import json
+import os
+import random
+import shutil
+import signal
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+from patience import PATIENCE_S
+
+from vgd_kernel import Flow, equipment
+from vgd_kernel.features.jobs.cli import flow_process
+from vgd_kernel.features.jobs.histories import histories_of
+from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
+from vgd_kernel.features.jobs.running import runner
+from vgd_kernel.features.jobs.running.folder import RETRIED, RETRY_VARIABLE
+from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
+from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.notebook.canvas_backend import CanvasBackend
+from vgd_kernel.services.run_record import HISTORY
+from vgd_kernel.system.signals import INTERRUPT
+
+STEP = """
+from pathlib import Path
+folder = Path({folder!r})
+with open(folder / "executed", "a") as log:
+    log.write({name!r} + " ")
+inputs = [(folder / name).read_text() for name in {inputs!r}]
+(folder / {name!r}).write_text("half written")
+assert not (folder / {broken!r}).exists()
+(folder / {name!r}).write_text(repr(({version}, size, inputs)))
+"""
+
+
+def write_step(folder, name, inputs=(), version=0):
+    """Write a notebook that reads files without declaring them, and writes the file ``name``."""
+    code = STEP.format(
+        folder=str(folder), name=name, inputs=list(inputs), broken=f"{name}.broken", version=version
+    )
+    cell = {"cell_type": "code", "outputs": [], "execution_count": None}
+    cells = [
+        {**cell, "id": "a", "metadata": {"tags": ["parameters"]}, "source": "size = 0"},
+        {**cell, "id": "b", "metadata": {}, "source": code},
+    ]
+    kernel = {"name": "python3", "display_name": "Python 3", "language": "python"}
+    notebook = {"cells": cells, "metadata": {"kernelspec": kernel}, "nbformat": 4}
+    (folder / f"{name}.ipynb").write_text(json.dumps(notebook | {"nbformat_minor": 5}))
+
+
+def executed(folder):
+    """Return the steps that have run since the last call."""
+    log = folder / "executed"
+    names = log.read_text().split() if log.exists() else []
+    log.unlink(missing_ok=True)
+    return sorted(names)
+
+
+@pytest.fixture
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path / ".state"))
+    return tmp_path
+
+
+@pytest.fixture
+def in_process(monkeypatch):
+    """Replace the processes of notebooks and of jobs, and return a function that runs a job."""
+
+    async def carry_out(processes, command, task, **_):
+        Path(task["output"]).write_text("{}")
+        names = {"size": 0, **task["parameters"]}
+        try:
+            exec(code_of(read_notebook(Path(task["target"])))[-1], names)  # noqa: S102
+        except (AssertionError, OSError) as error:
+            name = Path(task["output"]).name
+            raise TargetError(f"{error!r}. See the executed copy {name}.") from None
+        return {}
+
+    def run_job(target, folder, run, resume, variables):
+        prepared = runner._prepare(target, {}, run, folder, resume, "", None)
+        reports = SimpleNamespace(progress=lambda *_: None)
+        with monkeypatch.context() as patch:
+            for name, value in prepared.environment.items():
+                patch.setenv(name, value)
+            flow_process.execute(prepared.task | {"is_retry": bool(variables)}, reports)
+
+    monkeypatch.setattr(runner, "carry_out", carry_out)
+    # the cached services of this process may belong to another folder
+    monkeypatch.setattr("vgd_kernel.app.runtime_services", equipment.runtime_services.__wrapped__)
+    handler = signal.getsignal(INTERRUPT)
+    yield run_job
+    signal.signal(INTERRUPT, handler)
+
+
+def run_real_job(target, folder, run, resume, variables):
+    async def run_once():
+        jobs = runner.Runner(FLOW_COMMAND, dict(os.environ))
+        try:
+            await jobs.run(
+                target, {}, run=run, folder=folder, progress=lambda _: None, resume=resume,
+                variables=variables,
+            )  # fmt: skip
+        finally:
+            await jobs.close()
+
+    asyncio.run(run_once())
+
+
+class Canvas:
+    def __init__(self, flow):
+        self.flow, self.frames = flow, []
+        self.backend = flow._backend = CanvasBackend(flow, self.frames.append)
+
+    def click(self, command="run", **fields):
+        """Return the errors of the run."""
+        self.backend.command({"command": command, **fields})
+        assert self.flow.live.wait(10 * PATIENCE_S)
+        return [record for record in self.flow.live.logs() if record.level == "error"]
+
+    def close(self):
+        self.flow.stop()
+        self.backend.close()
+
+
+class Pipeline:
+    """A random pipeline, and what a user does with it."""
+
+    def __init__(self, folder, seed, run_job):
+        self.folder, self.random, self.run_job = folder, random.Random(seed), run_job
+        self.inputs, self.versions, self.sizes = {}, {}, {}
+        self.flow, self.history = Flow("pipeline"), []
+        self.failed_jobs, self.can_retry = [], False
+        for name in "abcde"[: self.random.randint(3, 5)]:
+            self._add_step(name)
+        self.canvas = Canvas(self.flow)
+
+    def _add_step(self, name):
+        earlier = list(self.inputs)
+        inputs = self.random.sample(earlier, min(len(earlier), self.random.choice([0, 1, 1, 2, 2])))
+        self.inputs[name], self.versions[name], self.sizes[name] = inputs, 0, 0
+        write_step(self.folder, name, inputs)
+        target = self.flow.add("notebook", id=name, notebook=f"{name}.ipynb")
+        if inputs and self.random.random() < 0.3:
+            between = self.flow.add("change", rules=[{"t": "delete", "p": "_stepRuns"}])
+            between >> target
+            target = between
+        for source in inputs:
+            self.flow[source] >> target
+
+    def clean_output(self, name):
+        inputs = [self.clean_output(each) for each in self.inputs[name]]
+        return repr((self.versions[name], self.sizes[name], inputs))
+
+    def change(self):
+        name = self.random.choice(list(self.inputs))
+        kind = self.random.choice(["break", "break", "edit", "parameter", "nothing"])
+        self.history.append(f"{kind} {name}")
+        if self.random.random() < 0.8:
+            for file in self.folder.glob("*.broken"):
+                file.unlink()
+        if kind == "break":
+            (self.folder / f"{name}.broken").touch()
+        elif kind == "edit":  # with two versions, an edit is often undone
+            self.versions[name] ^= 1
+            write_step(self.folder, name, self.inputs[name], self.versions[name])
+        elif kind == "parameter":
+            self.sizes[name] ^= 1
+            self.flow[name].set(parameters={"size": self.sizes[name]})
+
+    def run(self):
+        """Run it in one of the possible ways, and check the outputs if that succeeds."""
+        ways = ["run", "run", "run all", "job"] + ["resume", "restart"] * bool(self.failed_jobs)
+        way = self.random.choice(ways + ["retry"] * 6 * self.can_retry)
+        self.history.append(way)
+        self.can_retry = False  # a retry after another run warns the user instead
+        if way.startswith("run"):
+            has_succeeded = not self.canvas.click(full=way == "run all")
+        else:
+            has_succeeded = self._job(way)
+        ran = executed(self.folder)
+        self.history.append(f"ran {ran}: {has_succeeded}")
+        assert len(ran) == len(set(ran)), self.history
+        assert has_succeeded or any(self.folder.glob("*.broken")), self.history
+        if has_succeeded:
+            outputs = {name: (self.folder / name).read_text() for name in self.inputs}
+            assert outputs == {name: self.clean_output(name) for name in self.inputs}, self.history
+            after = {name for name, inputs in self.inputs.items() if set(inputs) & set(ran)}
+            assert after <= set(ran), self.history
+            assert way not in ("job", "run all") or ran == list(self.inputs), self.history
+
+    def _job(self, way):
+        target, run = self.folder / "pipeline.flow.json", f"r{len(self.history)}"
+        self.flow.save(target)
+        resume, variables = None, {}
+        if way == "resume":
+            resume = self.random.choice(self.failed_jobs)
+        elif way == "restart":  # a server starts an interrupted run again in its folder
+            resume = run = self.failed_jobs[-1]
+        elif way == "retry":
+            variables = {RETRY_VARIABLE: self.failed_jobs[-1]}
+            *_, history = histories_of(self.folder, f"runs/{self.failed_jobs[-1]}").values()
+            shutil.copytree(history, self.folder / "runs" / run / HISTORY / RETRIED)
+        try:
+            self.run_job(target, self.folder / "runs" / run, run, resume, variables)
+        except FlowError as error:
+            self.history.append(str(error))
+            self.failed_jobs.append(run)
+            self.can_retry = True
+            return False
+        return True
+
+
+def play(folder, seed, run_job, runs):
+    pipeline = Pipeline(folder, seed, run_job)
+    try:
+        for _ in range(runs):
+            pipeline.change()
+            pipeline.run()
+    finally:
+        pipeline.canvas.close()
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("seed", range(6))
+def test_a_successful_run_has_the_outputs_of_a_clean_run(folder, in_process, seed):
+    play(folder, seed, in_process, runs=14)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("seed", range(6, 60))
+def test_the_same_with_more_seeds(folder, in_process, seed):
+    play(folder, seed, in_process, runs=20)
+
+
+@pytest.mark.long
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("seed", range(2))
+def test_the_same_with_real_kernels(folder, seed):
+    play(folder, seed, run_real_job, runs=8)
+
+
+@pytest.fixture
+def diamond(folder, in_process):
+    """The canvas of extract, then revenue and usage, then summary; usage fails."""
+    for name in ("extract", "revenue", "usage", "summary"):
+        write_step(folder, name)
+    (folder / "usage.broken").touch()
+    flow = Flow("diamond")
+    extract = flow.notebook("extract.ipynb", id="extract")
+    branches = extract.notebook("revenue.ipynb"), extract.notebook("usage.ipynb", id="usage")
+    flow.gather(*branches).notebook("summary.ipynb", reuse="always")
+    canvas = Canvas(flow)
+    yield canvas
+    canvas.close()
+
+
+EVERYTHING = ["extract", "revenue", "summary", "usage"]
+
+
+@pytest.mark.parametrize("has_inject", [False, True])
+def test_run_continues_after_a_fix_and_starts_over_after_a_success(folder, diamond, has_inject):
+    if has_inject:
+        diamond.flow.add("inject", id="go") >> diamond.flow["extract"]
+    (error,) = diamond.click("press", node="go") if has_inject else diamond.click()
+    assert error.name == "usage.ipynb"
+    assert (folder / error.text.rpartition(" ")[2].rstrip(".")).is_file()
+    assert executed(folder) == ["extract", "revenue", "usage"]
+    (folder / "usage.broken").unlink()
+    assert (diamond.click(), executed(folder)) == ([], ["summary", "usage"])
+    assert len(diamond.backend.freshness.state()[1]) == 2, "marked as reused"
+    diamond.click("press", node="go") if has_inject else diamond.click()
+    assert executed(folder) == EVERYTHING
+
+
+def test_run_all_repeats_everything(folder, diamond):
+    diamond.click()
+    (folder / "usage.broken").unlink()
+    diamond.flow["extract"].set(reuse="always")
+    executed(folder)
+    assert (diamond.click(full=True), executed(folder)) == ([], EVERYTHING)
+
+
+def test_run_from_a_fixed_step_completes_the_waiting_step(folder, diamond):
+    diamond.click()
+    (folder / "usage.broken").unlink()
+    executed(folder)
+    diamond.click("run-part", node="usage", part="from", msg={})
+    assert executed(folder) == ["summary", "usage"]
+
+
+def test_a_retry_names_steps_by_their_labels(folder, diamond, in_process, capsys):
+    target = folder / "diamond.flow.json"
+    diamond.flow.save(target)
+    with pytest.raises(FlowError, match=r'"usage\.ipynb"'):
+        in_process(target, folder / "runs/1", "1", None, {})
+    (folder / "usage.broken").unlink()
+    (history,) = histories_of(folder, "runs/1").values()
+    shutil.copytree(history, folder / "runs/2" / HISTORY / RETRIED)
+    in_process(target, folder / "runs/2", "2", None, {RETRY_VARIABLE: "1"})
+    assert (
+        'The retry starts at "usage.ipynb" with the stored input. Not run again: "extract.ipynb", '
+        '"revenue.ipynb".'
+    ) in capsys.readouterr().err
+
+
+@pytest.mark.integration
+def test_a_step_after_table_nodes_runs_once_and_again_when_a_table_changes(folder, in_process):
+    flow = Flow("tables")
+    for name in ("x", "y"):
+        (folder / f"{name}.csv").write_text("n\n1\n")
+    written = [flow.read_table(f"{name}.csv").write_table(f"{name}2.csv") for name in "xy"]
+    flow.gather(*written).notebook("both.ipynb").notebook("last.ipynb")
+    write_step(folder, "both", ["x2.csv", "y2.csv"])
+    write_step(folder, "last")
+    (folder / "last.broken").touch()
+    canvas = Canvas(flow)
+    try:
+        for expected in (["both", "last"], ["last"]):
+            canvas.click()
+            assert executed(folder) == expected
+        (folder / "x.csv").write_text("n\n22\n")
+        canvas.click()
+        assert executed(folder) == ["both", "last"]
+    finally:
+        canvas.close()

@@ -1,0 +1,68 @@
+"""Makes the canvas's *Run* continue a pipeline whose last run did not finish."""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING
+
+from vgd_kernel.engine import Run
+from vgd_kernel.model.document.partial_runs import nodes_of
+from vgd_kernel.notebook.loop import engine_loop
+
+if TYPE_CHECKING:
+    from vgd_kernel.notebook.flow import Flow
+    from vgd_kernel.notebook.live_run import LiveRun
+
+
+class Continuation:
+    """Remembers the last run of a whole flow, and since when its notebooks' runs are current."""
+
+    def __init__(self, flow: Flow) -> None:
+        self._flow = flow
+        self._last: LiveRun | None = None
+        self._began_s = 0.0
+
+    def started(self, run: LiveRun) -> None:
+        """Record a run, whoever has started it."""
+        if run.part is None:
+            self._last = run
+            self._began_s = self._flow.inspection.steps.continued_s or time.time()
+
+    def run(self, *, is_full: bool) -> None:
+        """Run the flow; unless the run is full, steps reuse their work of an unfinished run."""
+        memory, last = self._flow.inspection.steps, self._last
+        is_unfinished = last is not None and engine_loop().call(_is_unfinished, last.engine)
+        pressed = engine_loop().call(_pressed, last) if last and (is_unfinished or is_full) else []
+        memory.continued_s = self._began_s if is_unfinished and not is_full else None
+        memory.oldest_s = time.time() if is_full else 0.0
+        try:
+            run = self._flow._start(self._flow, reuses=not is_full)
+        finally:
+            memory.continued_s, memory.oldest_s = None, 0.0
+        run._start_first_steps()
+        if len(pressed) == 1 and engine_loop().call(run.engine.plan_of, pressed[0]):
+            run.send(pressed[0], {"_msgid": run.engine.id[:16]})  # of several, the user chooses
+
+
+def _is_step(run: Run, id: str) -> bool:
+    plan = run.plan_of(id)
+    return plan is not None and plan.config is not None and plan.config.spec.step
+
+
+def _is_unfinished(run: Run) -> bool:
+    """Return whether a node has failed, or a step has not ended."""
+    steps = [status for id, status in run.statuses().items() if _is_step(run, id)]
+    has_errors = bool(run.start_failures()) or any(node.errors for node in run.counters().values())
+    return has_errors or any(status.fill != "green" for status in steps)
+
+
+def _pressed(live: LiveRun) -> list[str]:
+    """Return the inject nodes that the user has clicked to start steps."""
+    run, pressed = live.engine, []
+    for id, counters in run.counters().items():
+        plan = run.plan_of(id)
+        if plan and plan.config and plan.builtin_type == "inject" and id in live.document:
+            is_clicked = counters.received and plan.config.fires_on() == "input"
+            if is_clicked and any(_is_step(run, n) for n in nodes_of(live.document, id, "from")):
+                pressed.append(id)
+    return pressed
