@@ -63,8 +63,8 @@ def test_a_deployment_goes_on_when_its_worker_is_killed(guide: Guide) -> None:
 
 def test_jobs_and_workflows_run_notebooks(guide: Guide) -> None:
     results = guide.results("24_notebook_workflows")
-    assert results["states"] == ["succeeded"] * 4
-    assert results["rising_weeks"].keys() == {"aapl", "amzn"}
+    assert results["states"] == ["succeeded"] * 3
+    assert results["summary"] == "AAPL grew the most, and MSFT varied the least."
 
 
 def test_a_failed_job_is_retried_and_sends_its_report(guide: Guide) -> None:

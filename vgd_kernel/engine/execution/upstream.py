@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from vgd_kernel.engine.execution import diagnosis
 from vgd_kernel.engine.execution.world import World
 from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.document.wiring import wires_of
@@ -12,7 +13,7 @@ from vgd_kernel.model.runtime.platform_context import UpstreamNode
 
 def upstream_of(world: World, id: str) -> dict[str, UpstreamNode]:
     """Return a node and all that lead to it. This scans all wires, so it suits slow nodes only."""
-    plans, entries, left_out = world.plan.nodes, world.plan.flow.nodes, world.commons.left_out
+    plans, entries, left_out = world.plan.nodes, world.plan.flow.nodes, diagnosis.left_out(world)
     senders: dict[str, list[str]] = {}
     for sender, entry in entries.items():
         for target in dict.fromkeys(target for _, target in wires_of(entry)):

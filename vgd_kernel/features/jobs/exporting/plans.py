@@ -78,7 +78,7 @@ def with_times_of(injects: Collection[Inject], plan: JobPlan) -> tuple[JobPlan, 
         else ("", inject.crontab)
         for inject in injects
     }
-    if times == {("", "")}:
+    if times <= {("", "")}:
         return plan, []
     if plan.trigger.kind != "none":
         return plan, [
