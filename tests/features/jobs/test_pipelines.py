@@ -78,7 +78,7 @@ def in_process(monkeypatch):
         Path(task["output"]).write_text("{}")
         names = {"size": 0, **task["parameters"]}
         try:
-            exec(code_of(read_notebook(Path(task["target"])))[-1], names)  # noqa: S102
+            exec(code_of(read_notebook(Path(task["target"])))[-1], names)
         except (AssertionError, OSError) as error:
             name = Path(task["output"]).name
             raise TargetError(f"{error!r}. See the executed copy {name}.") from None

@@ -19,6 +19,10 @@ const TYPES: Readonly<Record<string, string>> = {
 
 const TYPING_PAUSE_MS = 200;
 
+function rowsOf(value: Json | undefined): JsonObject[] {
+  return objectsOf(value) as JsonObject[];
+}
+
 /** Returns the parameters of a notebook, or why they are unknown. */
 function useDeclared(notebook: string): readonly JsonObject[] | string {
   const { host } = useEditor();
@@ -30,7 +34,7 @@ function useDeclared(notebook: string): readonly JsonObject[] | string {
     const timer = setTimeout(() => {
       void host
         .ask('notebook.parameters', { notebook })
-        .then(objectsOf, reasonOf)
+        .then(rowsOf, reasonOf)
         .then(answer => {
           if (isCurrent) setDeclared(answer);
         });
@@ -47,7 +51,7 @@ export function NotebookParameters(props: FeatureControlProps<'list'>): JSX.Elem
   const { field, draft, findings, onChange } = props;
   const answer = useDeclared(textOf(draft['notebook']));
   const declared = typeof answer === 'string' ? [] : answer;
-  const rows = objectsOf(props.value);
+  const rows = rowsOf(props.value);
   const isDeclared = (row: JsonObject): boolean => declared.some(({ name }) => name === row['p']);
   const own = rows.filter(isDeclared);
   const others = rows.filter(row => !isDeclared(row));
@@ -81,7 +85,7 @@ export function NotebookParameters(props: FeatureControlProps<'list'>): JSX.Elem
         findings={findings}
         path=""
         onChange={change => {
-          onChange([...objectsOf(change[field.key]), ...own]);
+          onChange([...rowsOf(change[field.key]), ...own]);
         }}
       />
     </div>
