@@ -152,7 +152,7 @@ export class DocumentHost implements Host {
     if (question.startsWith(OF_SERVER) || question === 'hosting.reach' || serverQuestion(question))
       return this.deployment.ask(question, args);
     if (ABOUT_FLOW.test(question)) return this.kernel.ask(question, args, true);
-    if (question.startsWith('files.') || isKernelQuestion(question))
+    if (/^(files|notebook)\./u.test(question) || isKernelQuestion(question))
       return this.kernel.ask(question, args, false);
     if (this.isDeployed()) return this.deployment.ask(question, args);
     // selecting a node must not start a kernel

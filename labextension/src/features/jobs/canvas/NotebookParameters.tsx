@@ -27,9 +27,10 @@ function rowsOf(value: Json | undefined): JsonObject[] {
 function useDeclared(notebook: string): readonly JsonObject[] | string {
   const { host } = useEditor();
   const [declared, setDeclared] = useState<readonly JsonObject[] | string>([]);
+  const hasKernel = host.capabilities.parts === true;
   useEffect(() => {
     setDeclared([]);
-    if (!notebook.endsWith('.ipynb') || host.capabilities.parts !== true) return undefined;
+    if (!notebook.endsWith('.ipynb') || !hasKernel) return undefined;
     let isCurrent = true;
     const timer = setTimeout(() => {
       void host
@@ -43,7 +44,7 @@ function useDeclared(notebook: string): readonly JsonObject[] | string {
       isCurrent = false;
       clearTimeout(timer);
     };
-  }, [host, notebook]);
+  }, [host, hasKernel, notebook]);
   return declared;
 }
 
