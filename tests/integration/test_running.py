@@ -279,7 +279,7 @@ async def test_a_workflow_of_notebooks_goes_on_where_it_failed(tmp_path: Path) -
     assert outcome.results == {"table": [0, 1, 2], "size": 3}
     assert outcome.files == [tmp_path / "kept" / "r2" / "fit" / "fit.ipynb"], "load ran before"
     # looked at now and then: a quick cell is not seen, the start of a kernel is
-    assert any(each.text.startswith("notebook: ") for each in told)
+    assert any(each.text.startswith("fit.ipynb: ") for each in told)
 
 
 async def test_a_retry_without_its_folder_starts_over_and_a_resume_is_refused(

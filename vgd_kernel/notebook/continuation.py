@@ -50,10 +50,9 @@ def _is_step(run: Run, id: str) -> bool:
 
 
 def _is_unfinished(run: Run) -> bool:
-    """Return whether a node has failed, or a step has not ended."""
+    """Return whether a run has failed, or has a step that is still working or was stopped."""
     steps = [status for id, status in run.statuses().items() if _is_step(run, id)]
-    has_errors = bool(run.start_failures()) or any(node.errors for node in run.counters().values())
-    return has_errors or any(status.fill != "green" for status in steps)
+    return bool(run.verdict().failures) or any(status.fill == "blue" for status in steps)
 
 
 def _pressed(live: LiveRun) -> list[str]:

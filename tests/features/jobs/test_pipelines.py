@@ -120,10 +120,10 @@ class Canvas:
         self.backend = flow._backend = CanvasBackend(flow, self.frames.append)
 
     def click(self, command="run", **fields):
-        """Return the errors of the run."""
+        """Return why the run has failed."""
         self.backend.command({"command": command, **fields})
         assert self.flow.live.wait(10 * PATIENCE_S)
-        return [record for record in self.flow.live.logs() if record.level == "error"]
+        return [failure.text for failure in self.flow.live.verdict().failures]
 
     def close(self):
         self.flow.stop()
@@ -270,8 +270,8 @@ def test_run_continues_after_a_fix_and_starts_over_after_a_success(folder, diamo
     if has_inject:
         diamond.flow.add("inject", id="go") >> diamond.flow["extract"]
     (error,) = diamond.click("press", node="go") if has_inject else diamond.click()
-    assert error.name == "usage.ipynb"
-    assert (folder / error.text.rpartition(" ")[2].rstrip(".")).is_file()
+    assert error.startswith('node "usage.ipynb": ')
+    assert (folder / error.rpartition(" ")[2].rstrip(".")).is_file()
     assert executed(folder) == ["extract", "revenue", "usage"]
     (folder / "usage.broken").unlink()
     assert (diamond.click(), executed(folder)) == ([], ["summary", "usage"])
@@ -299,7 +299,7 @@ def test_run_from_a_fixed_step_completes_the_waiting_step(folder, diamond):
 def test_a_retry_names_steps_by_their_labels(folder, diamond, in_process, capsys):
     target = folder / "diamond.flow.json"
     diamond.flow.save(target)
-    with pytest.raises(FlowError, match="usage.ipynb"):
+    with pytest.raises(FlowError, match='node "usage.ipynb"'):
         in_process(target, folder / "runs/1", "1", None, {})
     (folder / "usage.broken").unlink()
     (history,) = histories_of(folder, "runs/1").values()

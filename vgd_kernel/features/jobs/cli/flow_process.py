@@ -26,6 +26,7 @@ from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.reporting.verdict import Verdict
+from vgd_kernel.features.jobs.run_history.graph import Graph
 from vgd_kernel.features.jobs.run_history.retry import Retry
 from vgd_kernel.features.jobs.run_history.stored import StoredRun
 from vgd_kernel.features.jobs.run_history.writer import HistoryWriter
@@ -209,7 +210,8 @@ async def _run(
     history: HistoryWriter,
     retry: Retry | None,
 ) -> Verdict:
-    watcher.names = {entry["id"]: str(entry.get("name") or entry["type"]) for entry in document}
+    graph = Graph(document.entries(), installed())
+    watcher.names = {id: graph.name(id) for id in graph.nodes}
     confined = under_policy(document, "jobs")
     run = stop.run = await start_run(confined, installed(), options, history=history)
     reporter = asyncio.ensure_future(_report_progress(run, watcher, reports))
