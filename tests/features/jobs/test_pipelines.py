@@ -299,7 +299,7 @@ def test_run_from_a_fixed_step_completes_the_waiting_step(folder, diamond):
 def test_a_retry_names_steps_by_their_labels(folder, diamond, in_process, capsys):
     target = folder / "diamond.flow.json"
     diamond.flow.save(target)
-    with pytest.raises(FlowError, match='node "usage.ipynb"'):
+    with pytest.raises(FlowError, match=r'node "usage\.ipynb"'):
         in_process(target, folder / "runs/1", "1", None, {})
     (folder / "usage.broken").unlink()
     (history,) = histories_of(folder, "runs/1").values()

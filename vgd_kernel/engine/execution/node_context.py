@@ -28,9 +28,9 @@ from vgd_kernel.engine.execution.world import Closer, World
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.timers import QueuedCall
-from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
 from vgd_kernel.model.distribution.placement import placement_of
+from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.llm.streaming import Pieces
 from vgd_kernel.model.message import READ_FROM, Message, clone, clone_value
