@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import ContextDecorator
 from dataclasses import dataclass
 from operator import itemgetter
+from types import MappingProxyType
 from typing import Any, Literal
 
 from vgd_kernel.model.builder.symbols import NodeId
@@ -164,6 +165,9 @@ class FlowDocument:
     entries of the document that they were started from.
     """
 
+    _aliases: Mapping[str, str] = MappingProxyType({})
+    """Further keys for `find`: the IDs that a notebook's code gives the nodes that were drawn."""
+
     def __init__(self, entries: Iterable[Mapping[str, Any]] = ()) -> None:
         """Create a document from deep copies of the entries.
 
@@ -249,6 +253,8 @@ class FlowDocument:
             return self.entry(id_or_name.id)
         if id_or_name in self._entries:
             return self._entries[id_or_name]
+        if self._aliases.get(id_or_name) in self._entries:
+            return self._entries[self._aliases[id_or_name]]
         named = [
             entry
             for entry in self._entries.values()

@@ -546,6 +546,9 @@ class BaseFlow(FlowDocument):
     def find(self, id_or_name: str | NodeId) -> Mapping[str, Any]:
         """Return the entry with this ID or name; see `FlowDocument.find`."""
         id_or_name = id_or_name.id if isinstance(id_or_name, NodeId) else id_or_name
+        if self._aliases.get(id_or_name) in self and self._program:  # it may be a live ID too
+            is_fresh = self._program.is_spelled_out(id_or_name)
+            id_or_name = self._aliases[id_or_name] if is_fresh else id_or_name
         return super().find(self._tracker.id_of(id_or_name) if self._tracker else id_or_name)
 
     def entry(self, id: str) -> Mapping[str, Any]:
@@ -843,6 +846,7 @@ class BaseFlow(FlowDocument):
             keep_data=keep_data,
             services=services,
         )
+        self._run.document._aliases = self._aliases
         cell_runs.register(self._cell, self.name, self._run)
         cell_runs.stop_with(self._marimo_cell, self._run)
         if self._backend is not None:

@@ -624,6 +624,7 @@ class LiveRun(ExtendedRun):
         deployed = engine_loop().wait(
             self._run.deploy(runnable, kind), timeout_s=_start_limit_s(runnable)
         )
+        frozen._aliases = flow._aliases
         self.document = self._calls.document = frozen
         engine_loop().wait(self._run.wait_listening())
         return deployed

@@ -191,6 +191,14 @@ def test_comments_stay_with_their_calls_in_a_wrapped_chain(notebook):
     assert body(book) == "(\n    flow.inject()  # go\n    .delay()\n    # parse\n    .debug()\n)"
 
 
+def test_a_chain_splits_where_a_step_is_deleted_and_joins_when_it_is_wired_again(notebook):
+    book = notebook(f"{HEAD}(\n    flow.inject()\n    .json()  # keep this\n    .debug()\n)")
+    book.draw(lambda c: c.delete("json", heals=False))
+    assert body(book) == "flow.inject()\n# keep this\nflow.debug()"
+    book.draw(lambda c: c.connect("inject", "debug"))
+    assert body(book) == "# keep this\nflow.inject().debug()"
+
+
 def test_a_branch_gives_its_parent_a_variable_until_it_is_deleted(notebook):
     source = 'flow.inject().json(name="Größe").debug()'
     book = notebook(HEAD + source)
@@ -204,7 +212,7 @@ def test_a_branch_gives_its_parent_a_variable_until_it_is_deleted(notebook):
 
 def test_who_only_draws_ends_up_with_a_clean_chain(notebook):
     book = notebook(START)
-    summaries = [{"function": "sum", "column": "fare", "name": "revenue"}]
+    summaries = [{"function": "sum", "column": "fare", "name": "revenue", "fraction": 0.5, "other": ""}]
     code = book.draw(
         lambda c: c.add("write table", "write"),
         lambda c: c.add("group rows", "group"),
@@ -339,6 +347,17 @@ def test_a_rename_keeps_the_id_only_if_something_uses_it(notebook, use, call, us
     book = notebook(f'{HEAD}flow.debug(name="a b")', f"if False: {use}")
     book.draw(lambda c: c.set("a b", name="c"))
     assert body(book) == f"flow.debug({call})\n# %%\nif False: {used}"
+
+
+def test_later_code_finds_a_drawn_node_by_the_id_that_the_code_gives_it(notebook):
+    book = notebook(f"{HEAD}flow.inject(1)")
+    book.draw(lambda c: c.add("json", after="inject"))
+    book.run("c1", 'flow["json"].debug()')
+    book.check()
+    with book.flow.run() as run:
+        run.send("inject")
+        run.wait()
+        assert run.output("json") == "1"
 
 
 def test_the_order_of_inputs_is_written_when_a_move_changes_it(notebook):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
 from functools import cache, lru_cache
@@ -369,30 +370,52 @@ class Signature:
         return self._completed(arguments, target)
 
     def simplified(self, entry: Entry, built: Fields) -> Entry:
-        """Return an entry that means the same and needs less ``raw`` and ``omit`` in code.
+        """Return an entry that means the same, and that arguments give without ``raw`` or ``omit``.
 
         Missing fields get their defaults, and so do those that have no effect in the node's mode.
-        ``built`` is the entry that existing code gives, whose other fields need no new code.
+        Rows get the keys that their parameter writes.
+
+        Args:
+            entry: A node as a form has made it.
+            built: The same node as existing code gives it, whose other fields need no new code.
         """
+        is_new = not built
+        changed = {k for k, v in entry.items() if not same(v, built.get(k, self.defaults.get(k)))}
+        missing = {k: v for k, v in self.defaults.items() if k not in entry and (is_new or k in built)}
+        entry = self._if_equivalent(entry, missing) or entry
+        for key in (key for key in changed if entry[key] and _is_rows(entry[key])):
+            entry = self._with_written_rows(entry, key)
         present = self.defaults | entry
         inactive = {
             key: self.defaults[key]
             for key, conditions in self._conditions.items()
-            if key in entry and key in self.defaults
-            and any(present.get(mode) not in values for mode, values in conditions.items())
-        }  # fmt: skip
-        if any(not same(entry[key], default) for key, default in inactive.items()):
-            raw = (self.arguments(entry) or {}).get("raw", {})
-            old = built.keys() and (self.arguments(built) or {}).get("raw", {})
-            entry = entry | {k: v for k, v in inactive.items() if k in raw and k not in old}
-        missing = {
-            k: v for k, v in self.defaults.items() if k not in entry and (k in built or not built)
+            if not same(entry.get(key), self.defaults.get(key)) and key in self.defaults
+            if any(present.get(mode) not in values for mode, values in conditions.items())
         }
-        try:
-            is_same = not missing or self.cls.load(entry) == self.cls.load(missing | entry)
-        except FlowError:
-            is_same = False
-        return entry | missing if is_same else entry
+        if inactive:
+            versions = (entry, built, entry | inactive)
+            new, old, reset = ((self.arguments(each) or {}).get("raw", {}) for each in versions)
+            if new.keys() - old.keys() - reset.keys():
+                entry = entry | {k: v for k, v in inactive.items() if k not in old}
+        return entry
+
+    def _with_written_rows(self, entry: Entry, key: str) -> Entry:
+        for parameter in (each for each in self.parameters.values() if key in each.keys):
+            with suppress(*_UNREADABLE):
+                complete = self.cls.parse(entry).to_raw()
+                pairs = zip(entry[key], complete[key], strict=True)
+                rows = parameter.write(parameter.read(complete))[key]
+                is_known = all(row.keys() <= full.keys() for row, full in pairs)
+                if is_known and (simpler := self._if_equivalent(entry, {key: rows})):
+                    return simpler
+        return entry
+
+    def _if_equivalent(self, entry: Entry, fields: Fields) -> Entry | None:
+        """Return an entry with other fields if the node is the same with them."""
+        changed = {**entry, **fields}
+        with suppress(FlowError):
+            return changed if not fields or self.cls.load(entry) == self.cls.load(changed) else None
+        return None
 
     def _completed(self, arguments: dict[str, Any], target: Fields) -> dict[str, Any] | None:
         for _ in range(3):  # a raw field may change what the type fills in for another one

@@ -9,7 +9,7 @@ from typing import Any
 
 from vgd_kernel.model.builder.symbols import call_code
 from vgd_kernel.notebook.cells.reading import receiver_of
-from vgd_kernel.notebook.cells.text import CellText, Edit, read_names
+from vgd_kernel.notebook.cells.text import CellText, Edit
 
 WIDTH = 88
 INDENT = "    "
@@ -85,7 +85,11 @@ def extracted(
         return [Edit(start, end, instead)]
     comment = _comment_after(text, statement, code)
     line = _statement(f"{variable} = " if variable else "", text.code(code), comment.strip())
-    return [text.above(statement, line), Edit(start, end + len(comment), instead)]
+    end, dot = end + len(comment), text.after(code)
+    is_head = links_of(value_in(statement))[0] is links_of(code)[0]
+    if is_head and text.source[dot : dot + 1] == "." and not text.source[end:dot].lstrip().startswith(")"):
+        line, end = "\n".join([line, *text.comments(end, dot)]), dot  # the next call moves up
+    return [text.above(statement, line), Edit(start, end, instead)]
 
 
 def with_variable(text: CellText, statement: ast.stmt, code: ast.expr, name: str) -> list[Edit]:
@@ -120,9 +124,9 @@ def without_link(text: CellText, code: ast.Call | ast.BinOp) -> Edit:
     start, end = text.after(receiver_of(code)), text.span(code)[1]
     comments = text.comments(start, end)
     rest = text.source[end : text.line_end(end)]
-    indent = text.indent(start)
-    if indent is None:
-        start = len(text.source[:start].rstrip(" "))
+    indent, before = text.indent(start), text.source[:start].rstrip()
+    if indent is None or before.endswith("\\"):
+        start = len(before.removesuffix("\\").rstrip())
         return Edit(start, end, f"  {' '.join(comments)}" if comments and not rest.strip() else "")
     if comments or rest.strip():
         lines = "".join(f"{each}\n{indent}" for each in comments)
@@ -183,7 +187,7 @@ def comment_start(text: CellText, statement: ast.stmt) -> int:
 def conflict(text: CellText, one: ast.stmt, other: ast.stmt) -> bool:
     """Return whether two statements must keep their order, because one sets what both use."""
     first, second = (text.stores[text.body.index(each)] for each in (one, other))
-    return bool(first & {*second, *read_names(other)} or second & {*read_names(one)})
+    return bool(first & {*second, *text.names_read(other)} or second & {*text.names_read(one)})
 
 
 def moved(text: CellText, statement: ast.stmt, past: ast.stmt) -> list[Edit] | None:

@@ -26,5 +26,5 @@ def code_and_entries(
     """Return the result of `code_for`, and the entries that it builds, with their appearance."""
     text, replay = new_cell(entries, name, registry)
     given = {entry["id"]: entry for entry in entries}
-    built = replay.entries.items()
+    built = replay.placed.items()
     return text.written, [with_appearance(entry, given.get(id, entry)) for id, entry in built]

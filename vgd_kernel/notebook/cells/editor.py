@@ -19,7 +19,6 @@ from vgd_kernel.notebook.cells import chains
 from vgd_kernel.notebook.cells.arguments import Arguments
 from vgd_kernel.notebook.cells.comparison import (
     Difference,
-    changed_keys,
     reference_keys,
     settings,
     wires_in,
@@ -126,7 +125,7 @@ class Editor:
         for id, entry in self.target.items():
             if id not in built:
                 todo += [] if self._is_empty_first_tab(entry, draft) else [Difference("add", id)]
-            elif keys := changed_keys(settings(built[id]), settings(replay.to_fresh(entry))):
+            elif keys := replay.differing_keys(entry):
                 references = reference_keys(entry["type"], draft.registry)
                 todo += [
                     Difference("reference" if k in references else "field", id, k) for k in keys
@@ -159,11 +158,14 @@ class Editor:
         edits: Iterable[Edit] | None,
         fixes: Iterable[Difference] = (),
         may_cause: Collection[str] = (),
+        draft: Draft | None = None,
     ) -> bool:
-        """Apply edits to the cell of a statement, if they work; see `accept`."""
+        """Apply edits to the cell of a statement in a draft, if they work; see `accept`."""
         try:
             return edits is not None and self.accept(
-                edited(self.draft, [(statement.cell, each) for each in edits]), fixes, may_cause
+                edited(draft or self.draft, [(statement.cell, each) for each in edits]),
+                fixes,
+                may_cause,
             )
         except SyntaxError:
             return False
@@ -213,10 +215,10 @@ class Editor:
 
     def _with_stable_ids(self, draft: Draft) -> Replay | None:
         """Replay a draft, with further edits for the names and IDs that it has changed."""
-        meant = self.replay.keys
+        meant, replay = self.replay.keys, self.replay
         for _ in range(_ID_ROUNDS):
             try:
-                replay = Replay(draft, meant)
+                replay = Replay(draft, replay, meant)
                 edits = [
                     (statement.cell, statement.text.replacing(code, literal(key)))
                     for statement, code, key in replay.wrong_keys

@@ -129,22 +129,29 @@ class _Code:
 
 def keyword_code(fields: Mapping[str, Any]) -> list[str]:
     """Return fields as keyword arguments."""
-    plain = {key: value for key, value in fields.items() if is_keyword_argument(key, "self")}
-    rest = {key: value for key, value in fields.items() if key not in plain}
-    pieces = [f"{key}={literal(value)}" for key, value in plain.items()]
-    return pieces + [f"**{literal(rest)}"] * bool(rest)
+    return [
+        f"{key}={literal(value)}" if is_keyword_argument(key, "self") else f"**{literal({key: value})}"
+        for key, value in fields.items()
+    ]
+
+
+def _field_of(keyword: ast.keyword) -> str:
+    match keyword:
+        case ast.keyword(arg=None, value=ast.Dict(keys=[ast.Constant(value=str(key))])):
+            return key
+    return keyword.arg or ""
 
 
 def written_arguments(replay: Replay, step: Step) -> dict[str, list[Argument]]:
     """Return the arguments of a call by parameter. A call that takes fields has them by field."""
     code = step.code
     if isinstance(code, ast.BinOp):
-        return {each.arg or "": [each] for each in getattr(code.right, "keywords", ())}
+        return {_field_of(each): [each] for each in getattr(code.right, "keywords", ())}
     assert code is not None, "it is in a chain statement"
     signature = _signature(replay, step)
     if signature is None:
         inner = [each for config in code.args for each in getattr(config, "keywords", ())]
-        return {each.arg or "": [each] for each in (*inner, *code.keywords)}
+        return {_field_of(each): [each] for each in (*inner, *code.keywords)}
     written: dict[str, list[Argument]] = {}
     values, star = Values(variables.known_values(replay, step)), signature.variadic("*")
     for index, each in enumerate(code.args):

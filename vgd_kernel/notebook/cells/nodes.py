@@ -17,7 +17,6 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.notebook.cells import chains
 from vgd_kernel.notebook.cells.comparison import (
     Difference,
-    Wire,
     is_config,
     settings,
     wires_in,
@@ -32,9 +31,11 @@ from vgd_kernel.notebook.cells.fields import (
     references_in,
     signature_for,
 )
+from vgd_kernel.notebook.cells.reading import receiver_of
 from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.cells.replay import Output, Statement
-from vgd_kernel.notebook.cells.text import CellText, Edit
+from vgd_kernel.notebook.cells.text import CellText, Edit, read_names
+from vgd_kernel.notebook.cells.values import module_of
 from vgd_kernel.notebook.cells.wires import source_code, step_that_wires
 
 Namer = Callable[[str, int], str]
@@ -102,51 +103,76 @@ class NodeWriter:
 
     def insert(self) -> None:
         """Write the nodes that go on a wire, or at the end of a chain, into that chain."""
-        for entry in self._missing(lambda entry: "wires" in entry):
-            wires = [each for each in wires_in(self._editor.target) if each[2] == entry["id"]]
-            if len(wires) == 1 and wires[0][0] in self._editor.replay.entries:
-                self._editor.all(partial(self._insert, entry, wires[0]))
+        editor = self._editor
+        inputs = Counter(target for _, _, target in wires_in(editor.target))
+        for wire in editor.pending("wire"):
+            if inputs[wire.key] == 1 and wire.id in editor.replay.entries:
+                is_new = wire.key not in editor.replay.entries
+                editor.all(partial(self._insert_new if is_new else self._insert_loose, wire))
 
-    def _insert(self, entry: Entry, wire: Wire) -> bool:
-        editor, (source, port, id) = self._editor, wire
+    def _insert_new(self, wire: Difference) -> bool:
+        editor, entry = self._editor, self._editor.target[wire.key]
         new = _New(entry, self._arguments(entry), [])
-        if new.arguments is None or any(each not in editor.replay.entries for each in new.uses):
+        if new.arguments is None or not editor.replay.entries.keys() - {wire.id} >= {*new.uses}:
             return False
-        if source in new.uses:
-            return False
-        bypassed = [
-            (source, port, each.key)
-            for each in editor.pending("unwire")
-            if (each.id, each.port) == (source, port)
-            and Difference("wire", id, each.key) in editor.todo
-        ]
         for each in new.uses:
             editor.expose(each)
-        step = (
-            step_that_wires(editor.replay, bypassed[0])
-            if bypassed
-            else editor.replay.makers[source]
-        )
-        if step is None or step.code is None:
+
+        def link(statement: Statement, is_chained: bool) -> str:
+            name = partial(editor.name, scope=statement.scope)
+            return self._call(statement.text, new, name, is_chained=is_chained)
+
+        return self._insert(wire, link)
+
+    def _insert_loose(self, wire: Difference) -> bool:
+        """Move a call that is a statement of its own, as a node is when it has just been added."""
+        replay = self._editor.replay
+        step = replay.makers[wire.key]
+        text, statement, code = step.statement.text, step.statement.code, step.code
+        if not (step.call.type and isinstance(statement, ast.Expr) and statement.value is code):
+            return False
+        start, end = chains.comment_start(text, statement), text.line_end(text.span(statement)[1])
+        names = read_names(statement)
+        is_alone = replay.outputs.get(receiver_of(code)) is replay.flow and not text.comments(start, end)
+        if not is_alone or any(not module_of(each) for each in names if each != replay.draft.variable):
+            return False
+        link = text.cut(text.after(receiver_of(code)), text.span(code)[1])
+        return self._insert(wire, lambda *_: link, step.statement)
+
+    def _insert(
+        self, wire: Difference, link: Callable[[Statement, bool], str], old: Statement | None = None
+    ) -> bool:
+        """Write a call after the source of a wire, in place of its ``old`` statement."""
+        editor, replay = self._editor, self._editor.replay
+        bypassed = [
+            (wire.id, wire.port, each.key)
+            for each in editor.pending("unwire")
+            if (each.id, each.port) == (wire.id, wire.port)
+            and Difference("wire", wire.key, each.key) in editor.todo
+        ]
+        step = step_that_wires(replay, bypassed[0]) if bypassed else replay.makers[wire.id]
+        if step is None or step.code is None or step.call.method == "connect":
             return False
         text, statement = step.statement.text, step.statement.code
-        name = partial(editor.name, scope=step.statement.scope)
-        code = source_code(editor.replay, step, (source, port)) if bypassed else step.code
-        is_end = isinstance(statement, ast.Expr) and statement.value is code and step.node == source
+        code = source_code(replay, step, (wire.id, wire.port)) if bypassed else step.code
+        is_end = (
+            isinstance(statement, ast.Expr)
+            and statement.value is code
+            and step.node == wire.id
+            and len(chains.links_of(statement.value)[1]) < chains.MAX_LINKS
+        )
         if code is None or not (bypassed or is_end):
             return False
-        if len(chains.links_of(chains.value_in(statement))[1]) >= chains.MAX_LINKS and is_end:
+        if old and (old.cell != step.statement.cell or old.code is statement):
             return False
-        index = f"[{port}]" if port and not bypassed else ""
+        index = f"[{wire.port}]" if wire.port and not bypassed else ""
         if isinstance(step.code, ast.BinOp) and not index:
-            end, call = text.span(code)[1], self._call(text, new, name, is_chained=False)
-            arrow = f" {text.tag(Call('>>'))}>> {editor.draft.variable}{call}"
-            edits = [Edit(end, end, arrow)]
+            end, call = text.span(code)[1], link(step.statement, False)
+            edits = [Edit(end, end, f" {text.tag(Call('>>'))}>> {editor.draft.variable}{call}")]
         else:
-            link = index + self._call(text, new, name, is_chained=True)
-            edits = chains.with_link(text, statement, code, link)
-        fixes = [Difference("add", id), Difference("wire", source, id, port)]
-        return editor.edit(step.statement, edits, fixes)
+            edits = chains.with_link(text, statement, code, index + link(step.statement, True))
+        edits += [text.without(old.code)] if old else []
+        return editor.edit(step.statement, edits, [Difference("add", wire.key), wire])
 
     def add_nodes(self) -> None:
         """Write the remaining nodes as new statements."""

@@ -26,7 +26,6 @@ from vgd_kernel.notebook.cells.comparison import (
     Renaming,
     changed_keys,
     is_config,
-    settings,
     wires_in,
     with_appearance,
 )
@@ -223,7 +222,7 @@ class Program(Recorder):
         intake = Intake({}, f"cell:{self.flow.name}", registry)
         for id, entry in entries.items():
             built = replay.entries.get(id, {})
-            if not (keys := set(changed_keys(settings(built), settings(replay.to_fresh(entry))))):
+            if not (keys := set(replay.differing_keys(entry))):
                 continue
             is_typed = "vgd" in keys and marked(entry) and not has_moved_mark(entry)
             if is_typed:
@@ -269,6 +268,7 @@ class Program(Recorder):
                 if not replay.steps:
                     raise EditRefused("No cell built this flow. Create it in a cell.")
                 self._replay, self._unchecked = replay, set()
+                self.flow._aliases = _aliases(replay)
                 return replay, refusal
             for call in wrong:  # replay it less from its text and more from its record
                 call.is_literal, call.is_opaque = call.is_opaque, True
@@ -390,7 +390,7 @@ class Program(Recorder):
                 _write_file(file, old_files.get(file, ()), entries)
         old = self._replay if self._replay and self._replay.draft is before else Replay(before)
         self._replay = new = Replay(after)
-        self._committed = after
+        self._committed, self.flow._aliases = after, _aliases(new)
         self._sources = {cell: text.written for cell, text in after.texts.items()}
         for execution in {each.cell_id: each for each in self.executions}.values():
             if text := after.texts.get(execution.cell_id):
@@ -495,6 +495,10 @@ class Program(Recorder):
         """Return entries of the flow with the IDs of a new execution."""
         configs = {entry["id"] for entry in entries if is_config(entry)}
         return list(map(Renaming(self.fresh_ids(), configs, self.flow.registry), entries))
+
+
+def _aliases(replay: Replay) -> dict[str, str]:
+    return {fresh: id for fresh, id in replay.live.items() if fresh != id and id in replay.entries}
 
 
 def _changed_cell(cell_id: str, *, is_deleted: bool) -> EditRefused:

@@ -194,6 +194,12 @@ class Recorder:
                 result if isinstance(result, Data) else function_for(result)
             )
 
+    def is_spelled_out(self, key: str) -> bool:
+        """Return whether the running call is ``flow["key"]`` with this literal, in a cell."""
+        call = self._thread.call
+        is_lookup = call is not None and call.method == "[]" and call.is_direct
+        return bool(is_lookup and call and call.instruction and key in call.instruction[0].co_consts)
+
     def _locate(self, call: Call) -> Execution | None:
         """Note the statement that makes a call, and return its execution; None outside of cells."""
         if (cell := notebook.running_cell()) is None:

@@ -15,10 +15,18 @@ from functools import cache, cached_property
 from typing import Any, NamedTuple
 
 from vgd_kernel.model import Registry
+from vgd_kernel.model.builder.signatures import OPTIONS
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.flow import Change, Entry, FlowDocument
-from vgd_kernel.notebook.cells.comparison import Renaming, Wire, is_config, settings
+from vgd_kernel.notebook.cells.comparison import (
+    Renaming,
+    Wire,
+    changed_keys,
+    is_config,
+    settings,
+    written_fields,
+)
 from vgd_kernel.notebook.cells.reading import receiver_of
 from vgd_kernel.notebook.cells.recorder import UNKNOWN, Call, Data, fields_of
 from vgd_kernel.notebook.cells.text import CellText
@@ -120,6 +128,12 @@ class Scratch(Flow):
     def take_edits(self) -> None:
         """Do nothing, because it has no canvas."""
 
+    def adopt_entry(self, entry: Entry) -> None:
+        """Add an entry that another scratch flow has checked, without copying it."""
+        self._entries[entry["id"]] = entry
+        for observer in self._observers:
+            observer(Change("add", entry["id"], {}, entry))
+
     def _raw(self, node: NodeLike | object, config: Mapping[str, Any]) -> dict[str, Any]:
         if (fields := fields_of(node)) is not None:
             return super()._raw(self.registry.builtin_name("python"), {**fields, **config})
@@ -145,10 +159,21 @@ class Replay(Values):
         ReplayError: The code fails.
     """
 
-    def __init__(self, draft: Draft, meant: Mapping[str, str] | None = None) -> None:
-        """``meant`` has the `keys` before an edit, which may have changed names and IDs."""
+    def __init__(
+        self, draft: Draft, earlier: Replay | None = None, meant: Mapping[str, str] | None = None
+    ) -> None:
+        """Replay a draft.
+
+        Args:
+            draft: The code.
+            earlier: The replay before an edit. Calls that have the same arguments take their
+                fields from it, which is much faster, but leaves the positions wrong; see `placed`.
+            meant: The `keys` before an edit, which may have changed names and IDs.
+        """
         super().__init__({})
         self.draft, self._meant = draft, meant or {}
+        self._reusable = earlier._made if earlier else {}
+        self._made: dict[Call, tuple[str, Mapping[str, Any]]] = {}
         self.flow = Scratch(draft.name, registry=draft.registry)
         self.fresh: dict[str, str] = {}
         self.live: dict[str, str] = {}
@@ -322,9 +347,7 @@ class Replay(Values):
         if call.is_literal:
             self._apply(call.changes)
         elif call.type:
-            sources = () if receiver is self.flow else receiver._outputs()
-            arguments = signature_in(self.flow.registry, call.type).bind(args, kwargs)
-            result = add_node(self.flow, call.type, arguments, sources)
+            result = self._add(call, () if receiver is self.flow else receiver._outputs(), args, kwargs)
         elif call.method != "Flow":
             name = {">>": "__rshift__", "[]": "__getitem__"}.get(call.method, call.method)
             result = getattr(receiver, name)(*args, **kwargs)
@@ -336,6 +359,25 @@ class Replay(Values):
         if step.changes or call.method != "[]":
             self.steps.append(step)
         return result
+
+    def _add(
+        self, call: Call, sources: Sequence[NodeRef], args: Sequence[Any], kwargs: Mapping[str, Any]
+    ) -> NodeRef:
+        """Carry out a node method."""
+        flow, signature = self.flow, signature_in(self.flow.registry, call.type)
+        key, (earlier, entry) = repr((args, kwargs)), self._reusable.get(call, ("", {}))
+        if key == earlier and len(sources) == 1 and sources[0].entry.get("z") == entry["z"]:
+            id = flow._free_id(str(entry.get("name") or signature.cls.spec.type))
+            flow.adopt_entry({**entry, "id": id})
+            flow.connect(sources[0], node := NodeRef(flow, id))
+            self._made[call] = key, entry
+            return node
+        arguments = signature.bind(args, kwargs)
+        node = add_node(flow, call.type, arguments, sources)
+        kinds = {signature.parameters[n].refers_to for n in arguments if n in signature.parameters}
+        if "z" in node.entry and kinds <= {"", "function"} and not arguments.keys() & OPTIONS.keys():
+            self._made[call] = key, node.entry
+        return node
 
     def _identify(self, step: Step, call: Call, result: str) -> None:
         """Give the entries that a step has added their live IDs."""
@@ -394,6 +436,11 @@ class Replay(Values):
         return {self.live[id]: entry for id, entry in self.flow.by_id().items()}
 
     @cached_property
+    def placed(self) -> dict[str, Entry]:
+        """The `entries` at the positions that the code gives them."""
+        return Replay(self.draft).entries if self._reusable else self.entries
+
+    @cached_property
     def to_live(self) -> Renaming:
         """Replaces fresh IDs with live ones."""
         configs = {entry["id"] for entry in self.flow if is_config(entry)}
@@ -404,6 +451,11 @@ class Replay(Values):
         """Replaces live IDs with fresh ones."""
         configs = {id for id, entry in self.entries.items() if is_config(entry)}
         return Renaming(self.fresh, configs, self.flow.registry)
+
+    def differing_keys(self, entry: Mapping[str, Any]) -> list[str]:
+        """Return the fields in which an entry with live IDs differs from what the code builds."""
+        built = settings(self.entries.get(entry["id"], {}))
+        return changed_keys(built, settings(self.to_fresh(written_fields(entry))))
 
     def output(self, code: ast.AST) -> Output | None:
         """Return the output that an expression gives, if it gives one."""
@@ -421,7 +473,7 @@ class Replay(Values):
             return True
 
         def effect(changes: Sequence[Change]) -> list[Any]:
-            fields = [(each.id, settings(each.after)) for each in changes]
+            fields = [(c.id, settings(c.after)) for c in changes if c.after.get("type") != "tab"]
             return [[each for each in fields if each[1]], sorted(wires_changed(changes))]
 
         return effect(self.live_changes(step)) == effect(step.call.changes)

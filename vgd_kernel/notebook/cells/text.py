@@ -9,7 +9,7 @@ from __future__ import annotations
 import ast
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property, lru_cache
 from itertools import accumulate
 from typing import NamedTuple
@@ -25,6 +25,10 @@ Code = ast.expr | ast.stmt | ast.keyword | ast.alias
 _TAG = re.compile("\0(\\d+)\1")
 _TRIVIA = re.compile(r"(?:[\s)\\]|#[^\n]*)*")
 """What can lie between an operand and the operator, dot or parenthesis that follows it."""
+
+
+_MAX_CACHED = 10_000
+_names_read: dict[str, list[str]] = {}
 
 
 class Edit(NamedTuple):
@@ -202,9 +206,9 @@ class CellText:
 
     def below(self, statement: ast.stmt, lines: str) -> Edit:
         """Return the edit that inserts statements after another, and after its comment."""
-        following = self.body[self.body.index(statement) + 1 :]
-        if following and following[0].lineno == statement.end_lineno:
-            return self.above(following[0], lines)
+        for other in self.body[self.body.index(statement) + 1 :]:  # `first; other`
+            if other.lineno == statement.end_lineno and "(" in self.plain(other):
+                return self.above(other, lines)
         end = self._starts[statement.end_lineno or 0] - 1
         return Edit(end, end, f"\n{lines}")
 
@@ -239,8 +243,16 @@ class CellText:
     @cached_property
     def reads(self) -> Counter[str]:
         """How often each variable is read. Every word of a magic may be a variable."""
-        names = [name for statement in self.body for name in read_names(statement)]
+        names = [name for statement in self.body for name in self.names_read(statement)]
         return Counter([*names, *re.findall(r"\w+", " ".join(self.magics))])
+
+    def names_read(self, statement: ast.stmt) -> Sequence[str]:
+        """Return the `read_names` of a statement. Most statements outlast many edits."""
+        if (source := self.plain(statement)) not in _names_read:
+            if len(_names_read) > _MAX_CACHED:
+                _names_read.clear()
+            _names_read[source] = read_names(statement)
+        return _names_read[source]
 
     @cached_property
     def stores(self) -> list[set[str]]:

@@ -12,7 +12,7 @@ from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.notebook.cells import chains
 from vgd_kernel.notebook.cells.editor import Editor, edited, variable_stem
 from vgd_kernel.notebook.cells.replay import Draft, Statement
-from vgd_kernel.notebook.cells.text import CellText, Edit, read_names
+from vgd_kernel.notebook.cells.text import CellText, Edit
 from vgd_kernel.notebook.cells.values import module_of
 from vgd_kernel.notebook.node_ref import NodeRef
 
@@ -74,7 +74,7 @@ def _inlined(text: CellText, statement: ast.stmt, name: str) -> Iterator[Edit]:
 def _joins(text: CellText, first: ast.stmt, name: str) -> Iterator[list[Edit]]:
     """Yield the ways to join an assignment with the chain that begins with its variable."""
     following = text.body[text.body.index(first) + 1 :]
-    second = next((each for each in following if name in read_names(each)), None)
+    second = next((each for each in following if name in text.names_read(each)), None)
     if second is None or text.calls_of(second) or not text.marks_in(second):
         return
     (head, links), value = chains.links_of(chains.value_in(second)), chains.value_in(first)
@@ -150,9 +150,10 @@ def _layout(old: CellText, text: CellText) -> Iterator[Edit]:
         width = max(map(len, source.split("\n")))
         if is_value_change and width <= _LONG_LINE and not (was_one_line and "\n" in source):
             continue
-        is_free = is_standard or (was_one_line and width > chains.WIDTH and not is_same_chain)
+        is_split = any(set(old.marks_in(each)[:1]) - {*marks} for each in before)
+        is_free = is_standard or is_split or (was_one_line and width > chains.WIDTH and not is_same_chain)
         if is_free and (layout := chains.standard_layout(text, statement)):
-            yield text.replacing(statement, layout)
+            yield from [text.replacing(statement, layout)] * (layout != source)
         else:
             links = _links(text, statement)
             new = [links[b] for a, b in pairwise(links) if (a, b) not in neighbors]

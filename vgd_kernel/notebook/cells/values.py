@@ -74,7 +74,8 @@ class Values:
         """Return the values of keyword arguments."""
         values: dict[str, Any] = {}
         for each in keywords:
-            values |= {each.arg: self.of(each.value)} if each.arg else self.of(each.value)
+            new = {each.arg: self.of(each.value)} if each.arg else self.of(each.value)
+            values = dict(**values, **new)  # like a call, this rejects a repeated keyword
         return values
 
     def _evaluate(self, code: ast.expr) -> Any:

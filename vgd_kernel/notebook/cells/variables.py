@@ -93,7 +93,7 @@ def _has_hidden_effect(replay: Replay, name: str) -> bool:
     building = {step.statement.number for step in replay.steps if step.changes}
     derived: set[str] = set()
     for statement in replay.statements * 2:  # a function can be defined before what it reads
-        text, reads = statement.text, set(read_names(statement.code))
+        text, reads = statement.text, set(statement.text.names_read(statement.code))
         if statement.number in building:
             if reads & derived or (name in reads and text.calls_of(statement.code)):
                 return True

@@ -12,7 +12,7 @@ from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.notebook.cells import chains
 from vgd_kernel.notebook.cells.arguments import Arguments, value_of
 from vgd_kernel.notebook.cells.comparison import Difference, Wire
-from vgd_kernel.notebook.cells.editor import ANYTHING, WIRES, Editor, edited
+from vgd_kernel.notebook.cells.editor import ANYTHING, WIRES, Editor
 from vgd_kernel.notebook.cells.fields import drop_call, setters_of
 from vgd_kernel.notebook.cells.reading import receiver_of
 from vgd_kernel.notebook.cells.recorder import Call
@@ -71,6 +71,11 @@ def _cut_step(editor: Editor, step: Step, wire: Difference) -> bool:
     text, statement, code = step.statement.text, step.statement.code, step.code
     assert code is not None, "it is in a chain statement"
     if isinstance(code, ast.BinOp):
+        is_name = code.right in replay.outputs and not text.marks_in(code.right)
+        if isinstance(statement, ast.Expr) and statement.value is code and is_name:
+            is_idle = not text.marks_in(code.left)
+            edit = text.without(statement) if is_idle else chains.without_link(text, code)
+            return editor.edit(step.statement, [edit])
         right = text.code(code.right)
         if code.right not in replay.outputs:
             call = replace(editor.draft.edited.get(step.call, step.call), method="add")
@@ -176,6 +181,10 @@ def _append_wiring(editor: Editor, wire: Difference) -> None:
             source, target = f"{source}.id", f"{target}.id, port={wire.port}"
         return f"{flow}.{method}{text.tag(Call(method))}({source}, {target})"
 
+    for id in (wire.id, wire.key):  # a variable reads better than a key, unless it splits a chain
+        maker = editor.replay.makers[id]
+        if maker.code is getattr(maker.statement.code, "value", ...):
+            editor.expose(id)
     steps = [editor.replay.makers[id] for id in (wire.id, wire.key)]
     steps += filter(None, [step_that_wires(editor.replay, (wire.id, wire.port, wire.key))])
     for method in ("connect", "wire") if wire.kind == "wire" else ("unwire",):
@@ -256,40 +265,17 @@ def _drop(editor: Editor, id: str, *, passes_on: bool) -> bool:
     is_operand = isinstance(parent, ast.BinOp) and parent.right is step.code
     code: Any = parent if is_operand else step.code
     source = editor.replay.output(receiver_of(code))
-    if not passes_on or source is None:
-        statement = step.statement.code
-        stored = text.stores[text.body.index(statement)]
-        is_used = chains.value_in(statement) is not code or any(
-            _is_needed(editor, name) for name in stored
-        )
-        edits = [(step.statement.cell, text.without(statement)), *_bare_uses(editor, stored)]
-        is_alone = len(text.marks_in(statement)) == 1 and not is_used
-        return is_alone and editor.accept(edited(editor.draft, edits), fixes, may_cause)
+    statement = step.statement.code
+    stored = text.stores[text.body.index(statement)]
+    is_alone = len(text.marks_in(statement)) == 1 and not any(map(editor.reads, stored))
+    if is_alone or not passes_on or source is None:
+        return is_alone and editor.edit(step.statement, [text.without(statement)], fixes, may_cause)
     if len((step.after or {}).get("wires") or ()) > 1 and any(
         each.id == id and each.port for each in editor.pending("unwire")
     ):
         return False
-    stored = text.stores[text.body.index(step.statement.code)]
-    is_alone = len(text.marks_in(step.statement.code)) == 1 and not any(map(editor.reads, stored))
-    edit = text.without(step.statement.code) if is_alone else chains.without_link(text, code)
-    draft = edited(editor.draft, [(step.statement.cell, edit)])
-    draft = replace(draft, rebound={**draft.rebound, id: source})
-    return editor.accept(draft, fixes, may_cause)
-
-
-def _bare_uses(editor: Editor, names: set[str]) -> list[tuple[str, Edit]]:
-    """Return the edits that delete the statements which are only one of some variables."""
-    return [
-        (each.cell, each.text.without(each.code))
-        for each in editor.replay.statements
-        if isinstance(each.code, ast.Expr)
-        and getattr(chains.links_of(each.code.value)[0], "id", "") in names
-        and all(isinstance(link, ast.Subscript) for link in chains.links_of(each.code.value)[1])
-    ]
-
-
-def _is_needed(editor: Editor, name: str) -> bool:
-    return editor.reads(name) > len(_bare_uses(editor, {name}))
+    draft = replace(editor.draft, rebound={**editor.draft.rebound, id: source})
+    return editor.edit(step.statement, [chains.without_link(text, code)], fixes, may_cause, draft)
 
 
 def _append_removal(editor: Editor, removal: Difference) -> None:

@@ -97,18 +97,19 @@ def order_inputs(editor: Editor, previous: Mapping[str, Mapping[str, Any]]) -> N
         older = [each for each in senders if each in previous]
         is_moved = in_input_order(older, previous) != in_input_order(older, target)
         wanted = in_input_order(senders, target, () if is_moved else entry.get("order"))
+        placed = replay.placed if len(senders) > 1 else replay.entries
         senders.sort(key=list(replay.entries).index)
         written = replay.to_live(replay.entries[id]).get("order")
         plain = {key: value for key, value in entry.items() if key != "order"}
         is_stale = written is not None and sorted(written) != sorted(senders)
         is_on_canvas = wanted == in_input_order(senders, target, written)
         if (
-            wanted == in_input_order(senders, replay.entries, written)
+            wanted == in_input_order(senders, placed, written)
             and is_on_canvas
             and not is_stale
         ):
             new = plain if written is None else plain | {"order": written}
-        elif wanted == in_input_order(senders, replay.entries) == in_input_order(senders, target):
+        elif wanted == in_input_order(senders, placed) == in_input_order(senders, target):
             new = plain
         else:
             new = plain | {"order": wanted}
@@ -127,7 +128,7 @@ def normalized(replay: Replay, target: Sequence[Mapping[str, Any]]) -> dict[str,
     for id, entry in entries.items():
         built = replay.entries.get(id)
         signature = signature_for(replay, entry["type"])
-        if signature and (built is None or settings(built) != settings(replay.to_fresh(entry))):
+        if signature and replay.differing_keys(entry):
             entries[id] = signature.simplified(entry, built or {})
     return entries
 

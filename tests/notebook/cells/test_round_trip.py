@@ -1,0 +1,74 @@
+"""Every built-in node type makes the round trip from its form to code and back."""
+
+import pytest
+from notebook_driver import Notebook
+
+from vgd_kernel.model import installed
+from vgd_kernel.model.builder.parameters import hints_of
+from vgd_kernel.model.errors import FlowError
+
+START = 'from vgd_kernel import Flow\n\nflow = Flow("x")\nflow'
+FEW = ["inject", "change", "switch", "filter rows", "plot", "mqtt-broker", "python"]
+
+
+def other_values(schema, value, definitions):
+    """Yield values that a form could give a field instead."""
+    if "enum" in schema:
+        yield from (each for each in schema["enum"] if each != value)
+    elif isinstance(value, bool):
+        yield not value
+    elif isinstance(value, int | float):
+        yield value + 1
+    elif isinstance(value, str):
+        yield from ("7", "größe")
+    elif isinstance(value, list) and value:
+        yield [*value, value[0]]
+    elif item := definitions.get(schema.get("items", {}).get("$ref", "").rpartition("/")[2]):
+        yield [{key: each.get("default", "") or "a" for key, each in item["properties"].items()}]
+
+
+def round_trip(monkeypatch, type):
+    book, cls = Notebook(monkeypatch, START), installed().get(type)
+    code = book.draw(lambda c: c.add(type, "node"))
+    assert not any(each in code for each in ("raw=", "omit=", ".place(")), code
+    id = book.canvas().id("node")
+    form = cls.model_json_schema(by_alias=True)
+    for key, schema in form["properties"].items():
+        for value in other_values(schema, book.flow.entry(id).get(key), form.get("$defs", {})):
+            canvas = book.canvas()
+            canvas.set(id, **{key: value})
+            try:
+                cls.parse(canvas.entry(id))
+            except FlowError:
+                continue  # the form rejects it too
+            book.apply(canvas)
+            shown, typed = (cls.parse(each.entry(id)).to_raw() for each in (book.flow, canvas))
+            hidden = hidden_fields(cls, typed)
+            assert {k: v for k, v in shown.items() if k not in hidden} == {
+                k: v for k, v in typed.items() if k not in hidden
+            }
+            break
+    statements = book.code.count("\nflow.") + book.code.count("\nflow[")
+    assert statements == 1, book.code
+
+
+def hidden_fields(cls, entry):
+    """Return the fields that the form does not show in the node's mode."""
+    return {
+        info.alias or name
+        for name, info in cls.model_fields.items()
+        for mode, values in hints_of(cls, name).get("when", {}).items()
+        if entry.get(mode) not in values
+    }
+
+
+@pytest.mark.parametrize("type", FEW)
+def test_a_form_becomes_one_call_that_gives_the_same_form(monkeypatch, type):
+    round_trip(monkeypatch, type)
+
+
+@pytest.mark.long("tests/notebook/cells/test_round_trip.py")
+@pytest.mark.parametrize("part", range(4))
+def test_every_built_in_type(monkeypatch, part):
+    for type in sorted(installed().shown)[part::4]:
+        round_trip(monkeypatch, type)
