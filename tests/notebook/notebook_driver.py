@@ -3,6 +3,7 @@
 import copy
 import secrets
 from functools import cache
+from typing import ClassVar
 from uuid import uuid4
 
 import IPython
@@ -115,7 +116,7 @@ class Notebook:
 class Canvas(FlowDocument):
     """Edits entries as the page does. Nodes are named by ID or name, or by the label of `add`."""
 
-    labels = {}
+    labels: ClassVar = {}
 
     def __init__(self, entries, registry):
         super().__init__(entries)

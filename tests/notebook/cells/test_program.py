@@ -11,8 +11,10 @@ from notebook_driver import Notebook, essence
 
 from vgd_kernel import Flow, col, msg
 from vgd_kernel.app import secret_store
+from vgd_kernel.notebook import base_flow
 from vgd_kernel.notebook.cells.code import code_and_entries, code_for
 from vgd_kernel.notebook.cells.program import Binding, ChoiceNeeded, EditRefused
+from vgd_kernel.notebook.drawn import notebook as notebooks
 
 START = 'from vgd_kernel import Flow\n\nflow = Flow("x")\nflow'
 HEAD = 'from vgd_kernel import Flow, col, msg\nflow = Flow("x")\n'
@@ -212,7 +214,9 @@ def test_a_branch_gives_its_parent_a_variable_until_it_is_deleted(notebook):
 
 def test_who_only_draws_ends_up_with_a_clean_chain(notebook):
     book = notebook(START)
-    summaries = [{"function": "sum", "column": "fare", "name": "revenue", "fraction": 0.5, "other": ""}]
+    summaries = [
+        {"function": "sum", "column": "fare", "name": "revenue", "fraction": 0.5, "other": ""}
+    ]
     code = book.draw(
         lambda c: c.add("write table", "write"),
         lambda c: c.add("group rows", "group"),
@@ -445,7 +449,8 @@ def test_the_code_of_a_node_changes_in_its_def_or_in_triple_quotes(notebook):
 
 
 def test_a_cell_of_functions_takes_their_bodies_and_converts_for_other_edits(notebook):
-    source = "%%flow flow\ndef mean(xs):  # of a day\n    return sum(xs)\n\ndef calm(mean):\n    return mean < 2\n"
+    source = "%%flow flow\ndef mean(xs):  # of a day\n    return sum(xs)\n\n"
+    source += "def calm(mean):\n    return mean < 2\n"
     book = notebook(source)
     code = book.flow.entry("calm")["code"].replace("< 2", "> 2")
     assert book.draw(lambda c: c.set("calm", code=code)) == source.replace("<", ">")
@@ -507,6 +512,55 @@ def test_the_code_of_a_whole_flow_keeps_its_positions_apart():
         flow.gather(switch[1], json).debug()
         flow""")
     assert [(e["x"], e["y"]) for e in entries if e["id"] == "inject"] == [(7, 8)]
+
+
+def test_the_code_of_a_subflow_names_its_inner_nodes():
+    port = {"x": 1, "y": 1, "wires": [{"id": "0123456789abcdef"}]}
+    entries = [
+        {"id": "s", "type": "subflow", "name": "Parse", "in": [port], "out": []},
+        {"id": "0123456789abcdef", "type": "json", "z": "s", "x": 1, "y": 1, "wires": [[]]},
+        {"id": "t", "type": "tab", "label": "x", "disabled": False, "info": ""},
+        {"id": "u", "type": "subflow:s", "z": "t", "x": 1, "y": 1, "wires": []},
+    ]
+    exec(code_for(entries, "x", Flow().registry), names := {})
+    assert names["flow"].entry("parse")["in"][0]["wires"] == [{"id": "json"}]
+    assert names["flow"].entry("json")["z"] == "parse"
+    assert names["flow"].entry("subflow-parse")["type"] == "subflow:parse"
+
+
+def test_stored_changes_give_the_same_code_and_name_the_variables_that_they_replace(
+    rides, monkeypatch, tmp_path
+):
+    monkeypatch.setattr(base_flow, "this_notebook", lambda: notebooks.Notebook(tmp_path))
+    rides.flow.take_edits()
+    with rides.flow.drawing():
+        rides.flow.update("long-rides", {"expression": "minutes > 45"})
+    with pytest.warns(UserWarning, match="replace min_minutes with fixed values"):
+        assert rides.flow.edits.code() == RIDES.replace("min_minutes", "45")
+    rides.flow.edits.drop()
+    assert not list(tmp_path.glob("*.flow.json"))
+
+
+def test_data_tools_and_generators_in_the_code_do_not_prevent_edits(notebook):
+    source = (
+        "import pandas as pd\ntable = pd.DataFrame({'a': [1]})\n"
+        "def add(a: int): return a\n"
+        "flow.add(table).join_tables(table.head()).debug()\n"
+        "for part in (table.head(1), table.head(2)):\n    flow.add(part)\n"
+        "flow.agent(tools=[add])\n"
+        "flow.select_columns(each for each in 'ab')"
+    )
+    book = notebook(HEAD + source)
+    book.draw(lambda c: c.splice(c.add("sort rows"), "join-tables", "debug"))
+    book.draw(lambda c: c.set("agent", name="helper"), lambda c: c.set("select-columns", name="s"))
+    source = source.replace(".debug()", ".sort_rows().debug()").replace("])", '], name="helper")')
+    assert body(book) == f'{source}\nflow["select-columns"].configure(name="s")'
+
+
+def test_a_variable_that_a_field_uses_twice_is_not_assigned(notebook):
+    book = notebook(f'n = 3\n{HEAD}flow.filter_rows((col("a") > n) & (col("b") > n))')
+    asked = question(book, lambda c: c.set("filter-rows", expression="a > 4 and b > 3"))
+    assert list(asked.options) == ["replace"]
 
 
 def test_a_script_has_no_record_and_a_copy_loses_it(rides):

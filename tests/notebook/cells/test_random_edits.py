@@ -180,7 +180,11 @@ def edit_on_canvas(rng, book, counts):
     assert shown[0].keys() == wanted[0].keys()
     if "assign" not in choices.values():
         for id, fields in wanted[0].items():  # the code may add a unique name or an order
-            own = {k: v for k, v in fields.items() if k not in ("order", "label") and (v or k != "name")}
+            own = {
+                k: v
+                for k, v in fields.items()
+                if k not in ("order", "label") and (v or k != "name")
+            }
             assert shown[0][id].items() >= own.items(), book.code
         assert book.cells["c0"].startswith(re.match(r"limit = \d+", code)[0])
     assert comments(book.code) == comments(code), f"{code}\n-----\n{book.code}"
@@ -202,7 +206,9 @@ def edit_code(rng, book, step):
         return
     last = list(book.cells)[-1]
     nodes = [name for name in book.shell.user_ns if re.fullmatch(r"start|n\d+", name)]
-    nodes = [name for name in nodes if book.shell.user_ns[name].id in book.flow] or ["flow.inject()"]
+    nodes = [name for name in nodes if book.shell.user_ns[name].id in book.flow] or [
+        "flow.inject()"
+    ]
     code = statement(rng, nodes, 100 + step)
     if rng.random() < 0.5:
         book.run(f"c{len(book.cells)}", code)

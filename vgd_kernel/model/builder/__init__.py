@@ -2,7 +2,7 @@
 
 A `signatures.Signature` turns Python arguments into the fields of a flow file, and fields back into
 arguments. The same object serves the methods (`vgd_kernel.notebook.node_methods`), their help, the
-stub for type checkers, and the code that `to_python` and *Write them into the cell* generate.
+stub for type checkers, and the code that `to_python` and canvas edits generate.
 
 - `names`: the method name of a type, and the type that a name means.
 - `parameters`: one parameter for each field, with the Python values that it accepts.

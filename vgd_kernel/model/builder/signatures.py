@@ -381,7 +381,9 @@ class Signature:
         """
         is_new = not built
         changed = {k for k, v in entry.items() if not same(v, built.get(k, self.defaults.get(k)))}
-        missing = {k: v for k, v in self.defaults.items() if k not in entry and (is_new or k in built)}
+        missing = {
+            k: v for k, v in self.defaults.items() if k not in entry and (is_new or k in built)
+        }
         entry = self._if_equivalent(entry, missing) or entry
         for key in (key for key in changed if entry[key] and _is_rows(entry[key])):
             entry = self._with_written_rows(entry, key)

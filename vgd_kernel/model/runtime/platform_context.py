@@ -76,7 +76,7 @@ class PlatformContext(Context, Protocol):
 
     @property
     def senders(self) -> Sequence[tuple[str, str]]:
-        """Id and name of the sender of each wire into this node, from the top of the canvas."""
+        """Id and name of the sender of each wire into this node, in the order of its inputs."""
 
     @property
     def only_receiver(self) -> Callable[[Message], Any] | None:

@@ -241,7 +241,7 @@ class _Piece(NamedTuple):
     def of(cls, source: str) -> _Piece:
         text = CellText(f"_({source})")
         call: Any = text.body[0].value  # type: ignore[attr-defined]  # it is a call
-        (argument,) = (*call.args, *call.keywords)
+        argument = (call.args or call.keywords)[0]
         return cls(source, text, getattr(argument, "arg", None), value_of(argument))
 
     @property

@@ -87,7 +87,11 @@ def extracted(
     line = _statement(f"{variable} = " if variable else "", text.code(code), comment.strip())
     end, dot = end + len(comment), text.after(code)
     is_head = links_of(value_in(statement))[0] is links_of(code)[0]
-    if is_head and text.source[dot : dot + 1] == "." and not text.source[end:dot].lstrip().startswith(")"):
+    if (
+        is_head
+        and text.source[dot : dot + 1] == "."
+        and not text.source[end:dot].lstrip().startswith(")")
+    ):
         line, end = "\n".join([line, *text.comments(end, dot)]), dot  # the next call moves up
     return [text.above(statement, line), Edit(start, end, instead)]
 

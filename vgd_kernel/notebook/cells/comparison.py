@@ -60,7 +60,7 @@ class Renaming:
     """Replaces the IDs in entries."""
 
     def __init__(self, ids: Mapping[str, str], configs: Container[str], registry: Registry) -> None:
-        """``configs`` has the old IDs of config nodes, which any field of an unknown type may hold."""
+        """``configs`` are the old IDs of config nodes. Any field of an unknown type may be one."""
         self._ids = {old: new for old, new in ids.items() if old != new}
         self._configs = {old: new for old, new in self._ids.items() if old in configs}
         # Such an ID is no ordinary word, so it is a reference wherever it is, as in a test case.

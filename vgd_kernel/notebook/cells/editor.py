@@ -248,7 +248,9 @@ class Editor:
     def _unique(self, replay: Replay, id: str) -> tuple[str, str]:
         """Return the argument that gives a node an ID of its own: a name, unless it has one."""
         entry, taken = replay.entries[id], self.original.live.keys() - {self.original.fresh.get(id)}
-        taken |= {fresh for other, fresh in replay.fresh.items() if other not in self.original.fresh}
+        taken |= {
+            fresh for other, fresh in replay.fresh.items() if other not in self.original.fresh
+        }
         if entry.get("name") or id not in self.target:
             return "id", free_id(entry.get("name") or entry["type"], taken.__contains__)
         names = (f"{entry['type']} {number}" for number in count(2))

@@ -38,10 +38,10 @@ def write_fields(editor: Editor, *, besides: Collection[str] = (), may_append: b
     ids = dict.fromkeys(each.id for each in editor.pending("field", "reference"))
     for id in sorted(ids, key=lambda id: replay.steps.index(replay.makers[id])):
         node = _Node(editor, id, besides)
-        if "code" in node.keys():
+        if "code" in node.differences():
             editor.all(partial(variables.edit_function, editor, id))
         node.edit_calls()
-        if may_append and node.keys():
+        if may_append and node.differences():
             node.append()
 
 
@@ -89,7 +89,7 @@ def arguments_for(
                 without = [*without, name]
         elif parameter.refers_to == "sender" and other:
             ports = [port for port, target in wires_of(other) if target == entry["id"]]
-            named |= {name: OutputRef(other["id"], port) for port in ports[:1]}
+            named |= {name: OutputRef(other["id"], ports[0])} if ports else {}
     arguments = signature.arguments(fields, without)
     if arguments is not None and signature.cls.spec.config:
         own = {key: fields[key] for key in fields.keys() & {"z"}}
@@ -130,7 +130,9 @@ class _Code:
 def keyword_code(fields: Mapping[str, Any]) -> list[str]:
     """Return fields as keyword arguments."""
     return [
-        f"{key}={literal(value)}" if is_keyword_argument(key, "self") else f"**{literal({key: value})}"
+        f"{key}={literal(value)}"
+        if is_keyword_argument(key, "self")
+        else f"**{literal({key: value})}"
         for key, value in fields.items()
     ]
 
@@ -189,7 +191,7 @@ class _Node:
     def __init__(self, editor: Editor, id: str, besides: Collection[str]) -> None:
         self._editor, self._id, self._besides = editor, id, besides
 
-    def keys(self) -> dict[str, Difference]:
+    def differences(self) -> dict[str, Difference]:
         """Return the differences that can be written now."""
         editor, entry = self._editor, self._editor.target[self._id]
         missing = {each.id for each in editor.pending("add")}
@@ -209,7 +211,7 @@ class _Node:
             self._editor.all(partial(self._edit, step.call, keys))
 
     def _next(self, tried: Collection[tuple[Call, str]]) -> tuple[Step, list[str]] | None:
-        replay, keys = self._editor.replay, self.keys()
+        replay, keys = self._editor.replay, self.differences()
         fresh, maker = replay.fresh[self._id], replay.makers[self._id]
         last = {  # an earlier call would have no effect on the field
             key: number
@@ -236,7 +238,7 @@ class _Node:
                     return f"{editor.draft.variable}.update{tag}({node}.id, {arguments})"
                 return f"{node}.{method}{tag}({'parameters={}' * is_tab * (method != 'set')})"
 
-            call, keys = Call(method), self.keys()
+            call, keys = Call(method), self.differences()
             fresh = editor.replay.fresh[id]
             after = [s for s in editor.replay.steps if any(c.id == fresh for c in s.changes)]
             if arguments:
@@ -248,7 +250,10 @@ class _Node:
 
         is_tab = editor.target[id]["type"] == "tab"
         if not (add("configure") or add("set")):
-            entry, keys = written_fields(editor.replay.to_fresh(editor.target[id])), self.keys()
+            entry, keys = (
+                written_fields(editor.replay.to_fresh(editor.target[id])),
+                self.differences(),
+            )
             gone = [key for key in keys if key not in entry]
             fields = literal({key: entry[key] for key in keys if key in entry})
             add("update", f"{fields}, remove={literal(gone)}" if gone else fields)
@@ -259,7 +264,7 @@ class _Node:
     def _edit(self, call: Call, keys: Collection[str]) -> bool:
         """Change the arguments of a call so that it sets some fields as the target has them."""
         editor, step = self._editor, self._step(call)
-        fixes = [each for key, each in self.keys().items() if key in keys]
+        fixes = [each for key, each in self.differences().items() if key in keys]
         if not fixes:
             return True
         if call.method == "update":

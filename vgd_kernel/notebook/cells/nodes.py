@@ -133,8 +133,12 @@ class NodeWriter:
             return False
         start, end = chains.comment_start(text, statement), text.line_end(text.span(statement)[1])
         names = read_names(statement)
-        is_alone = replay.outputs.get(receiver_of(code)) is replay.flow and not text.comments(start, end)
-        if not is_alone or any(not module_of(each) for each in names if each != replay.draft.variable):
+        is_alone = replay.outputs.get(receiver_of(code)) is replay.flow and not text.comments(
+            start, end
+        )
+        if not is_alone or any(
+            not module_of(each) for each in names if each != replay.draft.variable
+        ):
             return False
         link = text.cut(text.after(receiver_of(code)), text.span(code)[1])
         return self._insert(wire, lambda *_: link, step.statement)

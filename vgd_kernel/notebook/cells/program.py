@@ -160,11 +160,33 @@ class Program(Recorder):
             return Plan({}, list(editor.target.values()))
         if refusal is not None:
             raise refusal
-        is_reread = self.has_copies or any(".schedule(" in each for each in sources.values())
+        try:
+            after = self._write(editor, previous, may_write_files=may_write_files)
+        except (RecursionError, SyntaxError) as error:
+            raise EditRefused(
+                "This change cannot be written as code. Make it in the cell, and run that again.",
+                editor.end().cell,
+            ) from error
+        cells = {
+            cell: (sources[cell], text.written)
+            for cell, text in after.texts.items()
+            if text is not before.texts[cell] and text.written != sources[cell]
+        }
+        old, new = other_sources.files_of(before), other_sources.files_of(after)
+        files = [file for file in new if new[file] != old.get(file)]
+        generated = frozenset(editor.generated)
+        return Plan(cells, writer.result(editor), files, (before, after), generated, secrets)
+
+    def _write(
+        self, editor: Editor, previous: Mapping[str, Entry], *, may_write_files: bool
+    ) -> Draft:
+        is_reread = self.has_copies or any(
+            ".schedule(" in text.source for text in editor.draft.texts.values()
+        )
         if may_write_files:
             other_sources.edit_file(editor, is_reread=is_reread)
         other_sources.edit_functions(editor)
-        if editor.todo and not before.variable:
+        if editor.todo and not editor.draft.variable:
             raise EditRefused(
                 "The flow has no variable, so no code can be added to it. Assign it to one, as in "
                 "flow = Flow(...), and run the cell again.",
@@ -176,16 +198,7 @@ class Program(Recorder):
         writer.order_inputs(editor, previous)
         if may_write_files:
             other_sources.edit_file(editor, is_reread=is_reread)
-        after = writer.finish(editor)
-        cells = {
-            cell: (sources[cell], text.written)
-            for cell, text in after.texts.items()
-            if text is not before.texts[cell] and text.written != sources[cell]
-        }
-        old, new = other_sources.files_of(before), other_sources.files_of(after)
-        files = [file for file in new if new[file] != old.get(file)]
-        generated = frozenset(editor.generated)
-        return Plan(cells, writer.result(editor), files, (before, after), generated, secrets)
+        return writer.finish(editor)
 
     def _folder(self) -> Path:
         file = self.flow.anchor_file()
@@ -204,7 +217,7 @@ class Program(Recorder):
         for step in replay.steps:
             if step.call.method in ("wire", "unwire", "update", "remove", "group") and step.code:
                 args = getattr(step.code, "args", ())
-                used |= {each.value for each in args if isinstance(each, ast.Constant)}
+                used |= {str(each.value) for each in args if isinstance(each, ast.Constant)}
             elif not step.code and not step.call.type and step.call.method != "replace":
                 used |= set(strings_in(step.call.args))
         is_known = any(_KEEPS_IDS.search(text.source) for text in texts)
@@ -478,7 +491,7 @@ class Program(Recorder):
             return []
         wires = {(source, target) for source, _, target in wires_in(live)}
         return [
-            in_input_order([each for each in replay.entries if (each, id) in wires], replay.entries)
+            in_input_order([each for each in replay.entries if (each, id) in wires], replay.placed)
             for id in ids
             if not live[id].get("order")
         ]

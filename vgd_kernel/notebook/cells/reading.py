@@ -52,7 +52,7 @@ def read_cell(execution: Execution) -> CellText:
     statements = text.body
     if source.lstrip().startswith("%%"):  # the magic has run the rest as a cell
         source, statements = source.lstrip().partition("\n")[2], statements[1:]
-    ran = parse_python(TransformerManager().transform_cell(source)).body  # type: ignore[no-untyped-call]  # IPython
+    ran = parse_python(TransformerManager().transform_cell(source)).body
     if len(ran) != len(statements):
         raise SyntaxError("IPython ran other statements than the cell shows")
     calls: dict[int, list[Call]] = {}

@@ -169,8 +169,12 @@ class Recorder:
     def changed(self, change: Change) -> None:
         """Record a change that was just applied."""
         if self._thread.call is None:
-            self.record(Call("apply"), lambda: self._thread.call and self.changed(change))
-        elif not self._is_paused:
+            self.record(Call("apply"), lambda: self._note(change))
+        else:
+            self._note(change)
+
+    def _note(self, change: Change) -> None:
+        if self._thread.call is not None and not self._is_paused:
             if change.kind != "remove":  # the flow's copy, because the caller may reuse its own
                 entry = self.flow.entry(change.id)
                 after = {key: entry[key] for key in change.after}
@@ -198,7 +202,9 @@ class Recorder:
         """Return whether the running call is ``flow["key"]`` with this literal, in a cell."""
         call = self._thread.call
         is_lookup = call is not None and call.method == "[]" and call.is_direct
-        return bool(is_lookup and call and call.instruction and key in call.instruction[0].co_consts)
+        return bool(
+            is_lookup and call and call.instruction and key in call.instruction[0].co_consts
+        )
 
     def _locate(self, call: Call) -> Execution | None:
         """Note the statement that makes a call, and return its execution; None outside of cells."""

@@ -347,7 +347,9 @@ class Replay(Values):
         if call.is_literal:
             self._apply(call.changes)
         elif call.type:
-            result = self._add(call, () if receiver is self.flow else receiver._outputs(), args, kwargs)
+            result = self._add(
+                call, () if receiver is self.flow else receiver._outputs(), args, kwargs
+            )
         elif call.method != "Flow":
             name = {">>": "__rshift__", "[]": "__getitem__"}.get(call.method, call.method)
             result = getattr(receiver, name)(*args, **kwargs)
@@ -375,7 +377,11 @@ class Replay(Values):
         arguments = signature.bind(args, kwargs)
         node = add_node(flow, call.type, arguments, sources)
         kinds = {signature.parameters[n].refers_to for n in arguments if n in signature.parameters}
-        if "z" in node.entry and kinds <= {"", "function"} and not arguments.keys() & OPTIONS.keys():
+        if (
+            "z" in node.entry
+            and kinds <= {"", "function"}
+            and not arguments.keys() & OPTIONS.keys()
+        ):
             self._made[call] = key, node.entry
         return node
 

@@ -72,8 +72,8 @@ def _file_entries(editor: Editor, step: Step, entries: Sequence[Entry]) -> list[
         }
     for kind, id, key, _ in editor.todo:
         if kind == "add" and id not in own:
-            ports = {"wires": [[] for _ in target[id]["wires"]]} if "wires" in target[id] else {}
-            file.insert(target[id] | ports)
+            unwired: Entry = {"wires": [[] for _ in target[id].get("wires") or ()]}
+            file.insert(target[id] | (unwired if "wires" in target[id] else {}))
         elif kind == "remove" and id in file:
             file.remove(id)
         elif kind in ("field", "reference") and id in file and (id, key) not in overridden:
@@ -116,8 +116,8 @@ def paste_into_file(editor: Editor, folder: Path) -> None:
         )
     changes = [Change("add", entry["id"], {}, entry) for entry in entries]
     call = Call("apply", args=[entries], changes=changes, is_literal=True, file=file)
-    flow, entry = editor.draft.variable, editor.new_variable("", stem="entry")
-    loop = f"for {entry} in {flow}.load({literal(file.name)}):\n    {flow}.insert({entry})"
+    flow, item = editor.draft.variable, editor.new_variable("", stem="entry")
+    loop = f"for {item} in {flow}.load({literal(file.name)}):\n    {flow}.insert({item})"
     editor.append(lambda text, _: text.tag((call,)) + loop, (), may_cause=("field",))
 
 

@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import pairwise
+from typing import Any
 
 from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.notebook.cells import chains
@@ -32,7 +33,8 @@ def simplify(editor: Editor) -> None:
 def _simplifications(editor: Editor) -> Iterator[tuple[Statement, list[Edit]]]:
     old = {(each.cell, each.text.plain(each.code)) for each in editor.original.statements}
     new = [s.code for s in editor.replay.statements if (s.cell, s.text.plain(s.code)) not in old]
-    heads = {getattr(chains.links_of(getattr(code, "value", code))[0], "id", None) for code in new}
+    values = (value for code in new if (value := getattr(code, "value", None)))
+    heads = {getattr(chains.links_of(value)[0], "id", None) for value in values}
     for statement in editor.replay.statements:
         text, code, name = statement.text, statement.code, chains.variable_of(statement.code)
         if getattr(code, "value", None) not in editor.replay.outputs:
@@ -107,7 +109,7 @@ def finished(editor: Editor) -> Draft:
 
 def _renamed_keys(editor: Editor) -> Iterator[tuple[str, Edit]]:
     """Yield the edits that let code such as ``run.output("totals")`` follow a renamed node."""
-    before, replay, names = editor.original, editor.replay, {}
+    before, replay, names = editor.original, editor.replay, dict[Any, str]()
     for id, entry in before.entries.items():
         name = entry.get("name")
         if name and id in replay.entries and replay.entries[id].get("name") != name:
@@ -151,7 +153,9 @@ def _layout(old: CellText, text: CellText) -> Iterator[Edit]:
         if is_value_change and width <= _LONG_LINE and not (was_one_line and "\n" in source):
             continue
         is_split = any(set(old.marks_in(each)[:1]) - {*marks} for each in before)
-        is_free = is_standard or is_split or (was_one_line and width > chains.WIDTH and not is_same_chain)
+        is_free = (
+            is_standard or is_split or (was_one_line and width > chains.WIDTH and not is_same_chain)
+        )
         if is_free and (layout := chains.standard_layout(text, statement)):
             yield from [text.replacing(statement, layout)] * (layout != source)
         else:

@@ -6,7 +6,7 @@ import ast
 import re
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any
+from typing import Any, cast
 
 from vgd_kernel.model import Node
 from vgd_kernel.model.builder.symbols import NodeId, Symbol, literal
@@ -121,7 +121,11 @@ def resolve(editor: Editor, step: Step, loss: Loss) -> bool:
     code, label = step.statement.text.plain(loss.code), editor.label(step.node)
     name, value = _solved(loss, known_values(editor.replay, step))
     options = {"replace": f"Replace {code} in this node"}
-    if name and editor.all(lambda: _assign(editor, name, value), keep=False):
+    parents, argument = step.statement.text.parents, cast("ast.AST", loss.code)
+    while parents[argument] is not step.code:
+        argument = parents[argument]
+    is_only_use = read_names(argument).count(name) == 1  # or the field would change elsewhere too
+    if is_only_use and editor.all(lambda: _assign(editor, name, value), keep=False):
         options = {"assign": f"Set {name} = {literal(value)}", **options}
     effect = "Changing its assignment also changes the other nodes that use it. " * (
         len(options) > 1

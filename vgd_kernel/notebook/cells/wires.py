@@ -84,8 +84,8 @@ def _cut_step(editor: Editor, step: Step, wire: Difference) -> bool:
         end = max(text.span(code)[1], edits[-1].end)
         return editor.edit(step.statement, [*edits[:-1], Edit(text.span(code)[0], end, right)])
     if step.call.method in ("connect", "wire"):
-        edits = [chains.extracted(text, statement, each, "", "")[:-1] for each in code.args]
-        lines = "".join(edit.text for each in edits for edit in each).rstrip()
+        above = (chains.extracted(text, statement, each, "", "")[:-1] for each in code.args)
+        lines = "".join(edit.text for each in above for edit in each).rstrip()
         edit = text.replacing(statement, lines) if lines else text.without(statement)
         return editor.edit(step.statement, [edit])
     source, receiver = source_code(replay, step, (wire.id, wire.port)), receiver_of(code)
@@ -122,7 +122,8 @@ def drop_repeated_sources(editor: Editor) -> None:
         if not isinstance(step.code, ast.Call) or not step.call.type:
             continue
         replay, receiver = editor.replay, receiver_of(step.code)
-        named = {replay.output(value_of(each)) for each in (*step.code.args, *step.code.keywords)}
+        values = [*step.code.args, *(each.value for each in step.code.keywords)]
+        named = set(map(replay.output, values))
         for code in (*_gathered(receiver), receiver) if before != replay.entries.get(id) else ():
             if (output := replay.output(code)) and output in named:
                 _cut_step(editor, step, Difference("unwire", output[0], id, output[1]))

@@ -76,7 +76,7 @@ def finish(editor: Editor) -> Draft:
 def orders_inputs(registry: Registry, entry: Mapping[str, Any]) -> bool:
     """Return whether the order of a node's senders affects its result."""
     cls = registry.get(entry["type"])
-    parameter = cls and signature_of(cls).parameters.get("order")
+    parameter = signature_of(cls).parameters.get("order") if cls else None
     return parameter is not None and parameter.refers_to == "nodes"
 
 
@@ -87,7 +87,7 @@ def order_inputs(editor: Editor, previous: Mapping[str, Mapping[str, Any]]) -> N
         editor: The edit.
         previous: The entries with their positions before it. A move overrides a written order.
     """
-    replay, target, changed = editor.replay, editor.target, {}
+    replay, target, changed = editor.replay, editor.target, dict[str, Entry]()
     for id, entry in target.items():
         if not orders_inputs(replay.draft.registry, entry) or id not in replay.entries:
             continue
@@ -103,11 +103,7 @@ def order_inputs(editor: Editor, previous: Mapping[str, Mapping[str, Any]]) -> N
         plain = {key: value for key, value in entry.items() if key != "order"}
         is_stale = written is not None and sorted(written) != sorted(senders)
         is_on_canvas = wanted == in_input_order(senders, target, written)
-        if (
-            wanted == in_input_order(senders, placed, written)
-            and is_on_canvas
-            and not is_stale
-        ):
+        if wanted == in_input_order(senders, placed, written) and is_on_canvas and not is_stale:
             new = plain if written is None else plain | {"order": written}
         elif wanted == in_input_order(senders, placed) == in_input_order(senders, target):
             new = plain

@@ -4,5 +4,5 @@ The `tracker` merges what the code builds with the canvas `edits`, matching node
 `store` saves the edits as a `record` in the notebook's metadata and the flow's output, and in
 `drafts` until the notebook is saved. `ownership` decides which record belongs to a flow, given the
 running `notebook` and its `contents`. `canvas_file` reads the files of version 0.2.0. `flow_edits`
-is the API, and the ``cell_*`` modules write edits into code, starting at `cell_source`.
+is the API. `vgd_kernel.notebook.cells` writes edits into code.
 """

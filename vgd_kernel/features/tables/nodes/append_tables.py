@@ -22,8 +22,8 @@ class AppendTables(TableStep):
     """Appends any number of tables, matching their columns by name.
 
     Wire all tables to the input. The node waits for one table from each connected node, and appends
-    them in the order of those nodes on the canvas, from top to bottom. If a table lacks a column,
-    its rows are empty there, and a warning says so.
+    them in the order of those nodes on the canvas, from top to bottom, unless the code sets
+    `order`. If a table lacks a column, its rows are empty there, and a warning says so.
 
     **Input**: a table, or a list of DataFrames, in `payload`. **Output**: the first table's
     message, with the result.

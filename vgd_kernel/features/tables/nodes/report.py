@@ -57,10 +57,11 @@ class Report(Node):
     PDF** needs Chromium, Chrome or Edge on the machine.
 
     **Input**: in `payload` a chart from a *plot* node or Plotly, a table, Markdown, or a number.
-    Sections are in the order of their nodes on the canvas, from top to bottom; a table gets the
-    name of its node, or `topic`, as its title. Numbers, and tables of one row of numbers, appear
-    first. The `warnings` of *read table* are printed on the page. `msg.reset` clears all sections.
-    Whole numbers in tables have no thousands separators, except for sums and counts.
+    Sections are in the order of their nodes on the canvas, from top to bottom, unless the code sets
+    `order`. A table gets the name of its node, or `topic`, as its title. Numbers, and tables of one
+    row of numbers, appear first. The `warnings` of *read table* are printed on the page.
+    `msg.reset` clears all sections. Whole numbers in tables have no thousands separators, except
+    for sums and counts.
 
     The page is written when every wire has delivered its section (up to 100 sections). If a section
     is still missing after the **Wait** time, the page reports that.
