@@ -81,6 +81,12 @@ def test_a_model_without_tools_writes_its_edit_and_repairs_it(server, flow):
     assert flow.call(4)["payload"] == 8
 
 
+def test_an_added_node_gets_the_mode_that_its_fields_imply(server, flow):
+    server.script(edit({"id": "f", "type": "filter rows", "expression": "a > 1"}), "Done.")
+    flow.assist("Filter it.", repairs=0).accept()
+    assert flow.entry("f")["mode"] == "expression"
+
+
 def test_failures_are_reported_whatever_the_model_claims(server, flow):
     server.script(edit(DOUBLE | {"code": "return ("}), "All good.")
     assert [p.field for p in flow.assist("Double it.", repairs=0).problems] == ["code"]

@@ -59,6 +59,12 @@ def test_an_assistant_writes_checks_runs_deploys_and_reads(home):
             assert use("read_flow", path=use("list_flows")[0]["path"])["flow"][0]["id"] == "t"
             ran = use("run_flow", path="a.flow.json", parameters={"payload": 4})
             assert (ran["state"], ran["results"]) == ("succeeded", {"doubled": 8})
+            assert use("describe_node_type", type="mqtt in")["when_omitted"] == {"datatype": "utf8"}
+            group = {"id": "g", "type": "group rows", "z": "t", "groupBy": ["a"]}
+            assert "groupBy" in use("check_flow", flow=[*FLOW, group])["problems"][0]
+            use("save_flow", path="b.flow.json", flow=[*FLOW, group | {"summaries": "avg"}])
+            ran = use("run_flow", path="b.flow.json", parameters={"payload": 4})
+            assert (ran["state"], "was skipped" in ran["error"]) == ("failed", True)
             assert use("deploy_flow", name="a", path="a.flow.json")["state"] == "running"
             use("send_message", name="a", node="f", payload=5)
             assert wait_until(lambda: use("read_messages", name="a"))[0]["value"] == 10
