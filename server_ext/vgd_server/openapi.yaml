@@ -203,6 +203,36 @@ paths:
                       Folders that were skipped because there are too many. Their flows can still be opened by
                       path. Omitted if there are none.
         "403": {$ref: "#/components/responses/Refused"}
+  /flows/notebook:
+    post:
+      summary: Convert a flow to a notebook whose code builds it, without writing anything.
+      operationId: flowAsNotebook
+      x-permission: flows:read
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [flow, name]
+              additionalProperties: false
+              properties:
+                flow: {$ref: "#/components/schemas/Flow"}
+                name: {type: string, description: The flow's name in the code.}
+                run: {type: boolean, description: Add a cell that runs the flow.}
+      responses:
+        "200":
+          description: The notebook. Its metadata has the positions of the nodes.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [notebook]
+                additionalProperties: false
+                properties:
+                  notebook: {type: object}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
   /flows/check:
     post:
       summary: Validate a flow without starting it.

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import json
+import sys
+from subprocess import TimeoutExpired
 from typing import Any
 
 from jupyter_server.services.contents.filemanager import FileContentsManager
@@ -10,14 +13,18 @@ from jupyter_server.utils import ensure_async
 from tornado import web
 
 from vgd_kernel.app import check_flow
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.security.confinement_rules import refused_nodes
+from vgd_kernel.system import process
 from vgd_server.access import allowed
 from vgd_server.base import Body, BodyError, VGDHandler
 from vgd_server.flow_files import flows_of, flows_on_disk
 from vgd_server.handlers.palette import folder_types
+
+_NOTEBOOK_COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.notebook.flow_notebook")
+_NOTEBOOK_TIMEOUT_S = 120
 
 
 class RevisionConflictError(FlowError):
@@ -39,6 +46,42 @@ class CheckBody(Body):
     flow: list[dict[str, Any]]
     as_job: bool = False
     folder: str = ""
+
+
+class NotebookBody(Body):
+    """A flow and its name; ``run``: add a cell that runs it."""
+
+    flow: list[dict[str, Any]]
+    name: str
+    run: bool = False
+
+
+class FlowNotebookHandler(VGDHandler):
+    """``/flows/notebook``."""
+
+    @allowed("flows:read")
+    async def post(self) -> None:
+        """Return a notebook whose code builds a flow. The client saves it."""
+        body = self.body(NotebookBody)
+        arguments = body.model_dump() | {"flow": FlowDocument(body.flow).entries()}
+        try:
+            done = await asyncio.to_thread(
+                process.run,
+                _NOTEBOOK_COMMAND,
+                input=json.dumps(arguments).encode(),
+                timeout_s=_NOTEBOOK_TIMEOUT_S,
+            )
+        except TimeoutExpired:
+            raise FlowError(
+                "This flow is too large to convert to code. Open it in a notebook with Flow.load()."
+            ) from None
+        if done.returncode:
+            reason = done.stderr.decode(errors="replace").strip().rpartition("\n")[2]
+            raise PlatformError(f"The notebook could not be created: {reason}")
+        answer = json.loads(done.stdout.splitlines()[-1])
+        if "error" in answer:
+            raise FlowError(answer["error"])
+        self.answer(answer)
 
 
 class FlowCheckHandler(VGDHandler):
@@ -146,5 +189,6 @@ def _describe(path: str, document: FlowDocument) -> dict[str, Any]:
 ROUTES = [
     ("/flows", FlowsHandler),
     ("/flows/check", FlowCheckHandler),
+    ("/flows/notebook", FlowNotebookHandler),
     ("/flows/{path}", FlowHandler),
 ]

@@ -28,21 +28,26 @@ def notebook_of(document: FlowDocument, name: str) -> dict[str, Any]:
         name: Name of the flow, for the title.
     """
     entries = document.entries()
-    cells = [_cell(f"# {name}", kind="markdown")]
+    cells = [new_cell(f"# {name}", kind="markdown")]
     steps = [entry for entry in entries if not has_type(entry, *_AROUND)]
     if steps and all(_cells_of(entry) for entry in steps):
         for entry in _in_order(steps, entries):
             own = entry["name"] == PARAMETERS
             source = _environment(entries) if own else _cells_of(entry)
-            cells.append(_cell(source, tags=[entry["name"]]))
+            cells.append(new_cell(source, tags=[entry["name"]]))
     else:
-        cells += [_cell(python_script(document, name)), _cell(run_script(document))]
+        cells += [new_cell(python_script(document, name)), new_cell(run_script(document))]
+    return new_notebook(cells)
+
+
+def new_notebook(cells: list[dict[str, Any]]) -> dict[str, Any]:
+    """Return a notebook of these cells, which get IDs."""
     for number, cell in enumerate(cells):
         cell["id"] = f"cell-{number}"
     return {"cells": cells, "metadata": {"kernelspec": KERNEL}, "nbformat": 4, "nbformat_minor": 5}
 
 
-def _cell(source: str, *, kind: str = "code", tags: Sequence[str] = ()) -> dict[str, Any]:
+def new_cell(source: str, *, kind: str = "code", tags: Sequence[str] = ()) -> dict[str, Any]:
     cell = {"cell_type": kind, "metadata": {"tags": list(tags)} if tags else {}, "source": source}
     return cell | ({"outputs": [], "execution_count": None} if kind == "code" else {})
 

@@ -165,8 +165,8 @@ class Rewiring:
         )
         if not steps:
             rivals = [each for each in rivals if each not in self._drawn | self._cut]
-            has_other_source = any(each.target == target for each in drawn)
-            is_replaced = is_clear or has_other_source or bool(self._new_outputs(source))
+            has_other_source = any(each.target == target for each in drawn - self._now)
+            is_replaced = is_clear or has_other_source or self._new_outputs(source) - drawn
             return (Dispute(wire, tuple(rivals)), False) if rivals and is_replaced else None
         if source in self._code and target not in self._code and not rivals:
             return None  # the chain ends with the inserted steps, at least for now

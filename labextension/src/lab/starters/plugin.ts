@@ -1,7 +1,7 @@
-/** The JupyterLab plugin that adds the starter flows to the launcher and the command palette. */
+/** The JupyterLab plugin that creates flows and notebooks from starters and flow files. */
 
 import type { JupyterFrontEnd, JupyterFrontEndPlugin } from '@jupyterlab/application';
-import { ICommandPalette } from '@jupyterlab/apputils';
+import { ICommandPalette, Notification } from '@jupyterlab/apputils';
 import { PathExt } from '@jupyterlab/coreutils';
 import { ILauncher } from '@jupyterlab/launcher';
 import { LabIcon } from '@jupyterlab/ui-components';
@@ -10,7 +10,8 @@ import { textOf } from '../../model/entry.js';
 import { Api } from '../api.js';
 import { CATEGORY, EMPTY_FLOW, LAUNCHER_SECTION } from '../commands.js';
 import { FlowDocument } from '../flowDocument.js';
-import { listStarters, namesIn, needsOf, type Starter } from './starters.js';
+import { addOpenAsNotebook, openNotebook } from './notebooks.js';
+import { listStarters, needsOf, unpack, unusedName, type Starter } from './starters.js';
 
 export const startersPlugin: JupyterFrontEndPlugin<void> = {
   id: '@visualgriddev/labextension:starters',
@@ -18,11 +19,13 @@ export const startersPlugin: JupyterFrontEndPlugin<void> = {
   autoStart: true,
   optional: [ILauncher, ICommandPalette],
   activate: (app: JupyterFrontEnd, launcher: ILauncher | null, palette: ICommandPalette | null) => {
-    listStarters(new Api(app.serviceManager.serverSettings)).then(
+    const api = new Api(app.serviceManager.serverSettings);
+    addOpenAsNotebook(app, api, palette);
+    listStarters(api).then(
       starters => {
         for (const [rank, starter] of starters.entries()) {
-          const command = addCommand(app, starter);
-          launcher?.add({ command, ...LAUNCHER_SECTION, rank: rank + 1 });
+          const command = addCommand(app, api, starter);
+          launcher?.add({ command, args: { asNotebook: true }, ...LAUNCHER_SECTION, rank: rank + 1 });
           palette?.addItem({ command, category: CATEGORY, args: { isPalette: true } });
         }
       },
@@ -31,7 +34,7 @@ export const startersPlugin: JupyterFrontEndPlugin<void> = {
   }
 };
 
-function addCommand(app: JupyterFrontEnd, starter: Starter): string {
+function addCommand(app: JupyterFrontEnd, api: Api, starter: Starter): string {
   const { name, title, summary } = starter;
   const command = `vgd:start-${name}`;
   app.commands.addCommand(command, {
@@ -46,16 +49,20 @@ function addCommand(app: JupyterFrontEnd, starter: Starter): string {
     describedBy: {
       args: {
         type: 'object',
-        properties: { cwd: { type: 'string', description: 'Folder for the new file' } }
+        properties: {
+ cwd: { type: 'string', description: 'Folder for the new file' },
+ asNotebook: { type: 'boolean', description: 'Create a notebook instead of a flow file' } }
       }
     },
     execute: async args => {
       const { contents } = app.serviceManager;
       const folder = textOf(args['cwd']);
-      const taken = await namesIn(contents, folder);
-      let file = `${name}.flow.json`;
-      for (let number = 2; taken.has(file); number += 1) file = `${name}-${number}.flow.json`;
-      const path = PathExt.join(folder, file);
+      if (args['asNotebook'] === true) {
+        if (starter.install) Notification.warning(needsOf(starter), { autoClose: false });
+        const flow = await unpack(api, contents, name, folder);
+        return openNotebook(app, api, { folder, name, flow, run: !starter.install });
+      }
+      const path = PathExt.join(folder, await unusedName(contents, folder, name, '.flow.json'));
       await contents.save(path, { type: 'file', format: 'text', content: EMPTY_FLOW });
       const opened: unknown = await app.commands.execute('docmanager:open', { path });
       if (opened instanceof FlowDocument) opened.content.starter = name;

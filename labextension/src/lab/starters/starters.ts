@@ -46,7 +46,20 @@ export async function unpack(
   return [...parseEntries(JSON.stringify(flow))];
 }
 
-export async function namesIn(contents: Contents.IManager, folder: string): Promise<Set<string>> {
+/** Returns a file name that the folder does not have yet. */
+export async function unusedName(
+  contents: Contents.IManager,
+  folder: string,
+  stem: string,
+  extension: string
+): Promise<string> {
+  const taken = await namesIn(contents, folder);
+  let file = stem + extension;
+  for (let number = 2; taken.has(file); number += 1) file = `${stem}-${number}${extension}`;
+  return file;
+}
+
+async function namesIn(contents: Contents.IManager, folder: string): Promise<Set<string>> {
   const listing = await contents.get(folder, { content: true });
   return new Set(objectsOf(listing.content).map(item => textOf(item['name'])));
 }

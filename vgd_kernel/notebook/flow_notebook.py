@@ -1,0 +1,43 @@
+"""Makes a notebook whose code builds a flow, with the flow's positions as its layout.
+
+The Jupyter server does not import the notebook layer, so it runs this module as a program. That
+reads the arguments of `notebook_for` as JSON, and prints the ``notebook`` or an ``error``.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Sequence
+from typing import Any
+
+from vgd_kernel.model import installed
+from vgd_kernel.model.convert.to_notebook import new_cell, new_notebook
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.security.secret_stripping import without_secrets
+from vgd_kernel.notebook.cells.code import code_and_entries
+from vgd_kernel.notebook.cells.layout import layout_record
+
+
+def notebook_for(flow: Sequence[Entry], name: str, *, run: bool = False) -> dict[str, Any]:
+    """Return the JSON of the notebook. With ``run``, a second cell runs the flow.
+
+    Raises:
+        FlowError: The flow cannot be written as code.
+    """
+    registry = installed()
+    source, entries = code_and_entries(flow, name, registry)
+    notebook = new_notebook([new_cell(source), *([new_cell("run = flow.run()")] if run else [])])
+    plain = [without_secrets(entry, registry) for entry in entries]
+    layout = layout_record(name, notebook["cells"][0]["id"], plain)
+    notebook["metadata"]["vgd"] = {"layouts": {name: layout}}
+    return notebook
+
+
+if __name__ == "__main__":
+    try:
+        answer: dict[str, Any] = {"notebook": notebook_for(**json.load(sys.stdin))}
+    except FlowError as error:
+        answer = {"error": str(error)}
+    sys.stdout.write(f"\n{json.dumps(answer)}")  # on its own line: a node package may print
