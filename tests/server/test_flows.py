@@ -94,3 +94,17 @@ async def test_one_is_told_who_one_is_and_what_one_may(call):
     me = await call("GET", "/me")
     assert (me["username"], me["name"]) == ("ada", "Ada")
     assert me["permissions"] == sorted(PERMISSIONS)
+
+
+@pytest.mark.integration
+async def test_a_flow_becomes_a_notebook(call):
+    flow = [
+        {"id": "a1", "type": "inject", "name": "start", "x": 40, "y": 300, "wires": [["b2"]]},
+        {"id": "b2", "type": "debug", "name": "out", "x": 500, "y": 20, "wires": []},
+    ]
+    answer = await call("POST", "/flows/notebook", body={"flow": flow, "name": "café"})
+    (cell,) = answer["notebook"]["cells"]
+    assert 'flow = Flow("café")' in cell["source"]
+    nodes = answer["notebook"]["metadata"]["vgd"]["layouts"]["café"]["nodes"]
+    assert [(node["name"], node["x"]) for node in nodes] == [("start", 40), ("out", 500)]
+    await call("POST", "/flows/notebook", body={"flow": [{"id": "a"}], "name": "x"}, expect=400)

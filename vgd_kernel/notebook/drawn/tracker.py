@@ -24,6 +24,7 @@ from vgd_kernel.model.revisions.wires import wires_in
 from vgd_kernel.model.security.literal_secrets import literals_in, replace_literals
 from vgd_kernel.model.security.redaction import REDACTED
 from vgd_kernel.model.security.secret_stripping import without_secrets
+from vgd_kernel.notebook.drawn.adoption import adopted
 from vgd_kernel.notebook.drawn.edits import (
     Edit,
     Edits,
@@ -114,14 +115,18 @@ class EditTracker:
 
     def _merge(self) -> list[Entry]:
         """Return the merged flow, and update the conflicts."""
-        code, rewiring = self.code.by_id(), self._rewiring()
+        code = self.code.by_id()
+        history = History.of(self._order, code)
+        if (edits := adopted(self.edits, code, history.new, self.flow.registry)) is not self.edits:
+            self.edits = edits
+            self.store.schedule_save()
+        rewiring = self._rewiring()
         self._disputes = {dispute.place: dispute for dispute in rewiring.disputes}
         self._adapted = edits = rewiring.edits()
         rewired = [dispute for dispute in rewiring.disputes if not dispute.steps]
         result = merged(code, _ready(rewiring.decided(rewired, "canvas").edits()))
         entries = {entry["id"]: entry for entry in result.entries}
         adapted = {id for id in edits if edits[id] != self.edits.get(id)}
-        history = History.of(self._order, code)
         if edits and (adapted or rewiring.disputes or history.new or history.removed):
             drawn = {id for id, edit in edits.items() if {"x", "y"} & {*(edit.canvas or ())}}
             for id, (x, y) in Spacing(result.entries, drawn, adapted).moves().items():

@@ -9,7 +9,7 @@ import { reasonOf } from '../../model/reason.js';
 import type { Api } from '../api.js';
 import { CATEGORY } from '../commands.js';
 import { FlowDocument } from '../flowDocument.js';
-import { selectedInBrowser } from '../SEL.js';
+import { selectedInBrowser } from '../selectedFile.js';
 import { unusedName } from './starters.js';
 
 const OPEN_AS_NOTEBOOK = 'vgd:open-as-notebook';
