@@ -2,6 +2,7 @@
 
 import json
 
+import pytest
 from vgd_server import flow_files
 
 from vgd_kernel.features.backup.model import BackupOrder

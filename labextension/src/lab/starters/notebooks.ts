@@ -77,7 +77,10 @@ export function addOpenAsNotebook(
     },
     isVisible: args => args['from'] !== 'tab' || pathAt('tab') !== '',
     isEnabled: args => pathAt(args['from']) !== '',
-    execute: args => open(pathAt(args['from'])).catch((error: unknown) => { Notification.error(reasonOf(error), { autoClose: false }); })
+    execute: args =>
+      open(pathAt(args['from'])).catch((error: unknown) => {
+        Notification.error(reasonOf(error), { autoClose: false });
+      })
   });
   palette?.addItem({ command: OPEN_AS_NOTEBOOK, category: CATEGORY });
 }

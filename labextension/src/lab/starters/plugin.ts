@@ -25,7 +25,12 @@ export const startersPlugin: JupyterFrontEndPlugin<void> = {
       starters => {
         for (const [rank, starter] of starters.entries()) {
           const command = addCommand(app, api, starter);
-          launcher?.add({ command, args: { asNotebook: true }, ...LAUNCHER_SECTION, rank: rank + 1 });
+          launcher?.add({
+            command,
+            args: { asNotebook: true },
+            ...LAUNCHER_SECTION,
+            rank: rank + 1
+          });
           palette?.addItem({ command, category: CATEGORY, args: { isPalette: true } });
         }
       },
@@ -50,8 +55,9 @@ function addCommand(app: JupyterFrontEnd, api: Api, starter: Starter): string {
       args: {
         type: 'object',
         properties: {
- cwd: { type: 'string', description: 'Folder for the new file' },
- asNotebook: { type: 'boolean', description: 'Create a notebook instead of a flow file' } }
+          cwd: { type: 'string', description: 'Folder for the new file' },
+          asNotebook: { type: 'boolean', description: 'Create a notebook instead of a flow file' }
+        }
       }
     },
     execute: async args => {
