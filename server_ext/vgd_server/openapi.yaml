@@ -219,7 +219,7 @@ paths:
               properties:
                 flow: {$ref: "#/components/schemas/Flow"}
                 name: {type: string, description: The flow's name in the code.}
-                run: {type: boolean, description: Add a cell that runs the flow.}
+                starter: {type: boolean, description: Turn its notes into Markdown cells and add a cell that runs it.}
       responses:
         "200":
           description: The notebook. Its metadata has the positions of the nodes.

@@ -56,7 +56,9 @@ def insert(hand, step, source, target):
     for entry in hand.flow.entries():  # the canvas makes room
         if entry.get("x", 0) > at["x"]:
             hand.set(entry["id"], x=entry["x"] + 150)
-    hand.add(step, "change", z="tab", x=at["x"] + 160, y=at["y"], wires=[[target]], info=step)
+    hand.add(
+        step, "change", z="tab", x=at["x"] + 160, y=at["y"], wires=[[target]], rules=[], info=step
+    )
     retarget(hand, source, target, [step])
 
 
@@ -173,6 +175,26 @@ def test_a_step_waits_for_the_cell_that_builds_its_source(kernel):
     assert wires(flow) == chains("a b", "N b")
     kernel.cell(later, "b")
     assert wires(flow) == chains("a b", "x N b")
+
+
+@pytest.mark.parametrize("code", ["a b c", "a b x c"])
+def test_steps_that_the_code_has_taken_over_do_not_run_twice(kernel, code):
+    def pasted():
+        flow = cell(code)()
+        source = code.split()[-2]
+        flow.update(source, {"wires": [[], []]})
+        first, second = (flow.add("change", rules=[], info=info) for info in "NM")
+        flow[source] >> first >> second >> flow["c"]
+        return flow
+
+    hand = Hand(rerun(kernel, "a b c"))
+    insert(hand, "N", "b", "c")
+    insert(hand, "M", "N", "c")
+    for _ in range(2):
+        kernel.restart()
+        flow = kernel.cell(pasted, "a")
+        assert wires(flow) == chains(code.replace(" c", " change change-2 c"))
+        assert "override" not in repr(flow)
 
 
 def check_random_changes(kernel, seed):

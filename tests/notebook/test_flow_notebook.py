@@ -16,7 +16,7 @@ def wiring(entries):
     return {
         places[e["id"]]: (e["type"], [sorted(map(places.get, port)) for port in e["wires"]])
         for e in entries
-        if "x" in e
+        if "x" in e and e["type"] != "comment"
     }
 
 
@@ -24,10 +24,12 @@ def wiring(entries):
 @pytest.mark.parametrize("name", starters())
 def test_a_starter_is_clean_code_that_builds_it(name):
     entries = starters()[name].entries(installed())
-    notebook = notebook_for(entries, name, run=True)
+    notebook = notebook_for(entries, name, starter=True)
     nbformat.validate(notebook)
-    source, names = notebook["cells"][0]["source"], {}
-    assert not re.search(r"\b(raw|omit|at|id)=|\b[xy]=\d|flow\.(place|replace)\(", source), source
+    source, names = notebook["cells"][-2]["source"], {}
+    assert not re.search(r"\b(raw|omit|at|id)=|\b[xy]=\d|\[\{|flow\.(place|replace)\(", source), (
+        source
+    )
     exec(source, names)
     layout = {node["id"]: node for node in notebook["metadata"]["vgd"]["layouts"][name]["nodes"]}
     placed = [

@@ -20,17 +20,23 @@ from vgd_kernel.notebook.cells.code import code_and_entries
 from vgd_kernel.notebook.cells.layout import layout_record
 
 
-def notebook_for(flow: Sequence[Entry], name: str, *, run: bool = False) -> dict[str, Any]:
-    """Return the JSON of the notebook. With ``run``, a second cell runs the flow.
+def notebook_for(flow: Sequence[Entry], name: str, *, starter: bool = False) -> dict[str, Any]:
+    """Return the JSON of the notebook. A ``starter`` has its notes as text, and runs the flow.
 
     Raises:
         FlowError: The flow cannot be written as code.
     """
     registry = installed()
-    source, entries = code_and_entries(flow, name, registry)
-    notebook = new_notebook([new_cell(source), *([new_cell("run = flow.run()")] if run else [])])
+    notes = [entry for entry in flow if starter and entry["type"] == "comment"]
+    nodes = [dict(entry) for entry in flow if entry not in notes]
+    if len(tabs := [entry for entry in nodes if entry["type"] == "tab"]) == 1:
+        tabs[0]["label"] = name  # as Flow(name) builds it
+    source, entries = code_and_entries(nodes, name, registry)
+    texts = [f"# {note.get('name', '')}\n\n{note.get('info', '')}".strip() for note in notes]
+    cells = [*(new_cell(text, kind="markdown") for text in texts), new_cell(source)]
+    notebook = new_notebook([*cells, new_cell("run = flow.run()")] if starter else cells)
     plain = [without_secrets(entry, registry) for entry in entries]
-    layout = layout_record(name, notebook["cells"][0]["id"], plain)
+    layout = layout_record(name, cells[-1]["id"], plain)
     notebook["metadata"]["vgd"] = {"layouts": {name: layout}}
     return notebook
 

@@ -49,11 +49,11 @@ class CheckBody(Body):
 
 
 class NotebookBody(Body):
-    """A flow and its name; ``run``: add a cell that runs it."""
+    """A flow and its name; ``starter``: show its notes as text, and run it."""
 
     flow: list[dict[str, Any]]
     name: str
-    run: bool = False
+    starter: bool = False
 
 
 class FlowNotebookHandler(VGDHandler):

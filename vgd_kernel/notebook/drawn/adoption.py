@@ -38,7 +38,8 @@ def adopted(
             settings = _settings(entry, registry)
             for twin in (each for each in free if free[each] == settings):
                 own = {tuple(twin if part == id else part for part in wire) for wire in known[id]}
-                if own <= wires and entry.get("name", "") in ("", code[twin].get("name")):
+                is_named_so = entry.get("name", "") in ("", code[twin].get("name"))
+                if is_named_so and (own & wires or not own):
                     return id, twin
         return None
 
@@ -50,17 +51,15 @@ def adopted(
         edits = moved(edits, {id: twin}, {} if "wires" in code[twin] else {id: twin})
     if not twins:
         return edits
-    result = {}
-    for id, before in edits.items():
-        edit: Edit | None = before
+    result: dict[str, Edit | None] = dict(edits)
+    for id, edit in edits.items():
+        targets = {wire.target for wire in wires_in([{**(edit.canvas or {}), "id": id}])}
+        fields = ("x", "y", "wires") if targets.intersection(added) else ("x", "y")
         if id in twins:
-            edit = redrawn(None, code[id], before.canvas, fields=("x", "y", "wires"))
-        if edit and edit.code is not None and edit.canvas and id in code:
-            drawn = wires_in([{**edit.canvas, "id": id}])
-            if drawn == wires_in([code[id]]):
-                edit = without(edit, "wires", code[id])
-        result |= {id: edit} if edit else {}
-    return result
+            result[id] = redrawn(None, code[id], edit.canvas, fields=fields)
+        elif edit.code is not None and targets.intersection(twins) and "wires" not in fields:
+            result[id] = without(edit, "wires", {})  # the code has these wires now
+    return {id: edit for id, edit in result.items() if edit is not None}
 
 
 def _settings(entry: Entry, registry: Registry) -> tuple[str, str]:

@@ -20,7 +20,7 @@ nodes:
   - id: groups
     type: filter rows
     name: two or more guests
-    rules: [{column: size, test: ">=", value: "2"}]
+    rules: [{column: size, test: ">=", value: "2", value2: "", values: []}]
     x: 300
     y: 200
     wires: [[share]]

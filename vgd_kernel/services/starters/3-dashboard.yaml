@@ -22,7 +22,7 @@ nodes:
   - id: latest
     type: filter rows
     name: in 2007
-    rules: [{column: year, test: "==", value: "2007"}]
+    rules: [{column: year, test: "==", value: "2007", value2: "", values: []}]
     x: 500
     y: 390
     wires: [[map, wealth, continents]]

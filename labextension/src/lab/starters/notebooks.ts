@@ -18,8 +18,8 @@ export interface NewNotebook {
   readonly folder: string;
   readonly name: string;
   readonly flow: readonly unknown[];
-  /** Adds a cell that runs the flow. */
-  readonly run: boolean;
+  /** Turns its notes into text, and adds a cell that runs it. */
+  readonly starter: boolean;
 }
 
 /** Writes and opens the notebook, and runs its cells, which shows the canvas. */
@@ -62,7 +62,7 @@ export function addOpenAsNotebook(
       ...local.split('/')
     ])) as Rest.Responses['getFlow'];
     const name = PathExt.basename(local).replace(/(\.flow)?\.json$/, '');
-    await openNotebook(app, api, { folder: PathExt.dirname(local), name, flow, run: false });
+    await openNotebook(app, api, { folder: PathExt.dirname(local), name, flow, starter: false });
   };
   app.commands.addCommand(OPEN_AS_NOTEBOOK, {
     label: 'Open Flow as Notebook',

@@ -66,7 +66,7 @@ function addCommand(app: JupyterFrontEnd, api: Api, starter: Starter): string {
       if (args['asNotebook'] === true) {
         if (starter.install) Notification.warning(needsOf(starter), { autoClose: false });
         const flow = await unpack(api, contents, name, folder);
-        return openNotebook(app, api, { folder, name, flow, run: !starter.install });
+        return openNotebook(app, api, { folder, name, flow, starter: true });
       }
       const path = PathExt.join(folder, await unusedName(contents, folder, name, '.flow.json'));
       await contents.save(path, { type: 'file', format: 'text', content: EMPTY_FLOW });
