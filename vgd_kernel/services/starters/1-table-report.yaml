@@ -40,7 +40,7 @@ nodes:
     summaries:
       - {column: total_bill, function: sum, name: revenue}
       - {column: percent, function: median, name: median tip percentage}
-      - {function: count, name: bills}
+      - {column: "", function: count, name: bills}
     x: 650
     y: 200
     wires: [[revenue, report]]
