@@ -34,7 +34,7 @@ nodes:
     type: tool
     name: country_facts
     description: Get the population and the life expectancy of a country, from 1952 to 2007.
-    parameters: [{name: country, type: string}]
+    parameters: [{name: country, type: string, choices: "", description: "", required: true}]
     effect: reads
     x: 150
     y: 310
