@@ -4,12 +4,15 @@ import type { JSX } from 'react';
 import { useEditor, useLive } from '../context.js';
 
 export function OverrideList(): JSX.Element | null {
-  const { live } = useEditor();
+  const { live, host } = useEditor();
   const overrides = useLive(live, store => store.kept()?.overrides, 'kept');
   if (!overrides?.length) return null;
   return (
     <details className="vgd-overrides" data-testid="overrides" open>
-      <summary>Canvas changes override the code</summary>
+      <summary>
+        Canvas changes override the code
+        {host.readOnly ? '. Run the cell to get code that includes them.' : ''}
+      </summary>
       <ul tabIndex={0} aria-label="Overrides">
         {overrides.map(({ node, text }) => (
           <li key={`${node} ${text}`}>{text}</li>
