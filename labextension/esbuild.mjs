@@ -49,6 +49,20 @@ const usedParts = {
   }
 };
 
+/** Leaves out the schema library of lib0 (2 kB), which Yjs never calls. */
+const noSchemas = {
+  name: 'no-schemas',
+  setup(build) {
+    build.onLoad({ filter: /node_modules[\\/]lib0[\\/]dom\.js$/ }, async ({ path }) => ({
+      contents: (await readFile(path, 'utf-8')).replaceAll(
+        /^(import \* as \$ from '\.\/schema\.js'|export const \$\w+ = \$\.\$custom\(.*)$/gm,
+        ''
+      ),
+      loader: 'js'
+    }));
+  }
+};
+
 /** Each `features/NAME/widget/BUNDLE.tsx` is a separate bundle. */
 const featureBundles = (await readdir('labextension/src/features', { recursive: true })).flatMap(
   path => {
@@ -71,7 +85,7 @@ await esbuild.build({
   outdir: 'vgd_kernel/notebook/static',
   minify: !development,
   jsx: 'automatic',
-  plugins: [ownYjs, noColours, usedParts],
+  plugins: [ownYjs, noColours, usedParts, noSchemas],
   legalComments: 'linked',
   define: { 'process.env.NODE_ENV': development ? '"development"' : '"production"' }
 });
