@@ -229,13 +229,13 @@ def play(folder, seed, run_job, runs):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", [*range(5), 20])  # 20 edits a step without wires before a retry
 def test_a_successful_run_has_the_outputs_of_a_clean_run(folder, in_process, seed):
-    play(folder, seed, in_process, runs=14)
+    play(folder, seed, in_process, runs=20)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", range(6, 60))
+@pytest.mark.parametrize("seed", range(21, 75))
 def test_the_same_with_more_seeds(folder, in_process, seed):
     play(folder, seed, in_process, runs=20)
 

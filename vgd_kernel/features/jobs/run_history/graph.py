@@ -128,8 +128,9 @@ class Graph:
         return kind.spec.category == "data" and "stream" not in kind.spec.roles
 
     def affects_results(self, id: str) -> bool:
-        """Return whether a node is wired to another and does more than show messages."""
-        return bool(self.incoming[id] or self._outgoing[id]) and self.nodes[id]["type"] != "debug"
+        """Return whether a node is a step, or is wired and does more than show messages."""
+        is_wired = bool(self.incoming[id] or self._outgoing[id])
+        return self.is_step(id) or (is_wired and self.nodes[id]["type"] != "debug")
 
     def fires_alone(self, id: str) -> bool:
         """Return whether a node may send without a message or a press; True if that is unknown."""
