@@ -246,6 +246,14 @@ def test_who_only_draws_ends_up_with_a_clean_chain(notebook):
     assert code_for(book.flow.entries(), "x", book.flow.registry) == code
 
 
+def test_a_variable_of_the_user_does_not_hide_a_name_that_new_code_needs(notebook):
+    book = notebook('import vgd_kernel as vgd\ncol = 3\nflow = vgd.Flow("x")\nflow.read_table()')
+    book.draw(lambda c: c.add("filter rows", after="read-table", rules=COMPLETED))
+    assert book.code.startswith("import vgd_kernel as vgd\nimport vgd_kernel\ncol = 3\n")
+    assert 'vgd_kernel.col("status")' in book.code
+    assert book.shell.user_ns["col"] == 3
+
+
 def test_a_join_names_its_second_table(notebook):
     book = notebook(f'{HEAD}flow.read_table("a.csv")\nflow.read_table("b.csv", name="b")')
     book.draw(

@@ -206,6 +206,7 @@ def edit_code(rng, book, step):
         return
     last = list(book.cells)[-1]
     nodes = [name for name in book.shell.user_ns if re.fullmatch(r"start|n\d+", name)]
+    nodes = [name for name in nodes if f"{name}.remove()" not in book.code]
     nodes = [name for name in nodes if book.shell.user_ns[name].id in book.flow] or [
         "flow.inject()"
     ]

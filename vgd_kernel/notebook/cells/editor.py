@@ -272,7 +272,9 @@ class Editor:
     def label(self, id: str) -> str:
         """Return how a message names an entry."""
         entry = self.target.get(id) or self.replay.entries[id]
-        return str(entry.get("name") or entry.get("label") or entry["type"])
+        subflow = self.target.get(entry["type"].partition("subflow:")[2], {})
+        names = (entry.get("name"), entry.get("label"), subflow.get("name"), subflow.get("type"))
+        return str(next(filter(None, names), entry["type"]))
 
     def reads(self, name: str, draft: Draft | None = None) -> int:
         """Return how often the notebook reads a variable."""

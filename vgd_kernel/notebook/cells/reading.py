@@ -109,7 +109,7 @@ def _chain_marks(statement: ast.stmt, ran: ast.stmt, calls: Sequence[Call]) -> d
                 return {}  # the replay evaluates it without a record
     if statement in marks or statement.value not in marks or len(marks) < len(building):
         raise _OpaqueError
-    if any(call.method == "replace" for call in building):
+    if any(call.method in ("Flow", "replace") for call in building):
         raise _OpaqueError
     for code, call in marks.items():
         _learn_call(code, call, marks)
