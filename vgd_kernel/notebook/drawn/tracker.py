@@ -330,10 +330,14 @@ class EditTracker:
                 name += "'"
             names[old] = name
         targets = {wire.target for wire in wires_in(self._sides())}
-        old = [mark for mark in self._old if mark.id in self.edits or mark.id in targets]
+        needed = [mark for mark in self._old if mark.id in self.edits or mark.id in targets]
         removed = History.of(self._order, self.code.by_id()).removed
         first, last = (  # only nodes at the end count as not built yet
-            [mark._replace(id=names[mark.id]) for mark in old if (mark.id in removed) == is_removed]
+            [
+                mark._replace(id=names[mark.id])
+                for mark in needed
+                if (mark.id in removed) == is_removed
+            ]
             for is_removed in (True, False)
         )
         edits = moved(self._redacted(), names, {})
