@@ -9,7 +9,7 @@ import tomllib
 from pathlib import Path
 
 import pytest
-from screenshots import PICTURES
+from screenshots import ANIMATION, PICTURES
 
 from vgd_kernel.cli.main import main, make_parser
 from vgd_kernel.settings import read_settings
@@ -68,6 +68,13 @@ def test_every_notebook_shows_a_small_screenshot_that_make_regenerates() -> None
         assert f"](images/{picture.name}.png)" in texts[f"notebooks/{picture.name}.ipynb"]
         assert picture.until in texts[f"notebooks/{picture.notebook or picture.name}.ipynb"]
         assert (GUIDE / f"images/{picture.name}.png").stat().st_size < 100_000
+
+
+def test_the_first_pages_show_the_small_animation_that_make_records() -> None:
+    texts = documents()
+    for name in ("README.md", "notebooks/00_first_flow.ipynb", "notebooks/01_the_canvas.ipynb"):
+        assert f"images/{ANIMATION}.gif)" in texts[name]
+    assert (GUIDE / f"images/{ANIMATION}.gif").stat().st_size < 300_000
 
 
 @pytest.mark.parametrize("name", ["README.md", "notebooks/00_first_flow.ipynb"])

@@ -168,7 +168,7 @@ def test_cells_that_cannot_be_written_refuse_an_edit(lab: Lab, page: Page) -> No
 
     # 3. A deleted cell.
     page.evaluate(f"{NOTEBOOK}.context.model.sharedModel.deleteCell(1)")
-    expect_refusal("later", "second", "deleted")
+    expect_refusal("later", "second", "no longer in the notebook")
 
     # 4. A kernel that ends while a question is open.
     run_cell(page, 0)
@@ -199,6 +199,8 @@ def test_the_layout_outlives_a_code_change_a_restart_and_reopening(lab: Lab, pag
     run_cell(page, 1)
     expect(output(page, 1)).to_contain_text("True")
     drawn = output(page, 1).inner_text()
+    find("tool-run").scroll_into_view_if_needed()
+    stand_still(page)
     box = find("stage").bounding_box()
     page.mouse.move(box["x"] + 200, box["y"] + 20)
     page.mouse.down(button="middle")

@@ -146,7 +146,9 @@ def passwords():
     return [each.get("credentials", {}).get("password") for each in given]
 while not all(passwords()):  # the kernel may still be copying
     time.sleep(0.05)
-print([each["vgd"] for each in requests(flow.entries())], "hunter" in str(flow.entries()),
+marks = [each["vgd"] for each in requests(flow.entries())]
+print([(each["secrets"], "@" in each["secretsOf"]) for each in marks],
+      "hunter" in str(flow.entries()),
       *(hashlib.sha256(each.encode()).hexdigest() for each in passwords()))"""
     editor = open_flow(page, lab, "secret.ipynb", look)
 
@@ -172,7 +174,7 @@ print([each["vgd"] for each in requests(flow.entries())], "hunter" in str(flow.e
     # 3. The flow holds the marks, a run would get the secrets.
     run_cell(page, 1)
     digest = hashlib.sha256(SECRET.encode()).hexdigest()
-    mark = "{'secrets': ['password']}"
+    mark = "(['password'], True)"  # in a place of its own, which a rerun of the cell finds
     expect(output(page, 1)).to_have_text(f"[{mark}, {mark}] False {digest} {digest}")
 
     # 4. No file of the server and nothing that came over a socket holds it.

@@ -1,7 +1,8 @@
 """``make screenshots``: regenerate the guide's images in ``notebooks/images`` from one JupyterLab.
 
 Each row of `PICTURES` runs a notebook up to a cell, arranges the interface and saves an image.
-Arguments select rows by the start of their names: ``make screenshots ARGS="00 04"``.
+`record_animation` records `ANIMATION`. Arguments select rows by the start of their names:
+``make screenshots ARGS="00 04 cell"``.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ import tempfile
 import traceback
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "e2e"))
@@ -28,12 +30,15 @@ from lab_driver import (
     browser_path,
     make_lab,
     open_lab,
+    source_of,
     stand_still,
     tidy,
     wait_for_kernel,
+    write_code,
+    write_notebook,
 )
 from page_scripts import KEEP_WAITING
-from PIL import Image
+from PIL import Image, ImageDraw
 from playwright.sync_api import Locator, Page, expect, sync_playwright
 from ports import free_port
 
@@ -293,6 +298,97 @@ def capture(page: Page, lab: Lab, picture: Picture) -> None:
     image.save(NOTEBOOKS / "images" / f"{picture.name}.png", optimize=True)
 
 
+ANIMATION = "cell_and_canvas"
+
+ANIMATED_CELL = """from vgd_kernel import Flow, col
+
+flow = Flow("sales")
+(
+    flow.read_table("sales.csv")
+    .filter_rows(col("units") > 40, name="large orders")  # without samples
+    .plot("bar", x="region", y="units")
+)
+flow"""
+
+POINTER = ((0, 0), (0, 17), (4, 13), (7, 20), (10, 19), (7, 12), (12, 12))
+
+
+class Recording:
+    """Collects frames of one area of a page. It draws the pointer, which screenshots lack."""
+
+    def __init__(self, page: Page, area: Locator) -> None:
+        self.page, self.area = page, area
+        self.frames: list[Image.Image] = []
+        self.durations_ms: list[int] = []
+        self.pointer = (640.0, 640.0)
+
+    def hold(self, duration_ms: int) -> None:
+        """Add the present state as a frame."""
+        stand_still(self.page)
+        box = self.area.bounding_box()
+        image = Image.open(io.BytesIO(self.page.screenshot(clip=box))).convert("RGB")
+        x, y = self.pointer[0] - box["x"], self.pointer[1] - box["y"]
+        ImageDraw.Draw(image).polygon([(x + a, y + b) for a, b in POINTER], "black", "white")
+        self.frames.append(image)
+        self.durations_ms.append(duration_ms)
+
+    def click(self, element: Locator, count: int = 1) -> None:
+        """Move the pointer to an element, and click it."""
+        stand_still(self.page)
+        box, start = element.bounding_box(), np.array(self.pointer)
+        end = np.array([box["x"] + box["width"] / 2, box["y"] + box["height"] / 2])
+        for share in (0.3, 0.6, 0.85, 1):
+            self.pointer = tuple(start + share * (end - start))
+            self.hold(300 if share == 1 else 60)
+        self.page.mouse.click(*self.pointer, click_count=count)
+
+    def save(self, file: Path) -> None:
+        """Write a GIF whose frames share one palette, so that only their differences are stored."""
+        width, height = self.frames[0].size
+        sheet = Image.new("RGB", (width, height * len(self.frames)))
+        for index, frame in enumerate(self.frames):
+            sheet.paste(frame, (0, index * height))
+        sheet = with_palette(sheet)
+        tops = range(0, sheet.height, height)
+        first, *rest = [sheet.crop((0, top, width, top + height)) for top in tops]
+        first.save(file, save_all=True, append_images=rest, duration=self.durations_ms, loop=0)
+
+
+def record_animation(page: Page, lab: Lab) -> None:
+    """Record how canvas edits change the cell."""
+    page.set_viewport_size({"width": 1020, "height": 900})
+    open_lab(page, lab, write_notebook(lab, "sales.ipynb", ANIMATED_CELL))
+    wait_for_kernel(page)
+    page.evaluate("window.jupyterapp.shell.collapseLeft()")
+    page.evaluate(RUN_CELL, 0)
+    editor = canvas(page)
+    page.locator(".jp-WindowedPanel-outer").evaluate("outer => outer.scrollTo(0, 0)")
+    find, recording = editor.get_by_test_id, Recording(page, page.locator(".jp-Notebook"))
+
+    def show_code() -> None:
+        source_of(page, 0)
+        recording.pointer = (recording.pointer[0], 640.0)
+        recording.hold(2000)
+
+    recording.hold(1200)
+    recording.click(node(editor, "large orders"), count=2)
+    expect(find("table-size")).to_contain_text("rows")
+    recording.click(find("field-expression").locator(".cm-content"))
+    write_code(find("field-expression"), "units > 70")
+    recording.click(find("form-done"))
+    show_code()
+    recording.click(editor.locator(".react-flow__edge").last, count=2)
+    find("chooser-search").fill("sort rows")
+    recording.hold(1000)
+    page.keyboard.press("Enter")
+    expect(find("table-size")).to_contain_text("rows")
+    find("node-form").locator("select").first.select_option("units")
+    recording.hold(1000)
+    recording.click(find("form-done"))
+    show_code()
+    recording.save(NOTEBOOKS / "images" / f"{ANIMATION}.gif")
+
+
 def reset(page: Page, lab: Lab) -> None:
     """Remove the kernels, jobs and deployments of a notebook that did not run to its end."""
     tidy(page, lab)
@@ -305,7 +401,9 @@ def reset(page: Page, lab: Lab) -> None:
 
 def main(prefixes: list[str]) -> int:
     """Capture the selected images, and return 1 if any failed."""
-    chosen = [each for each in PICTURES if each.name.startswith(tuple(prefixes or [""]))]
+    tasks = {each.name: partial(capture, picture=each) for each in PICTURES}
+    tasks[ANIMATION] = record_animation  # last, because it resizes the window
+    chosen = [name for name in tasks if name.startswith(tuple(prefixes or [""]))]
     if not chosen:
         print(f"No image's name starts with {' or '.join(prefixes)}.", file=sys.stderr)
         return 1
@@ -324,14 +422,14 @@ def main(prefixes: list[str]) -> int:
         page.add_init_script(KEEP_WAITING)
         lab.start()
         try:
-            for picture in chosen:
-                print(picture.name, flush=True)
+            for name in chosen:
+                print(name, flush=True)
                 try:
-                    capture(page, lab, picture)
+                    tasks[name](page, lab)
                 except Exception:  # noqa: BLE001 - the other images are still wanted
                     traceback.print_exc()
-                    page.screenshot(path=ARTIFACTS / f"failed-{picture.name}.png")
-                    failed.append(picture.name)
+                    page.screenshot(path=ARTIFACTS / f"failed-{name}.png")
+                    failed.append(name)
                 reset(page, lab)
         finally:
             lab.stop()

@@ -68,6 +68,8 @@ export class FlowSession {
   private readonly asking: RequestClient;
   private readonly presence: SharedPresence;
   private readonly code: CodeWriter | undefined;
+  /** Settles when the kernel has stored the secrets that were typed or copied. */
+  private secrets: Promise<unknown> = Promise.resolve();
   private readonly listeners = new Set<() => void>();
 
   /** @param signal Ends the session. */
@@ -75,7 +77,9 @@ export class FlowSession {
     private readonly model: WidgetModel,
     signal: AbortSignal
   ) {
-    const request: WriterRequest = { doc: this.doc, live: this.live, ask: this.askNow, signal };
+    const ask: Host['ask'] = (question, args) =>
+      this.secrets.then(() => this.askNow(question, args));
+    const request: WriterRequest = { doc: this.doc, live: this.live, ask, signal };
     document.dispatchEvent(new CustomEvent(WRITER_REQUEST, { detail: request }));
     this.code = request.writer;
     this.asking = new RequestClient(frame => {
@@ -153,9 +157,14 @@ export class FlowSession {
     else send(true);
   };
 
-  /** Sends a request once the kernel has the edits before it. */
-  private readonly ask: Host['ask'] = (question, args) =>
-    this.code?.pending()?.then(() => this.askNow(question, args)) ?? this.askNow(question, args);
+  /** Sends a request once the kernel has the edits before it. Secrets go first: code refers to them. */
+  private readonly ask: Host['ask'] = (question, args) => {
+    const send = (): ReturnType<Host['ask']> => this.askNow(question, args);
+    if (!question.startsWith('editor.secrets.')) return this.code?.pending()?.then(send) ?? send();
+    const reply = send();
+    this.secrets = Promise.allSettled([this.secrets, reply]);
+    return reply;
+  };
 
   private readonly askNow: Host['ask'] = (question, args) =>
     this.phase === 'lost'

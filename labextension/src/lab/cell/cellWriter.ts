@@ -3,10 +3,13 @@
 import type { EditorView } from '@codemirror/view';
 import type { YCodeCell, YNotebook } from '@jupyter/ydoc';
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
-import { highlightText } from './highlights.js';
+import { highlightText, type TextRange } from './highlights.js';
 
 /** How long the text that was written stays highlighted. */
 const WRITTEN_MS = 1500;
+
+/** How much code is shown above the text that was written. */
+const CONTEXT_PX = 120;
 
 /** The parts of JupyterLab's notebook that are used: the extension does not bundle its package. */
 export interface NotebookPanel {
@@ -60,9 +63,9 @@ export function cellOf({ content }: NotebookPanel, id: string): NotebookCell | u
  */
 export function writeCells(panel: NotebookPanel, changes: readonly CellChange[]): () => void {
   const targets = changes.map(change => ({ ...change, cell: writableCell(panel, change) }));
-  keepingCanvasInPlace(panel, () => {
-    for (const { cell, replacements } of targets) replace(cell, replacements);
-  });
+  scrollingAlong(panel, () =>
+    targets.flatMap(({ cell, replacements }) => replace(cell, replacements))
+  );
   const written = targets.map(({ cell }) => cell.model.sharedModel.getSource());
   return () => {
     for (const [index, { cell, before }] of targets.entries()) {
@@ -90,7 +93,7 @@ function writableCell(panel: NotebookPanel, { id, before }: CellChange): Noteboo
   return cell;
 }
 
-function replace(cell: NotebookCell, replacements: CellChange['replacements']): void {
+function replace(cell: NotebookCell, replacements: CellChange['replacements']): TextRange[] {
   const { sharedModel } = cell.model;
   sharedModel.undoManager?.stopCapturing();
   sharedModel.transact(() => {
@@ -100,7 +103,7 @@ function replace(cell: NotebookCell, replacements: CellChange['replacements']): 
   });
   sharedModel.undoManager?.stopCapturing();
   const view = cell.editor?.editor;
-  if (!view) return;
+  if (!view) return [];
   let shift = 0;
   const ranges = replacements.map(({ start, end, text }) => {
     const at = start + shift;
@@ -108,14 +111,24 @@ function replace(cell: NotebookCell, replacements: CellChange['replacements']): 
     return { view, start: at, end: at + text.length };
   });
   setTimeout(highlightText('vgd-written', ranges), WRITTEN_MS);
+  return ranges;
 }
 
-/** Scrolls by as much as the code grows, so that the canvas does not move under the pointer. */
-function keepingCanvasInPlace({ node, content }: NotebookPanel, write: () => void): void {
+/**
+ * Keeps the canvas in place while the code grows. If the written text is above the view, as after a
+ * tall form, it is scrolled into view, provided that the canvas stays visible.
+ */
+function scrollingAlong({ node, content }: NotebookPanel, write: () => TextRange[]): void {
   const canvas = node.querySelector('.vgd-editor:is(:hover, :focus-within)');
   const top = canvas?.getBoundingClientRect().top ?? 0;
-  write();
-  if (canvas) content.outerNode?.scrollBy(0, canvas.getBoundingClientRect().top - top);
+  const written = write().at(-1);
+  const { outerNode } = content;
+  if (!canvas || !outerNode) return;
+  outerNode.scrollBy(0, canvas.getBoundingClientRect().top - top);
+  const visible = outerNode.getBoundingClientRect();
+  const hidden = visible.top - (written?.view.coordsAtPos(written.start)?.top ?? visible.top);
+  const room = visible.bottom - canvas.getBoundingClientRect().bottom;
+  if (hidden > 0 && hidden <= room) outerNode.scrollBy(0, -Math.min(hidden + CONTEXT_PX, room));
 }
 
 /** Adds a code cell below the one around the canvas, and makes it the active one. */
