@@ -26,6 +26,7 @@ flow"""
 SCHEDULE = 'flow.schedule("0 6 29 2 *", name="daily", timezone="UTC")\nflow.hand_over();'
 
 
+@pytest.mark.long("integration/test_schedule_again.py")
 def test_a_cell_s_canvas_updates_its_job_after_a_restart(lab, page):
     editor = open_canvas(page, lab, write_notebook(lab, "copied.ipynb", BUILD, SCHEDULE), "out")
     job, deployment = (

@@ -160,3 +160,15 @@ def test_the_second_day_of_a_notebook(notebook, tmp_path):
 
     # nbclient does not say which notebook it executes, and those with this cell disagree
     assert "set VGD_NOTEBOOK to that path" in (tmp_path / "log").read_text()
+
+
+def test_a_cell_that_runs_again_replaces_its_nodes(notebook):
+    page = Page(notebook)
+    page.run(BUILD, "first")
+    page.run('last = flow["one"].delay(20)', "second")
+    page.run("last.debug()", "third")
+    page.run('%%capture\nlast = flow["one"].delay(50)', "second")
+    assert "as it was before" in page.run('flow["one"].json()\n1 / 0', "second")
+    printed = page.run('print(flow, last.entry["timeout"], last.entry["wires"])', "fourth")
+    page.close()
+    assert printed == "<Flow \"first\": 4 nodes> 50 [['debug']]\n"

@@ -63,6 +63,7 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.canvas import Canvas
     from vgd_kernel.notebook.canvas_backend import CanvasBackend
     from vgd_kernel.notebook.cells.program import Program
+    from vgd_kernel.notebook.cells.rerun import Reruns
     from vgd_kernel.notebook.cells.session import CellSession
     from vgd_kernel.notebook.drawn.tracker import EditTracker
     from vgd_kernel.notebook.flow import Flow
@@ -90,6 +91,7 @@ class BaseFlow(FlowDocument):
     _session: CellSession | None = None
     _tracker: EditTracker | None = None
     _program: Program | None = None
+    _reruns: Reruns | None = None
     _is_recorded = True
 
     def __init__(
@@ -119,10 +121,11 @@ class BaseFlow(FlowDocument):
         self._generated: Path | None = None  # `path`, if a feature chose it and not the user
         self._file: tuple[Path, Path] | None = None  # `path` as it was set, and made absolute
         if self._cell is not None and self._is_recorded:
-            from vgd_kernel.notebook.cells import program
+            from vgd_kernel.notebook.cells import program, rerun
 
             self._program = program.Program(self)
             self._program.created()
+            self._reruns = rerun.track(self, self._program, self._cell)
 
     # Files
 
@@ -248,7 +251,8 @@ class BaseFlow(FlowDocument):
 
     def _with_fresh_ids(self) -> FlowDocument:
         """Return the flow with the IDs that it has when it is saved, but without snapshots."""
-        return FlowDocument.adopt(self.by_id())
+        entries = list(self.by_id().values())
+        return FlowDocument(self._program.with_fresh_ids(entries) if self._program else entries)
 
     def _take_out(self, entries: list[Entry], file: Path) -> list[Entry]:
         from vgd_kernel.app import secret_store
@@ -496,7 +500,7 @@ class BaseFlow(FlowDocument):
         return str(tab["id"])
 
     def _free_id(self, text: str) -> str:
-        return free_id(text, self.is_taken)
+        return (self._reruns and self._reruns.previous_id(text)) or free_id(text, self.is_taken)
 
     def _free_spot(self, x: float, y: float, type: str) -> tuple[float, float]:
         return free_position((x, y), type, self, self.registry)
@@ -520,6 +524,8 @@ class BaseFlow(FlowDocument):
         if self._tracker is not None:
             self._tracker.refuse()
             self._tracker.store.log_overrides()
+        if self._reruns is not None:
+            self._reruns.warn()
 
     def take_edits(self) -> None:
         """Apply the canvas changes to the flow, including those from earlier sessions."""
@@ -583,6 +589,8 @@ class BaseFlow(FlowDocument):
 
     def is_taken(self, id: str) -> bool:
         """Return whether this ID is in use, in the flow or in what the code built."""
+        if self._reruns is not None and self._reruns.is_reserved(id):
+            return True
         return id in self or (self._tracker is not None and id in self._tracker.code)
 
     def drawing(self) -> AbstractContextManager[None]:

@@ -99,7 +99,7 @@ class CanvasBackend:
         self._continuation = Continuation(flow)
         flow.inspection.steps.on_result = self.freshness.note
         self.hosting: RemoteRun | None = None
-        self.copies = Copies(post)
+        self.copies = Copies(flow, post)
         self.secrets = secret_store(flow.registry)
         self.questions = Questions(
             {

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.document.pins import without_pin
 from vgd_kernel.model.errors import FlowError
@@ -14,6 +14,9 @@ from vgd_kernel.model.revisions.difference import differences
 from vgd_kernel.model.runtime.notebook_variables import without_snapshots
 from vgd_kernel.notebook.variables import after_each_cell
 from vgd_kernel.services.inspection import Ask
+
+if TYPE_CHECKING:
+    from vgd_kernel.notebook.base_flow import BaseFlow
 
 _LAYOUT = ("x", "y", "w", "h")
 
@@ -76,9 +79,9 @@ class Copies:
         finders: A function for each kind of copy, which features add. They may block.
     """
 
-    def __init__(self, post: Callable[[Mapping[str, Any]], None]) -> None:
+    def __init__(self, flow: BaseFlow, post: Callable[[Mapping[str, Any]], None]) -> None:
         self.finders: dict[str, Callable[[], Iterable[Copy]]] = {}
-        self._post = post
+        self._flow, self._post = flow, post
         self._has_any = False
         after_each_cell(self._after_cell)
 
@@ -101,6 +104,8 @@ class Copies:
     def _list(self) -> list[dict[str, Any]]:
         rows = [copy.to_json() for find in self.finders.values() for copy in find()]
         self._has_any = bool(rows)
+        if self._flow._program is not None:
+            self._flow._program.has_copies = self._has_any
         return rows
 
     def _find(self, kind: str, id: str) -> Copy:

@@ -160,6 +160,8 @@ class Program(Recorder):
             return Plan({}, list(editor.target.values()))
         if refusal is not None:
             raise refusal
+        for cell, message in self.flow._reruns.stale.items() if self.flow._reruns else ():
+            raise EditRefused(message, cell)
         try:
             after = self._write(editor, previous, may_write_files=may_write_files)
         except (RecursionError, SyntaxError) as error:
@@ -496,10 +498,26 @@ class Program(Recorder):
             if not live[id].get("order")
         ]
 
+    def variables(self) -> dict[str, dict[str, NodeRef]]:
+        """Return the variables to which each cell assigns a node."""
+        flow: Any = self.flow
+        if (replay := self._replayed()) is None:
+            return {}
+        assigned: dict[str, dict[str, NodeRef]] = {}
+        scopes = [*(each.scope for each in replay.statements[1:]), replay.scope]
+        for statement, scope in zip(replay.statements, scopes, strict=True):
+            for name, node in scope.items():
+                if isinstance(node, NodeRef) and node is not statement.scope.get(name):
+                    own = assigned.setdefault(statement.cell, {})
+                    own[name] = NodeRef(flow, replay.live[node.id], node.port)
+        return assigned
+
     def fresh_ids(self) -> Mapping[str, str]:
         """Return the ID that a new execution of the code gives each entry, by its live ID."""
         ids = {entry["id"]: entry["id"] for entry in self.flow}
-        if self._committed is not None and (replay := self._replayed()):
+        reruns = self.flow._reruns if self.flow._tracker is None else None
+        may_differ = self._committed is not None or (reruns and reruns.has_rewound)
+        if may_differ and (replay := self._replayed()):
             fresh = ids | {id: replay.fresh[id] for id in replay.entries if id in ids}
             return fresh if len(set(fresh.values())) == len(fresh) else ids
         return ids

@@ -75,11 +75,6 @@ class Cell:
         return bool(self.id) and not self.id.isdigit()
 
     @property
-    def notebook_order(self) -> list[str]:
-        """The IDs of the notebook's code cells from top to bottom; empty if they were not sent."""
-        return [id for id, _ in (self.origin.get("writesCells") or {}).get("sources", ())]
-
-    @property
     def can_be_written(self) -> bool:
         """Whether the front end writes canvas edits into the cells."""
         return bool(self.id and self.origin.get("writesCells"))

@@ -236,6 +236,15 @@ class EditTracker:
             self._stale = True
             self.code.update(id, later)
 
+    @document_lock
+    def replace_code(self, entries: Collection[Entry]) -> None:
+        """Change what the code has built. The edits of removed nodes wait for them to return."""
+        if self.edits and self.code.by_id().keys() - {entry["id"] for entry in entries}:
+            self.take(self.sheet())  # they may return under other IDs
+        self.code.replace(entries)
+        self._stale = self._differs = True
+        self.settle()
+
     @property
     def is_drawing(self) -> bool:
         """Whether the change in progress comes from the canvas or the merge, not from the code."""

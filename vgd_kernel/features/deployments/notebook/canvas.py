@@ -51,6 +51,7 @@ class DeploymentView(RemoteRun):
         self._name = ""
         self._status: dict[str, Any] | None = None
         self._edited = False
+        self._deployed_ids: Mapping[str, str] = {}  # where they differ from those on the canvas
         self._task: Future[None] | None = None
         self._socket: Any = None
         self._pending = PendingRequests()
@@ -83,6 +84,7 @@ class DeploymentView(RemoteRun):
     def take(self, command: Mapping[str, Any]) -> bool:
         """Execute a canvas command if it is for the deployment; return whether it was."""
         kind, node, name = command.get("command"), str(command.get("node", "")), self._name
+        node = self._deployed_ids.get(node, node)
         if kind == "deploy":
             self._do(lambda: self._deploy(command))
         elif kind == "end-rollout":
@@ -204,7 +206,7 @@ class DeploymentView(RemoteRun):
                 "kind": "state", "where": "deployment", "running": is_wanted,
                 "waits": is_wanted and status["state"] in ("waiting", "failed"),
                 "degraded": is_degraded,
-                "problems": status["problems"], "message": " · ".join(about),
+                "problems": self._for_canvas(status["problems"]), "message": " · ".join(about),
                 "edited": is_wanted and self._edited,
                 "rollout": status.get("rollout"), "verdict": status.get("verdict", ""),
                 "urls": status.get("urls", []), "url_notes": status.get("url_notes", []),
@@ -224,6 +226,8 @@ class DeploymentView(RemoteRun):
             before._leave()
         self._name, self._edited = name, self._edited and name == self._name
         _following[self.space, name] = self
+        ids = self._flow._program.fresh_ids() if self._flow._program else {}
+        self._deployed_ids = {live: fresh for live, fresh in ids.items() if live != fresh}
         self._task = asyncio.run_coroutine_threadsafe(self._follow(name), engine_loop().loop)
 
     def deployed(self, name: str, space: str = "") -> None:
@@ -282,7 +286,10 @@ class DeploymentView(RemoteRun):
             self._copies.changed()
             self.show()
         elif self._flow.live is None:
-            self._post(frame)
+            self._post(self._for_canvas(frame))
+
+    def _for_canvas(self, value: Any) -> Any:
+        return _renamed(value, {fresh: live for live, fresh in self._deployed_ids.items()})
 
     async def answer(self, question: str, args: Mapping[str, Any]) -> Any:
         """Send a query to the deployment.
@@ -293,13 +300,31 @@ class DeploymentView(RemoteRun):
         if self._socket is None:
             raise FlowError("The deployment's server is unreachable. Try again.")
         id = f"canvas-{self._pending.next_number()}"
-        frame = {"kind": "ask", "id": id, "question": question, "args": dict(args)}
+        args = _renamed(dict(args), self._deployed_ids)
+        frame = {"kind": "ask", "id": id, "question": question, "args": args}
         with self._pending.expect(id) as future:
             await self._socket.send(json.dumps(frame))
             answer: dict[str, Any] = await future
         if error := answer.get("error"):
             raise FlowError(str(error["message"]))
-        return answer.get("value")
+        return self._for_canvas(answer.get("value"))
+
+
+def _renamed(value: Any, ids: Mapping[str, str]) -> Any:
+    """Return a frame or a request with other node IDs. The messages in it are unchanged."""
+    if ids and isinstance(value, list):
+        return [_renamed(item, ids) for item in value]
+    if not ids or not isinstance(value, dict):
+        return value
+    renamed = dict(value)
+    for key, item in value.items():
+        if key in ("node", "source") and isinstance(item, str):
+            renamed[key] = ids.get(item, item)
+        elif key in ("nodes", "metrics") and isinstance(item, dict):
+            renamed[key] = {ids.get(id, id): facts for id, facts in item.items()}
+        elif key in ("events", "debugger", "breakpoints", "problems"):
+            renamed[key] = _renamed(item, ids)
+    return renamed
 
 
 def attach(backend: CanvasBackend) -> None:

@@ -48,7 +48,7 @@ def made_from(flow: Flow, client: Client, deployments: list[Any]) -> Iterator[tu
     they get their revisions by promotion.
     """
     notebook, names = this_notebook(), [each["name"] for each in deployments]
-    sources = list(filter(None, (flow._origin()["source"], notebook and notebook.file)))
+    sources = list(filter(None, (flow._origin()["source"], notebook.file if notebook else None)))
     paths = {*map(str, sources), *(path_on_server(each.resolve(), client.url) for each in sources)}
     for status in deployments:
         name, source = status["name"], status.get("source")

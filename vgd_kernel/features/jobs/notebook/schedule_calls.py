@@ -158,8 +158,8 @@ def _key_of(cell: Cell) -> str:
 
 def _cell_ids(cell: Cell) -> list[str]:
     """Return the IDs of the notebook's cells, from the front end or else from the saved file."""
-    if cell.notebook_order:
-        return cell.notebook_order
+    if cell.notebook_sources:
+        return list(cell.notebook_sources)
     notebook = this_notebook()
     cells = read_json_object(notebook.file).get("cells", ()) if notebook and notebook.file else ()
     return [str(each.get("id")) for each in cells]

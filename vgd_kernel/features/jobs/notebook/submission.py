@@ -40,7 +40,8 @@ class Submission:
         self._server, self._space, self._plan, self._replace = server, space, plan, replace
         self._call = None if replace is False else ScheduleCall.current(space, subject, plan)
         self._jobs = [] if replace is False else server.jobs()
-        self._receipt = self._call and self._call.previous({job["id"] for job in self._jobs})
+        ids = {job["id"] for job in self._jobs}
+        self._receipt = self._call.previous(ids) if self._call else None
         self.previous = self._receipt.job if self._receipt else ""
         self.is_interactive = self._call is not None and not replace
 
