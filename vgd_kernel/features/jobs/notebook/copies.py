@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.notebook.portable import portable
-from vgd_kernel.features.jobs.client import job_target
 from vgd_kernel.features.jobs.model import trigger_text
 from vgd_kernel.features.jobs.notebook.generated_files import runs_file, scheduled_file
 from vgd_kernel.model.errors import FlowSyntaxError
@@ -42,5 +41,7 @@ def _read(flow: Flow, file: Path) -> list[Entry]:
 
 
 def _update(flow: Flow, job: Mapping[str, Any]) -> None:
+    from vgd_kernel.features.jobs.client import job_target  # canvases work without httpx
+
     file, _ = flow._save_for_job(job["name"], ids=[job["id"]])
     connect().change_job(job["id"], target=job_target(connect(), file, ""))

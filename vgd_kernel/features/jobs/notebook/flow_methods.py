@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
 from vgd_kernel.features.deployments.notebook.portable import portable
-from vgd_kernel.features.jobs.client import job_target
 from vgd_kernel.features.jobs.model import JobPlan
 from vgd_kernel.features.jobs.notebook.generated_files import (
     GeneratedFiles,
@@ -74,6 +73,7 @@ class FlowJobs(BaseFlow):
             ServerError: The cron expression or a parameter is invalid (status 400), or no server is
                 available.
         """
+        from vgd_kernel.features.jobs.client import job_target
         from vgd_kernel.features.jobs.notebook.job import plan_of, scheduled
         from vgd_kernel.features.jobs.notebook.submission import Submission
 
