@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Self, cast
+from typing import TYPE_CHECKING, Any, ClassVar, Self, cast
 
 from vgd_kernel.model import Message, Node, Registry, installed
 from vgd_kernel.model.builder.defaults import first_tab, free_id, free_position, new_tab
@@ -93,6 +93,7 @@ class BaseFlow(FlowDocument):
     _program: Program | None = None
     _reruns: Reruns | None = None
     _is_recorded = True
+    _plain_class: ClassVar[type[Flow]]  # `Flow`, also for a subclass of it
 
     def __init__(
         self,

@@ -9,6 +9,7 @@ from vgd_kernel.model import Registry
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.notebook.cells.comparison import with_appearance
 from vgd_kernel.notebook.cells.writer import new_cell
+from vgd_kernel.notebook.flow import Flow
 
 
 def code_for(entries: Sequence[Mapping[str, Any]], name: str, registry: Registry) -> str:
@@ -24,7 +25,7 @@ def code_and_entries(
     entries: Sequence[Mapping[str, Any]], name: str, registry: Registry
 ) -> tuple[str, list[Entry]]:
     """Return the result of `code_for`, and the entries that it builds, with their appearance."""
-    text, replay = new_cell(entries, name, registry)
+    text, replay = new_cell(Flow, entries, name, registry)
     given = {entry["id"]: entry for entry in entries}
     built = replay.placed.items()
     return text.written, [with_appearance(entry, given.get(id, entry)) for id, entry in built]

@@ -308,7 +308,7 @@ class Program(Recorder):
                 else:
                     text = same
             texts[id] = text or other_cell(source or "")
-        known = self._committed or Draft("", self.flow.registry, "", {})
+        known = self._committed or Draft(self.flow._plain_class, "", self.flow.registry, "", {})
         registry = with_cached_types(self.flow.registry)
         variable = self._variable([texts[id] for id in latest])
         return replace(

@@ -12,7 +12,7 @@ import copy
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache, cached_property
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from vgd_kernel.model import Registry
 from vgd_kernel.model.builder.signatures import OPTIONS
@@ -31,9 +31,13 @@ from vgd_kernel.notebook.cells.reading import receiver_of
 from vgd_kernel.notebook.cells.recorder import UNKNOWN, Call, Data, fields_of
 from vgd_kernel.notebook.cells.text import CellText
 from vgd_kernel.notebook.cells.values import EVALUATION_ERRORS, ComputedError, Values, key_of
-from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.notebook.node_methods import add_node, signature_in
 from vgd_kernel.notebook.node_ref import Gathered, NodeLike, NodeRef
+
+if TYPE_CHECKING:
+    from vgd_kernel.notebook.flow import Flow
+else:
+    Flow = FlowDocument  # `Flow` imports this module, so a draft brings the real class
 
 Output = tuple[str, int]
 """A node's live ID and a port."""
@@ -54,6 +58,7 @@ class Draft:
     """A version of a notebook's code. Together with the recorded calls, it determines a flow.
 
     Attributes:
+        flow_class: `Flow`.
         name: The flow's name.
         registry: Its node types.
         variable: Its variable; empty if it has none.
@@ -63,6 +68,7 @@ class Draft:
         edited: Recorded calls as they would be now, after a variable, function or file changed.
     """
 
+    flow_class: type[Flow]
     name: str
     registry: Registry
     variable: str
@@ -119,8 +125,8 @@ class _RecordedVariables:
         return value.variable
 
 
-class Scratch(Flow):
-    """A flow that belongs to no cell, and takes recorded functions and data."""
+class _Scratch(Flow):
+    """A mixin for a flow that belongs to no cell, and takes recorded functions and data."""
 
     _is_recorded = False
     _variables: Any = _RecordedVariables()
@@ -138,6 +144,17 @@ class Scratch(Flow):
         if (fields := fields_of(node)) is not None:
             return super()._raw(self.registry.builtin_name("python"), {**fields, **config})
         return super()._raw(node, config)
+
+
+@cache
+def _scratch_class(flow_class: Any) -> Any:
+    return type("Scratch", (_Scratch, flow_class), {})
+
+
+def scratch_flow(draft: Draft) -> _Scratch:
+    """Return an empty flow for trying out a draft's code."""
+    flow: _Scratch = _scratch_class(draft.flow_class)(draft.name, registry=draft.registry)
+    return flow
 
 
 class Replay(Values):
@@ -174,7 +191,7 @@ class Replay(Values):
         self.draft, self._meant = draft, meant or {}
         self._reusable = earlier._made if earlier else {}
         self._made: dict[Call, tuple[str, Mapping[str, Any]]] = {}
-        self.flow = Scratch(draft.name, registry=draft.registry)
+        self.flow = scratch_flow(draft)
         self.fresh: dict[str, str] = {}
         self.live: dict[str, str] = {}
         self.statements: list[Statement] = []

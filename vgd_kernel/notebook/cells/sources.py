@@ -18,7 +18,7 @@ from vgd_kernel.notebook.cells.comparison import PLACES, wires_in
 from vgd_kernel.notebook.cells.editor import ANYTHING, Editor, EditRefused
 from vgd_kernel.notebook.cells.reading import is_functions_cell
 from vgd_kernel.notebook.cells.recorder import Call
-from vgd_kernel.notebook.cells.replay import Draft, Replay, Scratch, Step
+from vgd_kernel.notebook.cells.replay import Draft, Replay, Step, scratch_flow
 from vgd_kernel.notebook.cells.text import CellText, Edit
 from vgd_kernel.notebook.cells.writer import new_cell
 
@@ -138,7 +138,7 @@ def edit_functions(editor: Editor) -> None:
     if not is_loaded and (edits := list(_changed_functions(editor, text))):
         try:
             source = text.edited(edits).source
-            scratch = Scratch(name, registry=editor.draft.registry)
+            scratch = scratch_flow(editor.draft)
             built = flow_of_cell(scratch, source.lstrip().partition("\n")[2], editor.namespace)
             new = CellText.of(source)
             new = new.with_marks(
@@ -157,7 +157,12 @@ def edit_functions(editor: Editor) -> None:
     alone = Replay(replace(editor.draft, texts={cell: editor.draft.texts[cell]}))
     entries = [alone.to_live(entry) for entry in alone.flow]
     new, _ = new_cell(
-        entries, name, editor.draft.registry, variable=name, namespace=editor.namespace
+        editor.draft.flow_class,
+        entries,
+        name,
+        editor.draft.registry,
+        variable=name,
+        namespace=editor.namespace,
     )
     tab = next((entry["id"] for entry in entries if entry["type"] == "tab"), "")
     texts = {**editor.draft.texts, cell: new}

@@ -8,7 +8,7 @@ replay confirms it, so a wrong guess costs time, never correctness.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import Registry
 from vgd_kernel.model.builder.defaults import first_tab, new_tab
@@ -24,6 +24,9 @@ from vgd_kernel.notebook.cells.nodes import NodeWriter
 from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.cells.replay import Draft, Replay, with_cached_types
 from vgd_kernel.notebook.cells.text import CellText
+
+if TYPE_CHECKING:
+    from vgd_kernel.notebook.flow import Flow
 
 _PASSES = 3
 """An edit can leave work for an earlier phase, as when a config node goes with its last user."""
@@ -142,6 +145,7 @@ def result(editor: Editor) -> list[Entry]:
 
 
 def new_cell(
+    flow_class: type[Flow],
     entries: Sequence[Mapping[str, Any]],
     name: str,
     registry: Registry,
@@ -155,7 +159,9 @@ def new_cell(
     )
     texts = {"": text.with_marks({text.body[1]: (Call("Flow"),)})}
     replay = Replay(
-        Draft(name, with_cached_types(registry), variable, texts, first_tab(entries) or "")
+        Draft(
+            flow_class, name, with_cached_types(registry), variable, texts, first_tab(entries) or ""
+        )
     )
     editor = Editor(replay, normalized(replay, entries), namespace=namespace or {}, choices={})
     write_graph(editor)
