@@ -76,7 +76,7 @@ def default_lab(tmp_path, end):
 def save(page, file, text):
     def is_saved():
         page.evaluate(f"{CONTEXT}.save()")
-        return text in json.dumps(read_whole(file)["metadata"])
+        return text in json.dumps(read_whole(file)["cells"][0]["source"])
 
     wait_until(is_saved, f"{text} in {file.name}")
 

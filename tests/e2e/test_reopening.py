@@ -35,7 +35,7 @@ FLOW_MIME = "application/vnd.visualgriddev.flow+json"
 FLOW = """from vgd_kernel import Flow
 flow = Flow("{name}")
 start = flow.add("inject", name="start", props=[{{"p": "payload"}}], payload="5", payloadType="num")
-start >> flow.add("debug", name="out")
+start >> flow.add("debug", name="out", id="out")
 flow"""
 
 
