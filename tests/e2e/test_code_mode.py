@@ -179,7 +179,7 @@ def test_cells_that_cannot_be_written_refuse_an_edit(lab: Lab, page: Page) -> No
     expect(page.get_by_test_id("run-cells")).to_be_visible()
     stand_still(page)
     find("node-large").dblclick()
-    expect(find("field-expression")).to_contain_text("units > 40")
+    expect(find("field-expression")).to_have_value("units > 40")
     assert source_of(page, 0) == cells[0]
 
 
