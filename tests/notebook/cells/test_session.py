@@ -181,6 +181,16 @@ def test_undo_restores_the_exact_text_and_keeps_the_positions(lab):
     assert (flow.entry("out")["name"], flow.entry("start")["y"]) == ("other", 400)
 
 
+def test_undo_keeps_what_a_cell_added_after_an_earlier_edit(lab):
+    flow = lab.run(FLOW)
+    view = View(lab, flow)
+    view.set("out", step="1", name="first")
+    lab.run("flow.inject(name='late')", "d")
+    view.set("out", step="2", name="second")
+    view.finish(view.plan(view.change("out", name="first"), step="2", replay=True))
+    assert (flow.entry("out")["name"], "late" in flow) == ("first", True)
+
+
 def test_a_view_that_cannot_write_cells_and_an_earlier_canvas_are_refused(lab):
     flow = lab.run(FLOW)
     view = View(lab, flow)

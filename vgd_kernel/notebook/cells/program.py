@@ -358,7 +358,7 @@ class Program(Recorder):
             self.store_secrets(plan)
             before, after = plan._drafts
             if not self._versions:
-                self._versions = [_Version(before, self._previous or self._entries_of(before))]
+                self._versions = [_Version(before, self._entries_of(before))]
             self._switch(before, after)
             version = _Version(after, plan.entries, list(plan.cells))
             self._versions = [*self._versions[-_MAX_VERSIONS:], version]
