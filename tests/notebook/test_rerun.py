@@ -288,7 +288,7 @@ def test_after_random_edits_the_flow_is_fresh_once_the_named_cells_ran(notebook,
 
 
 @both
-@pytest.mark.long("notebook/test_rerun.py")
+@pytest.mark.long
 def test_many_more_random_edits(notebook):
     for seed in range(4, 200):
         notebook.cells = {}

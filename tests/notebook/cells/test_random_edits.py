@@ -247,7 +247,7 @@ def test_a_fresh_execution_equals_the_canvas_after_every_step(monkeypatch, seed)
     check_seeds(monkeypatch, [seed], 10)
 
 
-@pytest.mark.long("tests/notebook/cells/test_random_edits.py")
+@pytest.mark.long
 @pytest.mark.parametrize("start", range(100, 400, 25))
 def test_many_seeds(monkeypatch, start):
     check_seeds(monkeypatch, range(start, start + 25), 15)

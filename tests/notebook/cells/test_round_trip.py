@@ -67,7 +67,7 @@ def test_a_form_becomes_one_call_that_gives_the_same_form(monkeypatch, type):
     round_trip(monkeypatch, type)
 
 
-@pytest.mark.long("tests/notebook/cells/test_round_trip.py")
+@pytest.mark.long
 @pytest.mark.parametrize("part", range(4))
 def test_every_built_in_type(monkeypatch, part):
     for type in sorted(installed().shown)[part::4]:
