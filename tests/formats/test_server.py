@@ -108,6 +108,7 @@ async def test_jobs_have_their_plans_runs_and_logs(stored, platform):
     schedule, jobs = platform[Schedule], jobs_of(platform.store)
     job = jobs["nightly"]
     assert (job.target, job.owner, job.paused) == ("nightly.ipynb", "ada", True)
+    assert job.on_interrupt == "rerun"
     assert (job.trigger.cron, job.trigger.timezone) == ("30 2 * * *", "Europe/Berlin")
     (run,) = await schedule.runs(job.id)
     assert run.state == "succeeded"

@@ -9,11 +9,14 @@ import pytest
 from vgd_kernel import Flow
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.jobs.cli import flow_process
+from vgd_kernel.features.jobs.run_history.stored import StoredRun
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model import Node, NodeSpec, installed
 from vgd_kernel.model.errors import CallError
 from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.notebook import job_flows
 from vgd_kernel.notebook.loop import engine_loop
+from vgd_kernel.services.run_record import FOLDER_VARIABLE
 
 
 class Step(Node):
@@ -85,6 +88,7 @@ PASSES, FAILS = code("a", "return msg"), code("a", "1 / 0")
 JOIN = node("join", "join", mode="custom", count="2")
 BRANCH = code("a", "return msg", "join")
 TABLE = code("a", "return {'payload': [{'x': 1}]}", "append")
+CLOSING = node("a", "function", func="return msg", finalize="throw new Error('not flushed')")
 OUTCOMES = {
     "everything ran": ([GO, PASSES], ""),
     "an error": ([GO, FAILS], "ZeroDivisionError"),
@@ -98,6 +102,7 @@ OUTCOMES = {
         [GO, TABLE, code("c", "return msg", "append"), node("append", "append tables")],
         'Node "append" still waits for another table',
     ),
+    "an error while stopping": ([GO, CLOSING], "not flushed"),
     "nothing ran": ([PASSES], "No node ran"),
 }
 
@@ -115,6 +120,8 @@ def test_a_notebook_the_command_a_job_and_its_history_agree(outcome, tmp_path, c
     with flow.run() as run:
         run.wait()
         state = "ready" if outcome == "nothing ran" else "failed" if reason else "finished"
+        if outcome == "an error while stopping":
+            run.stop()
         assert run.verdict().state == state
         assert f'"test" {state}' in repr(run)
 
@@ -169,6 +176,29 @@ def test_an_error_is_handled_by_a_caller_or_by_reading_the_logs_but_not_by_send(
         assert 'Warning in flow "test": node "a": ZeroDivisionError' in caplog.text
         run.logs()
         assert run.verdict().state == "finished"
+
+
+@pytest.mark.parametrize("handling", ["call", "logs", "logs after stop", "none"])
+def test_the_history_of_a_notebooks_flow_follows_its_verdict(handling, tmp_path, monkeypatch):
+    monkeypatch.setenv(FOLDER_VARIABLE, str(tmp_path))
+    monkeypatch.setattr(job_flows, "_runs", [])
+    with flow_of(code("a", "1 / 0", "out"), node("out", "debug")).run() as run:
+        if handling == "call":
+            with pytest.raises(CallError):
+                run.call(1, input="a")
+        else:
+            run.send("a")
+            run.wait()
+        if handling == "logs":
+            run.logs()
+    if handling == "logs after stop":
+        run.logs()
+    stored = StoredRun.open(tmp_path / ".history/1")
+    summary, has_failed = stored.summary(), handling == "none"
+    assert bool(run.verdict().failures) == has_failed
+    assert summary["state"] == ("failed" if has_failed else "succeeded")
+    assert summary["failed_node"] == ("a" if has_failed else "")
+    assert "ZeroDivisionError" in stored.nodes["a"]["errors"][0]["text"]
 
 
 def test_a_script_is_warned_of_skipped_nodes(caplog):

@@ -217,6 +217,9 @@ async def _run(
     )
     stopped = asyncio.Event()
     on_stop_request(stopped.set)
+    is_final = arguments.until_idle or flow_run.is_batch
+    if history is not None:
+        history.must_run = is_final
     try:
         _print_problems(skipped)  # only now is it known that the rest runs
         for node, msg in injections:
@@ -229,11 +232,9 @@ async def _run(
         if not arguments.inject:
             flow_run.start_first_steps()
         await _wait(flow_run, stopped, arguments)
-        printer.conclude(flow_run, is_final=arguments.until_idle or flow_run.is_batch)
     finally:
         await flow_run.stop()
-        # a message that is lost while stopping fails the command; an abandoned task does not
-        printer.failed |= any(error.msgid for error in flow_run.unhandled.records.values())
+        printer.conclude(flow_run, is_final=is_final)
         printer.summarize_warnings()
         ensure_exit(arguments, int(printer.failed))
 

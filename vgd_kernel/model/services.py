@@ -56,12 +56,14 @@ class StepRun:
         lineage: Describes the work before it, which must be the same.
         is_memoized: Even a run whose files a later flow run may have overwritten is reused.
         may_repeat: A run may be reused although this flow run has already used it.
+        warn: Shows a warning at the step's node.
     """
 
     flow_run: str = ""
     lineage: Sequence[str] = ()
     is_memoized: bool = True
     may_repeat: bool = True
+    warn: Callable[[str], None] | None = None
 
 
 class ConfigNodes(dict[str, Node]):

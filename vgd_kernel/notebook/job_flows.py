@@ -13,6 +13,7 @@ from vgd_kernel.notebook.loop import engine_loop
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.live_run import LiveRun
+    from vgd_kernel.services.run_record import RunHistory
 
 FINISH_S = 600.0
 """How long a flow may keep running after the last cell."""
@@ -20,13 +21,13 @@ FINISH_S = 600.0
 GRACE_S = 10.0
 """The same for a flow that repeats, or listens and was sent to. It may never be idle."""
 
-_runs: list[LiveRun] = []
+_runs: list[tuple[LiveRun, RunHistory]] = []
 
 
-def register(run: LiveRun) -> None:
+def register(run: LiveRun, history: RunHistory) -> None:
     """Make `finish_flows` wait for a run and check it."""
-    _runs[:] = [each for each in _runs if each.running or each.verdict().failures]
-    _runs.append(run)
+    _runs[:] = [(each, h) for each, h in _runs if each.running or each.verdict().failures]
+    _runs.append((run, history))
 
 
 def finish_flows() -> None:
@@ -37,14 +38,14 @@ def finish_flows() -> None:
     """
     failures = []
     while _runs:
-        run = _runs.pop(0)
+        run, history = _runs.pop(0)
         run._start_first_steps()
-        failures.append(engine_loop().watch(_finish(run), lambda: None))
+        failures.append(engine_loop().watch(_finish(run, history), lambda: None))
     if failure := next(filter(None, failures), ""):
         raise FlowError(failure)
 
 
-async def _finish(live: LiveRun) -> str:
+async def _finish(live: LiveRun, history: RunHistory) -> str:
     """Wait for a flow, and return why it fails the job, if it does."""
     run, name = live.engine, live.engine.options.name or "flow"
     if live.running:
@@ -58,5 +59,6 @@ async def _finish(live: LiveRun) -> str:
                     f'The flow "{name}" was still busy {FINISH_S:g} s after the last cell. '
                     "Call run.wait(None) to wait for it, or run.stop()."
                 )
-    reason = run.verdict(is_final=live.running and run.is_batch).reason
+    history.must_run = live.running and run.is_batch
+    reason = run.verdict(is_final=history.must_run).reason
     return reason and f'The flow "{name}" failed: {reason}'

@@ -178,7 +178,7 @@ class LiveRun(ExtendedRun):
             _BY_STATE_FILE[path] = run
         run.part, run._registry, run._pins = part, types, pins
         if history is not None and part is None:
-            job_flows.register(run)
+            job_flows.register(run, history)
         if notebook_shell() is None:
             engine_loop().call(print_failures, run.engine)
         try:

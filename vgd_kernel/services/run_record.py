@@ -31,6 +31,8 @@ class RunHistory(Protocol):
     run_folder: Path
     facts: dict[str, Any]
     """Additional keys for the history's index."""
+    must_run: bool
+    """The run has failed if it ends without any node having run."""
 
     def added_to(self, options: RunOptions) -> RunOptions:
         """Return options with which a run is recorded."""

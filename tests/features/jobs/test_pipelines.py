@@ -161,7 +161,7 @@ class Pipeline:
 
     def change(self):
         name = self.random.choice(list(self.inputs))
-        kind = self.random.choice(["break", "break", "edit", "parameter", "nothing"])
+        kind = self.random.choice(["break", "break", "edit", "parameter", "add", "nothing"])
         self.history.append(f"{kind} {name}")
         if self.random.random() < 0.8:
             for file in self.folder.glob("*.broken"):
@@ -174,13 +174,22 @@ class Pipeline:
         elif kind == "parameter":
             self.sizes[name] ^= 1
             self.flow[name].set(parameters={"size": self.sizes[name]})
+        elif kind == "add" and len(self.inputs) < 7:
+            self._add_first_step(f"n{len(self.inputs)}", name)
+
+    def _add_first_step(self, name, before):
+        self.inputs[name], self.versions[name], self.sizes[name] = [], 0, 0
+        self.inputs[before].append(name)
+        write_step(self.folder, name)
+        write_step(self.folder, before, self.inputs[before], self.versions[before])
+        self.flow.add("notebook", id=name, notebook=f"{name}.ipynb") >> self.flow[before]
 
     def run(self):
         """Run it in one of the possible ways, and check the outputs if that succeeds."""
         ways = ["run", "run", "run all", "job"] + ["resume", "restart"] * bool(self.failed_jobs)
         way = self.random.choice(ways + ["retry"] * 6 * self.can_retry)
         self.history.append(way)
-        self.can_retry = False  # a retry after another run warns the user instead
+        self.can_retry = self.can_retry and way.startswith("run")  # only the last job is retried
         if way.startswith("run"):
             has_succeeded = not self.canvas.click(full=way == "run all")
         else:
@@ -229,13 +238,13 @@ def play(folder, seed, run_job, runs):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("seed", [*range(5), 20])  # 20 edits a step without wires before a retry
+@pytest.mark.parametrize("seed", range(6))
 def test_a_successful_run_has_the_outputs_of_a_clean_run(folder, in_process, seed):
     play(folder, seed, in_process, runs=20)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", range(21, 75))
+@pytest.mark.parametrize("seed", range(6, 60))
 def test_the_same_with_more_seeds(folder, in_process, seed):
     play(folder, seed, in_process, runs=20)
 
@@ -255,7 +264,7 @@ def diamond(folder, in_process):
     (folder / "usage.broken").touch()
     flow = Flow("diamond")
     extract = flow.notebook("extract.ipynb", id="extract")
-    branches = extract.notebook("revenue.ipynb"), extract.notebook("usage.ipynb", id="usage")
+    branches = (extract.notebook(f"{name}.ipynb", id=name) for name in ("revenue", "usage"))
     flow.gather(*branches).notebook("summary.ipynb", reuse="always")
     canvas = Canvas(flow)
     yield canvas
@@ -296,15 +305,83 @@ def test_run_from_a_fixed_step_completes_the_waiting_step(folder, diamond):
     assert executed(folder) == ["summary", "usage"]
 
 
-def test_a_retry_names_steps_by_their_labels(folder, diamond, in_process, capsys):
-    target = folder / "diamond.flow.json"
-    diamond.flow.save(target)
-    with pytest.raises(FlowError, match=r'node "usage\.ipynb"'):
-        in_process(target, folder / "runs/1", "1", None, {})
+@pytest.fixture
+def retry(folder, diamond, in_process):
+    """A function that fails the diamond's job, makes a change, and returns what its retry runs."""
+
+    def fail_and_retry(change=lambda: None):
+        target = folder / "diamond.flow.json"
+        diamond.flow.save(target)
+        with pytest.raises(FlowError, match=r'node "usage\.ipynb"'):
+            in_process(target, folder / "runs/1", "1", None, {})
+        (folder / "usage.broken").unlink()
+        change()
+        diamond.flow.save(target)
+        executed(folder)
+        (history,) = histories_of(folder, "runs/1").values()
+        shutil.copytree(history, folder / "runs/2" / HISTORY / RETRIED)
+        in_process(target, folder / "runs/2", "2", None, {RETRY_VARIABLE: "1"})
+        return executed(folder)
+
+    return fail_and_retry
+
+
+def test_a_retry_joins_a_new_first_step_with_stored_input(folder, diamond, retry):
+    def add():
+        write_step(folder, "rates")
+        diamond.flow.add("notebook", notebook="rates.ipynb") >> diamond.flow["usage"]
+
+    assert retry(add) == ["rates", "summary", "usage"]
+
+
+def test_a_retry_runs_an_edited_step_without_wires(folder, diamond, retry):
+    write_step(folder, "alone")
+    diamond.flow.notebook("alone.ipynb")
+    assert retry(lambda: write_step(folder, "alone", version=1)) == ["alone", "summary", "usage"]
+
+
+@pytest.mark.parametrize("name", ["helper.py", "in/a.csv", "in/new.csv", "unused.py"])
+def test_a_retry_notices_local_modules_and_input_files(folder, diamond, retry, name):
+    (folder / "in").mkdir()
+    for file in ("helper.py", "in/a.csv"):
+        (folder / file).touch()
+    write_step(folder, "extract", version="lambda: __import__('helper')")
+    diamond.flow["extract"].set(inputs=["in/*.csv"])
+    ran = retry(lambda: (folder / name).write_text("x = 1"))
+    assert ran == (["summary", "usage"] if name == "unused.py" else EVERYTHING)
+
+
+def test_a_retry_keeps_a_step_whose_input_file_the_run_has_written(folder, diamond, retry):
+    diamond.flow["revenue"].set(inputs=["extract"])
+    assert retry() == ["summary", "usage"]
+
+
+def test_a_retry_repeats_the_steps_whose_files_a_later_run_has_overwritten(diamond, retry):
+    assert retry(diamond.click) == EVERYTHING
+
+
+def test_run_from_a_step_does_not_reuse_what_followed_other_files(folder, diamond):
+    diamond.flow["usage"].set(reuse="always")
     (folder / "usage.broken").unlink()
-    (history,) = histories_of(folder, "runs/1").values()
-    shutil.copytree(history, folder / "runs/2" / HISTORY / RETRIED)
-    in_process(target, folder / "runs/2", "2", None, {RETRY_VARIABLE: "1"})
+    for _ in range(2):
+        diamond.flow.stop()
+        diamond.click("run-part", node="usage", part="from", msg={})
+        assert "usage" in executed(folder)
+
+
+def test_a_step_warns_of_a_value_that_has_another_type_than_its_default(folder, in_process):
+    write_step(folder, "a")
+    flow = Flow("types")
+    flow.notebook("a.ipynb", parameters={"size": "large"})
+    with flow.run() as run:
+        run.wait()
+        (warning,) = run.logs()
+    assert (warning.level, executed(folder)) == ("warn", ["a"])
+    assert "'size' gets 'large', but its default 0" in warning.text
+
+
+def test_a_retry_names_steps_by_their_labels(retry, capsys):
+    retry()
     assert (
         'The retry starts at "usage.ipynb" with the stored input. Not run again: "extract.ipynb", '
         '"revenue.ipynb".'

@@ -282,10 +282,11 @@ async def test_a_flow_goes_on_where_its_last_try_or_another_run_failed(
     )
     runner.error = FlowError("no network")
     runner.ends.set()
-    first = await schedule.run_now(job.id)
+    first = await schedule.run_now(job.id, {"payload": {"n": 2}, "run_for_s": 1})
     await finished(schedule, job)
     runner.error = None
-    await schedule.run_now(job.id, resumes=first.id)
+    resumed = await schedule.run_now(job.id, {"run_for_s": 2}, resumes=first.id)
+    assert resumed.parameters == {"payload": {"n": 2}, "run_for_s": 2}
     await finished(schedule, job, 2)
     assert runner.resumed == [None, first.id, first.id]
     report = await schedule.create(REPORT)

@@ -147,11 +147,13 @@ class UnhandledErrors:
     Attributes:
         records: The errors by node ID, oldest first.
         has_caller: Returns whether a caller is about to receive an error.
+        on_acknowledged: Is called when errors have become handled.
     """
 
     def __init__(self) -> None:
         self.records: dict[str, LogRecord] = {}
         self.has_caller: Callable[[LogRecord], bool] = lambda record: False
+        self.on_acknowledged: Callable[[], None] = lambda: None
 
     def add(self, record: LogRecord) -> None:
         """Record an error that no *catch* node has handled."""
@@ -160,4 +162,6 @@ class UnhandledErrors:
 
     def acknowledge(self) -> None:
         """Treat the errors so far as handled, because code has read them."""
-        self.records = {}
+        if self.records:
+            self.records = {}
+            self.on_acknowledged()

@@ -1047,7 +1047,7 @@ components:
         folder: {type: [string, "null"], description: "The base folder for relative paths, or null for the worker's working directory."}
         sandbox: {$ref: "#/components/schemas/Sandbox"}
         folder_note: {type: string, description: Only in the response to a PUT that changes the folder. Gives the old and new folders.}
-        warnings: {type: array, items: {type: string}, description: "Only in the response to a deploy, start or scale that makes connections share an MQTT client ID."}
+        warnings: {type: array, items: {type: string}, description: "Only in the response to a change that may not work as intended, such as one that makes connections share an MQTT client ID."}
         overview:
           type: object
           description: Only in the list of deployments. The health and its reason, as in `/operations`.

@@ -56,12 +56,15 @@ from vgd_kernel.features.deployments.store.deployments import DeploymentTable, R
 from vgd_kernel.features.deployments.vitals import Vitals
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.settings import EnvironmentSettings
+from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.distribution.placement import MAX_REPLICAS, Placement
-from vgd_kernel.model.document.expand import environment_pairs
+from vgd_kernel.model.document.expand import environment_pairs, expand
+from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.python.environment import declarations
+from vgd_kernel.model.registry import installed
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.confinement.access import Access
@@ -290,7 +293,8 @@ class Deployments:
 
         Returns:
             The deployment as JSON, with ``folder_note`` if this revision changes its folder, and
-            ``warnings`` if it shares an MQTT client ID or overrides a variable.
+            ``warnings`` if it shares an MQTT client ID, overrides a variable or has a step that
+            nothing starts.
 
         Raises:
             DeploymentStateError: A rollout is in progress.
@@ -343,7 +347,8 @@ class Deployments:
             changed = await self._changed(name, "nodes" if name in self._catalog.splits else kind)
             if is_changed and (name in self._catalog.splits or name in self._catalog.stagings):
                 await self._restart(name)
-            changed = self._with_warnings(name, changed, *self._value_warnings(draft, named))
+            idle = await asyncio.to_thread(_unstarted_steps, entries)
+            changed = self._with_warnings(name, changed, *self._value_warnings(draft, named), *idle)
             if note:
                 self.journal(name).note(note, level="warn")
                 return {**changed, "folder_note": note}
@@ -857,6 +862,20 @@ def _located(root: Path, path: Path) -> Path:
         if (real := Path(os.path.realpath(parent))).is_relative_to(root):
             return real / path.relative_to(parent)
     return path
+
+
+def _unstarted_steps(entries: Iterable[Entry]) -> list[str]:
+    """Return a warning if the flow has first steps, which only a user's run or a job starts."""
+    flow, types = expand(entries), installed()
+    nodes = [entry for entry in flow.nodes.values() if not flow.is_node_disabled(entry)]
+    wired = {target for entry in nodes for _, target in wires_of(entry)}
+    first = ((entry, types.get(entry["type"])) for entry in nodes if entry["id"] not in wired)
+    names = [f'"{node_label(entry, kind)}"' for entry, kind in first if kind and kind.spec.step]
+    warning = (
+        f"Nothing starts {listed(names)} in a deployment. Schedule the flow as a job instead, or "
+        "wire a trigger to each first step, such as an inject node or a webhook."
+    )
+    return [warning] if names else []
 
 
 def overridden_variables(flow: Iterable[Entry], environment: Mapping[str, str]) -> Iterator[str]:

@@ -195,16 +195,22 @@ def read_source(root: Path, file: Path, stored: StoredRun) -> tuple[str, FlowDoc
 
 def _latest(folders: dict[str, Path]) -> str:
     """Return the id of the last attempt of a job's own flow, or else that of `LATEST`."""
-    ranks = dict.fromkeys(folders, 0)
+    ranks: dict[str, tuple[bool, ...]] = dict.fromkeys(folders, ())
     for id, folder in folders.items() if len(folders) > 1 else ():
         with contextlib.suppress(HistoryError, LookupError):
-            index = StoredRun.open(folder).index
-            ranks[id] = 3 if index.get("is_job") else 1 if index["state"] == "succeeded" else 2
+            stored = StoredRun.open(folder)
+            is_job, has_failed = stored.index.get("is_job"), stored.index["state"] != "succeeded"
+            ranks[id] = (True,) if is_job else (False, has_failed, bool(stored.broken()))
     return max(reversed(ranks), key=ranks.__getitem__)
 
 
 def _with_state(stored: StoredRun, run: JobRun) -> StoredRun:
-    """Mark a flow that is still being recorded as running, not interrupted or succeeded."""
+    """Mark a flow that is still being recorded as running, not interrupted or succeeded.
+
+    An error that a caller has received counts as handled only if the job has not failed.
+    """
+    if run.state == "failed" and stored.index["state"] == "succeeded" and stored.broken():
+        stored.index["state"] = "failed"
     if run.state == "running" and not stored.index.get("is_final"):
         for each in (stored.index, *stored.nodes.values()):
             if each["state"] == "interrupted" or each is stored.index:

@@ -324,8 +324,8 @@ class Schedule:
             id: The job's id.
             parameters: Overrides for this run.
             cause: The reason that users see.
-            resumes: Id of an earlier run. Unchanged notebooks of a flow that have succeeded since
-                then are not run again.
+            resumes: Id of an earlier run, whose parameters are the defaults. Unchanged notebooks of
+                a flow that have succeeded since then are not run again.
             within: Id of a run that waits for this one.
             traceparent: The trace that it belongs to.
             due_time: ISO date or time that the run is for. When empty, it is that of the run in
@@ -347,6 +347,9 @@ class Schedule:
                 raise FieldError(("resume", text))
         await self._check_waiting(job, within)
         values = await asyncio.to_thread(self._launcher.values, job, parameters or {})
+        resumed = dict(origin.parameters) if origin and resumes else {}
+        if origin and due_time:
+            resumed.pop(origin.due_parameter, None)
         run = JobRun(
             id=_new_id(),
             job=id,
@@ -357,7 +360,7 @@ class Schedule:
             resumes=resumes,
             within=within,
             traceparent=traceparent,
-            parameters={**job.parameters, **values},
+            parameters={**job.parameters, **resumed, **values},
         )
         await asyncio.to_thread(self._store[RunTable].add, run)
         self._execution.add(job, [run])

@@ -172,7 +172,10 @@ def test_a_number_typed_for_a_text_is_sent_as_it_was_typed(server, capsys):
     server.run_job, server.job_form = run_job, lambda target: {"parameters": known}
     assert main(["job", "run", "daily", "--no-wait", "-p", "version=1.10", "-p", "n=2"]) == 0
     assert server.asked == [{"version": "1.10", "n": 2}]
-    assert "vgd: warning: a slip?" in capsys.readouterr().err
+    assert capsys.readouterr().err == "vgd: warning: a slip?\n"
+    assert main(["job", "run", "daily", "--no-wait", "-p", 'version=["a"]']) == 0
+    assert server.asked[1] == {"version": '["a"]'}
+    assert 'is a string, so it gets ["a"] as text' in capsys.readouterr().err
 
 
 def test_none_is_text_only_if_the_server_refuses_it(server):

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from vgd_kernel.engine import Run, RunOptions, start
+from vgd_kernel.features.jobs.nodes import _joiner
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowError, FlowInvalidError, NodeConfigError
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, NotebookRunner, StepMemory
@@ -210,6 +211,23 @@ JOIN = {"type": "join", "mode": "custom", "build": "merged", "count": "2"}
 FORK = workflow(go=["a", "x"], a=["z"], x=["b"], b=["z"], z=[])
 MERGE = workflow(go=["a", "b"], a=["x"], b=["x"], x=["z"], z=[])
 PAIR = workflow(go=["x", "y"], x=["z"], y=["z"], z=[])
+
+
+@pytest.mark.asyncio
+async def test_a_step_runs_once_whenever_the_last_branch_arrives(monkeypatch) -> None:
+    monkeypatch.setattr(_joiner, "POLL_S", 0)  # so that it checks in every turn of the loop
+    for turns in range(8):
+        runner = FakeRunner()
+        slow = python(
+            f"import asyncio\nfor _ in range({turns}): await asyncio.sleep(0)\nreturn msg"
+        )
+        branches = workflow(go1=["a"], go2=["x"], x=["b"], a=["z"], b=["z"], z=[])
+        run = await begin(with_nodes(branches, x=slow), runner)
+        for id in ("go1", "go2"):
+            run.inject(id, {"_msgid": "1"})
+        assert await run.idle(60)
+        await run.stop()
+        assert [name for name, _ in runner.asked] == ["a", "b", "z"]
 
 
 @pytest.mark.asyncio

@@ -217,7 +217,10 @@ async def _run(
     reporter = asyncio.ensure_future(_report_progress(run, watcher, reports))
     try:
         starts = None if retry is None else retry.start(run)
-        _trigger_injects(run, document, values.get("payload"), starts)
+        # a step joins new messages with stored ones only if they have the same ID
+        earlier = history.retried.index if history.retried else {}
+        msgid = history.facts["start_id"] = earlier.get("start_id") or run.id[:16]
+        _trigger_injects(run, document, msgid, values.get("payload"), starts)
         seconds = float(values.get("run_for_s") or 0) if retry is None else 0
         is_final = retry is None and (not seconds or run.is_batch)  # a retry may reuse everything
         history.must_run = is_final
@@ -234,7 +237,7 @@ async def _run(
 
 
 def _trigger_injects(
-    run: Run, document: FlowDocument, payload: Any, only: Collection[str] | None
+    run: Run, document: FlowDocument, msgid: str, payload: Any, only: Collection[str] | None
 ) -> None:
     """Trigger all inject nodes and first steps with one message id, so that steps can join them.
 
@@ -254,8 +257,8 @@ def _trigger_injects(
             waits = plan.id not in wired and plan.config.fires_on() == "input"
             is_pressed = bool(properties) and waits and plan.config.spec.button == "press"
         if is_pressed and plan.id not in first_steps:
-            run.inject(plan.id, {"_msgid": run.id[:16], **properties})
-    run.start_first_steps(properties, only=only)
+            run.inject(plan.id, {"_msgid": msgid, **properties})
+    run.start_first_steps({"_msgid": msgid, **properties}, only=only)
 
 
 async def _report_progress(run: Run, watcher: _Watcher, reports: ParentChannel) -> None:

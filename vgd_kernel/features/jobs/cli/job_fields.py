@@ -189,6 +189,12 @@ def send_parameters(
             known = client.job_form(target)["parameters"] or ()
             strings = {each["name"] for each in known if each["kind"] == "str"}
             plain = {name: text for name, text in typed.items() if name in strings}
+    for name in (name for name in plain if isinstance(values[name], (list, dict))):
+        say(
+            f"vgd: warning: The parameter {name!r} is a string, so it gets {plain[name]} as text. "
+            f"To pass a {type(values[name]).__name__}, change its default or use vgd.schedule().",
+            error=True,
+        )
     values |= {name: text for name, text in plain.items() if values[name] is not None}
     try:
         answer = send(values)

@@ -92,8 +92,11 @@ class InputJoiner:
             self._ctx.status("yellow", "ring", f"waiting for {len(missing)} more")
             if any(self._is_required(round, branch) for branch in missing):
                 return []
-            while any(self._is_working(upstream, round, branch) for branch in missing):
-                await asyncio.sleep(POLL_S)
+            is_working = True
+            while is_working:
+                is_working = any(self._is_working(upstream, round, branch) for branch in missing)
+                # even then, the handler of a branch's last message may be about to start
+                await asyncio.sleep(POLL_S if is_working else 0)
                 if len(round.messages) > size or round not in self._rounds:
                     return []  # the handler of the later message decides
             if any(self._is_blocked(upstream, round, branch) for branch in missing):

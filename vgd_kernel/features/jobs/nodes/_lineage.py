@@ -6,11 +6,13 @@ import asyncio
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
+from vgd_kernel.features.jobs.nodes._branches import branches_of
 from vgd_kernel.features.jobs.nodes._joiner import RUN_IDS
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.runtime.folders import Input, folder_of, inputs_named
 from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.services import RESUMED_SINCE
 from vgd_kernel.system.live_files import file_digest, write_ahead_log
 
 _WRITERS = ("write table", "file")
@@ -22,17 +24,22 @@ async def lineage_of(ctx: Context, msg: Message) -> list[str]:
     carried = msg.get(RUN_IDS)
     runs = dict(carried) if isinstance(carried, dict) else {}
     settings, files = [], list[Input]()
-    for id, node in sorted(platform(ctx).upstream().items()):
+    upstream = platform(ctx).upstream()
+    for id, node in sorted(upstream.items()):
         config = node.config
         if config is None or id == ctx.id or builtin_type(config) in ("inject", "junction"):
             continue
         if not config.spec.step:
             settings.append(config.model_dump_json(exclude={"name"}))
-            files += (each for each in config.input_files() if not each.is_module)
+            files += (Input(f"{it.name}.py") if it.is_module else it for it in config.input_files())
             if builtin_type(config) in _WRITERS and isinstance(name := msg.get("filename"), str):
                 files += inputs_named(name, access="write")
         elif run_id := getattr(ctx.shared(id), "run_id", ""):
             runs.setdefault(id, run_id)  # a node in between may have replaced the message
+    needed = {each.step for each in branches_of(upstream, ctx.id) if each.always_sends} - {""}
+    is_cut_off = any(node.is_wired and not node.senders for node in upstream.values())
+    if needed - runs.keys() or (is_cut_off and ctx.env(RESUMED_SINCE) == "inf"):
+        settings.append(platform(ctx).run_id)  # this run began midway, after unknown work
     stamps = await asyncio.to_thread(_stamps, files, folder_of(ctx.service).path.joinpath)
     return [*sorted(map(str, runs.values())), *settings, *stamps]
 

@@ -159,6 +159,7 @@ class Notebook(Node):
                         await lineage_of(ctx, msg),
                         is_memoized=is_memoized,
                         may_repeat=self.reuse == "always" or not is_continued,
+                        warn=lambda text: ctx.log(text, level="warn", msg=msg),
                     ),
                     **sandboxed,
                 )

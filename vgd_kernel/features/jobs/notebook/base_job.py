@@ -123,7 +123,8 @@ class BaseJob:
 
         Args:
             parameters: Parameter overrides for this run.
-            resume: The ID of a failed run. Notebooks in its flow that succeeded are not run again.
+            resume: The ID of a failed run to continue with its parameters. Notebooks in its flow
+                that succeeded are not run again.
             due_time: The logical date or time of the run, in the job's time zone. Defaults to now.
             wait: Wait for the run to finish before returning.
             timeout_s: The timeout in seconds.

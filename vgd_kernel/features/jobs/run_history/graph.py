@@ -5,11 +5,12 @@ from __future__ import annotations
 import glob
 import json
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.jobs.running.cache import files_in_key
 from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, expand
 from vgd_kernel.model.document.pins import without_pin
@@ -158,23 +159,36 @@ class Graph:
         return self.is_pure(id) or bool(getattr(self.kind(id), "is_repeatable", False))
 
     def file_stamps(self, id: str, folder: Path) -> dict[str, list[int]]:
-        """Return the size and the time of each existing file that a node's fields name to read."""
-        config, stamps = self.config(id), {}
-        for each in config.input_files() if config else ():
-            if each.is_module or each.access != "read":
-                continue
-            names = [each.name]
-            if not (folder / each.name).is_file():
-                pattern = f"{each.name}/*" if (folder / each.name).is_dir() else each.name
-                names = sorted(glob.glob(pattern, root_dir=folder))  # noqa: PTH207 - may be absolute
-            for name in names[:_MAX_FILES]:
+        """Return the size and the time of each existing file that a node is known to read."""
+        stamps = {}
+        for name in self._files_read(id, folder):
+            with suppress(FileNotFoundError):  # a database's last connection has just closed
                 if (folder / name).is_file() and not is_side_file(folder / name):
                     status = (folder / name).stat()
                     stamps[name] = [status.st_size, status.st_mtime_ns]
-                    with suppress(FileNotFoundError):  # its last connection has just closed
-                        if (log := write_ahead_log(folder / name)) and log.stat().st_size:
-                            stamps[name] += [log.stat().st_size, log.stat().st_mtime_ns]
+                    if (log := write_ahead_log(folder / name)) and log.stat().st_size:
+                        stamps[name] += [log.stat().st_size, log.stat().st_mtime_ns]
         return stamps
+
+    def _files_read(self, id: str, folder: Path) -> Iterator[str]:
+        config = self.config(id)
+        for each in config.input_files() if config else ():
+            if each.is_module or each.access != "read":
+                continue
+            if not (folder / each.name).is_file():
+                pattern = f"{each.name}/*" if (folder / each.name).is_dir() else each.name
+                yield from sorted(glob.glob(pattern, root_dir=folder))[:_MAX_FILES]  # noqa: PTH207 - may be absolute
+                continue
+            yield each.name
+            if self.runs_notebook(id):
+                notebook = folder / each.name
+                for file in files_in_key(notebook, getattr(config, "inputs", ())):
+                    yield str(Path(each.name).parent / file.relative_to(notebook.parent))
+
+    def notebook(self, id: str, folder: Path) -> Path | None:
+        """Return the notebook that a node's fields name to run."""
+        config = self.config(id) if self.runs_notebook(id) else None
+        return next((folder / each.name for each in config.input_files()), None) if config else None
 
     def behavior(self, id: str) -> Any:
         """Return everything that determines a node's results: fields, config nodes, variables."""

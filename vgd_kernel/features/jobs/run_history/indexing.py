@@ -54,20 +54,33 @@ _HOLDING = frozenset({"delay", "trigger"})
 
 @dataclass(frozen=True, slots=True)
 class RunState:
-    """A snapshot of the counters and statuses of a run's nodes; see the methods of `Run`."""
+    """A snapshot of the counters and statuses of a run's nodes; see the methods of `Run`.
+
+    ``has_failed`` is the run's verdict. The path of a single message has none.
+    """
 
     counters: Mapping[str, NodeCounters] = field(default_factory=dict)
     statuses: Mapping[str, StatusChanged] = field(default_factory=dict)
     times: Mapping[str, float] = field(default_factory=dict)
     at_work: Collection[str] = ()
     faults: Mapping[str, str] = field(default_factory=dict)
+    has_failed: bool | None = None
 
     @classmethod
     def of(cls, run: Run, *, is_final: bool = False) -> Self:
         """Return the state of a run now. Its faults are its verdict's failures, except errors."""
         failures = run.verdict(is_final=is_final).failures
         faults = {each.node: each.text for each in failures if each.kind != "error"}
-        return cls(run.counters(), run.statuses(), run.handler_times(), run.at_work(), faults)
+        work = run.counters(), run.statuses(), run.handler_times(), run.at_work()
+        return cls(*work, faults, has_failed=bool(failures))
+
+
+def overall_state(nodes: Mapping[str, Json], *, has_failed: bool | None) -> str:
+    """Return the ``state`` of an index; a node's error may have been handled by a caller."""
+    states = {node["state"] for node in nodes.values()}
+    if has_failed or (has_failed is None and "failed" in states):
+        return "failed"
+    return "interrupted" if "interrupted" in states else "succeeded"
 
 
 class Indexer:
@@ -116,10 +129,9 @@ class Indexer:
             node["result"] = self._result(node, record, with_digest=is_final)
             if (display := record.display) is not None:
                 node["display"] = self._once("display", display, self._display)
-        states = {nodes[id]["state"] for id in broken} | ({"failed"} if state.faults else set())
         return {
             "format": FORMAT,
-            "state": "failed" if "failed" in states else "interrupted" if states else "succeeded",
+            "state": overall_state(nodes, has_failed=state.has_failed),
             "started": self._record.started_s,
             "finished": max((r.last_s for r in records.values()), default=time.time()),
             "nodes": nodes,

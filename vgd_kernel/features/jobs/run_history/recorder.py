@@ -165,7 +165,7 @@ class NodeRecorder:
 
     Attributes:
         budget: The copies that may still be made; one of a large message counts once per kB.
-        on_first_input: Is called with a node's id before the node handles its first message.
+        on_input: Is called with a node's id and a message's number before the node handles it.
     """
 
     wants_debug = False
@@ -193,7 +193,7 @@ class NodeRecorder:
         self.budget = budget
         self._max_bytes = max_bytes
         self._always = always
-        self.on_first_input: Callable[[str], None] = lambda id: None
+        self.on_input: Callable[[str, int], None] = lambda id, number: None
         self._taps: dict[str, Callable[[], None]] = {}
         self._outputs: dict[str, list[_Output]] = {}
         self._handling: dict[str, dict[int, Sample]] = {}
@@ -248,8 +248,7 @@ class NodeRecorder:
                 return
             node = record.node(id)
             node.received += 1
-            if node.received == 1:
-                self.on_first_input(id)
+            self.on_input(id, node.received)
             sample = self._sample(msg, node.received)
             sample.sender, sample.port = _sender(arriving, msg)
             record.keep(node.inputs, sample)

@@ -7,8 +7,9 @@ succeed with a branch missing.
 
 If the fix was made elsewhere (in a node, a notebook, a variable, the wiring, or the file that was
 read), the stored data would ignore it. The retry then starts there too and repeats all that
-follows, on every branch, provided that it is a notebook or has no side effects. Whatever cannot be
-continued correctly is refused with the reason.
+follows, on every branch, provided that it is a notebook or has no side effects. The same goes for a
+notebook that another run has executed since, because its files are no longer this run's. Whatever
+cannot be continued correctly is refused with the reason.
 """
 
 from __future__ import annotations
@@ -21,6 +22,7 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.features.jobs.run_history.graph import Graph, storable
 from vgd_kernel.features.jobs.run_history.stored import StoredRun, is_whole, why_not_whole
+from vgd_kernel.features.jobs.running.cache import NotebookCache
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import SENDER, clone
@@ -190,6 +192,8 @@ class Retry:
                 changes[id] = f"{self._name(id)} was changed"
             elif self._new.runs_notebook(id) and (notebooks := self._changed_files(id)):
                 changes[id] = f"{min(notebooks)} has changed"
+            elif self._is_superseded(id):
+                changes[id] = f"a later run may have overwritten the files of {self._name(id)}"
         # A new file matters only where the stored input is certain to fail again. Otherwise it
         # may be the file of a later day, and the user wants to finish the work on the stored one.
         hopeless = [
@@ -208,6 +212,14 @@ class Retry:
             if names & read_again:
                 changes.setdefault(id, f"{min(names & read_again)} has changed")
         return self._queries(changes, later) | changes
+
+    def _is_superseded(self, id: str) -> bool:
+        """Return whether a finished notebook has since been part of another run of any flow."""
+        notebook, nodes = self._new.notebook(id, self._folder), self._stored.nodes
+        if notebook is None or not self._has_run(id) or "flow_run" not in nodes[id]:
+            return False
+        latest = NotebookCache(notebook.parent).latest_flow_run(notebook)
+        return latest not in {node.get("flow_run", "") for node in nodes.values()} | {""}
 
     def _was_deferred(self, id: str) -> bool:
         """Return whether all that a node sent were tables that were not computed yet."""

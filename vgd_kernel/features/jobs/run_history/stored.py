@@ -29,7 +29,10 @@ Json = dict[str, Any]
 INDEX, REACHED, VALUE_SUFFIX = "index.json", "reached.txt", ".json.gz"
 
 _VALUE_NAME = re.compile(r"[0-9a-f]{24}")
-_PRIVATE = ("input", "outputs", "failed", "display", "files", "handled", "uncaught", "is_left_out")
+_PRIVATE = (
+    "input", "outputs", "failed", "display", "files", "flow_run", "handled", "uncaught",
+    "is_left_out",
+)  # fmt: skip
 
 
 class StoredRun:
@@ -103,7 +106,7 @@ class StoredRun:
 
     def summary(self) -> Json:
         """Return the state of the run, and its first failed node with the error."""
-        first = next(iter(self.broken()), "")
+        first = "" if self.index["state"] == "succeeded" else next(iter(self.broken()), "")
         errors = self.nodes[first]["errors"] if first else []
         return {
             **{key: self.index.get(key) for key in ("name", "revision", "state", "started")},

@@ -22,7 +22,7 @@ from typing import Any
 
 from vgd_kernel.engine import NodeCounters, Run, RunOptions
 from vgd_kernel.features.jobs.run_history.graph import Graph, storable
-from vgd_kernel.features.jobs.run_history.indexing import Indexer, RunState
+from vgd_kernel.features.jobs.run_history.indexing import Indexer, RunState, overall_state
 from vgd_kernel.features.jobs.run_history.recorder import NodeRecorder, RunRecord
 from vgd_kernel.features.jobs.run_history.stored import (
     INDEX,
@@ -113,8 +113,11 @@ class HistoryWriter:
         self._join()
 
     def _join(self) -> None:
-        while self._ended:
-            self._ended.pop().thread.join()
+        ended, self._ended = self._ended, []
+        for entry in ended:
+            entry.thread.join()
+        if ended:
+            ended[-1].follow_verdict()
 
 
 class _Entry:
@@ -133,8 +136,9 @@ class _Entry:
         self._before = run.counters()
         flow = storable(document, registry)
         self._graph = graph = Graph(flow, registry)
-        directory = run.options.folder.directory if run.options.folder else Path.cwd()
-        self._files = {id: graph.file_stamps(id, directory) for id in graph.nodes}
+        self._directory = run.options.folder.directory if run.options.folder else Path.cwd()
+        self._files = {id: graph.file_stamps(id, self._directory) for id in graph.nodes}
+        self._notebooks = set(filter(graph.runs_notebook, graph.nodes))
         self._facts = {
             "name": run.options.name or "flow",
             "revision": document.revision(),
@@ -152,13 +156,17 @@ class _Entry:
         self._recorder = NodeRecorder(
             run, lambda msgid: record, budget=BUDGET, max_bytes=self._max_bytes
         )
-        self._recorder.on_first_input = self._note_reached
+        self._recorder.on_input = self._note_input
         self._recorder.start()
         self._wake = threading.Event()
         self.thread = threading.Thread(target=self._work, name="vgd-history", daemon=True)
         self.thread.start()
 
-    def _note_reached(self, id: str) -> None:
+    def _note_input(self, id: str, number: int) -> None:
+        if id in self._notebooks:  # earlier steps of this run may have written its input files
+            self._files[id] = self._graph.file_stamps(id, self._directory)
+        if number > 1:
+            return
         with (
             contextlib.suppress(OSError),
             (self._folder / REACHED).open("a", encoding="utf-8", newline="\n") as file,
@@ -189,6 +197,22 @@ class _Entry:
             logger.exception("The run history is incomplete.")
         self._wake.set()
 
+    def follow_verdict(self) -> None:
+        """Update the final index, since closing nodes may fail and code may read errors later."""
+        run, folder, is_final = self._run, self._folder, self._writer.must_run
+
+        def update() -> None:
+            has_failed = bool(run.verdict(is_final=is_final).failures)
+            with contextlib.suppress(HistoryError, OSError):  # it has made room for other flows
+                index = StoredRun.open(folder).index
+                state = overall_state(index["nodes"], has_failed=has_failed)
+                if index.get("is_final") and state != index["state"]:
+                    content = json.dumps(index | {"state": state}).encode()
+                    write_atomic(folder / INDEX, content, sync=False)
+
+        run.unhandled.on_acknowledged = update
+        update()
+
     def _state(self, *, is_final: bool = False) -> RunState:
         state = RunState.of(self._run, is_final=is_final)
         counters = {id: _since(now, self._before.get(id)) for id, now in state.counters.items()}
@@ -201,7 +225,8 @@ class _Entry:
                 began_s = time.monotonic()
                 with contextlib.suppress(RuntimeError, KeyError):  # the run changed meanwhile
                     state = self._state()
-                    if (mark := (state.counters, state.at_work, state.faults)) != self._written:
+                    mark = state.counters, state.at_work, state.faults, state.has_failed
+                    if mark != self._written:
                         self._write(state, is_final=False)
                         self._written = mark
                 pause_s = max(WRITE_EVERY_S, 10 * (time.monotonic() - began_s))
@@ -229,6 +254,8 @@ class _Entry:
         nodes = index["nodes"]
         for id, node in nodes.items():
             node["files"] = self._files.get(id, {})
+            if id in self._notebooks:
+                node["flow_run"] = self._run.id
         if (retried := self._writer.retried) is not None:
             self._inherit(nodes, retried)
         if is_final and index["state"] != "succeeded":

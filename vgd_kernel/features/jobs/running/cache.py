@@ -115,6 +115,13 @@ class NotebookCache:
                 stream.write(json.dumps({"run": flow_run, "keys": keys, "before": before}).encode())
         return use
 
+    def latest_flow_run(self, notebook: Path) -> str:
+        """Return the ID of the last flow run that needed a notebook; empty if it is unknown."""
+        try:
+            return str(json.loads((self._folder / f"{notebook.name}.latest").read_bytes())["run"])
+        except (OSError, ValueError, KeyError, TypeError):
+            return ""
+
     def forget(self, key: str) -> None:
         """Remove an entry, because a new run that may fail is about to overwrite its files."""
         (self._folder / f"{key}.json").unlink(missing_ok=True)
@@ -166,9 +173,7 @@ def key_of(
     if code := local_code(notebook, _sources(notebook, data)):
         digest.update(json.dumps(code, sort_keys=True).encode())
     for pattern in inputs:
-        matches = notebook.parent.glob(pattern)
-        files = sorted(path for path in matches if path.is_file() and not is_side_file(path))
-        if not files:
+        if not (files := _matches(notebook, pattern)):
             raise TargetError(
                 f"The input file {pattern!r} of notebook {notebook.name} was not found in "
                 f"{notebook.parent}. Correct the node's input files; for a folder, write NAME/*."
@@ -176,6 +181,21 @@ def key_of(
         for file in files:
             digest.update(f"{file.relative_to(notebook.parent)}\0{file_digest(file)}\0".encode())
     return digest.hexdigest()
+
+
+def files_in_key(notebook: Path, inputs: Sequence[str]) -> list[Path]:
+    """Return the other files that `key_of` covers; none if the notebook cannot run."""
+    try:
+        code = local_code(notebook, _sources(notebook, read_notebook(notebook)))
+        declared = [file for pattern in inputs for file in _matches(notebook, pattern)]
+    except (TargetError, OSError, ValueError, NotImplementedError):  # an absolute pattern
+        return []
+    return [*map(notebook.parent.joinpath, code), *declared]
+
+
+def _matches(notebook: Path, pattern: str) -> list[Path]:
+    paths = notebook.parent.glob(pattern)
+    return sorted(path for path in paths if path.is_file() and not is_side_file(path))
 
 
 def reads_due_time(notebook: Path) -> bool:

@@ -24,7 +24,12 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
     notebook_parameters,
     read_notebook,
 )
-from vgd_kernel.features.jobs.running.parameters import NotebookError, TargetError, in_types
+from vgd_kernel.features.jobs.running.parameters import (
+    NotebookError,
+    TargetError,
+    in_types,
+    type_warnings,
+)
 from vgd_kernel.features.jobs.running.results import add_result
 from vgd_kernel.model.security.guard import NO_GUARD, Guard
 from vgd_kernel.model.services import (
@@ -72,9 +77,13 @@ class Notebooks:
         runs = Path(guard.output_folder or notebook.parent)
         if guard.is_active:
             await asyncio.to_thread(_check, guard, notebook, inputs, output, runs)
-        values = await asyncio.to_thread(self._values, notebook, parameters, offered or {})
+        values, warnings = await asyncio.to_thread(
+            self._values, notebook, parameters, offered or {}
+        )
         cache = NotebookCache(runs)
         step = step or StepRun()
+        if step.warn is not None and warnings:
+            step.warn(" ".join(warnings))
         key = await asyncio.to_thread(
             key_of, notebook, values, inputs, self._due_time, step.lineage
         )
@@ -97,8 +106,8 @@ class Notebooks:
 
     def _values(
         self, notebook: Path, explicit: Mapping[str, Any], offered: Mapping[str, Any]
-    ) -> dict[str, Any]:
-        """Return the values of a notebook's parameters: explicit, else offered, else the due time.
+    ) -> tuple[dict[str, Any], list[str]]:
+        """Return a notebook's parameters (explicit, else offered, else the due time) and warnings.
 
         Raises:
             TargetError: It cannot be read.
@@ -106,12 +115,13 @@ class Notebooks:
         """
         known = notebook_parameters(read_notebook(notebook))
         if known is None:
-            return {**offered, **explicit}
+            return {**offered, **explicit}, []
         values = {name: value for name, value in offered.items() if name in known} | dict(explicit)
         due = known.get(self._due_parameter)
         if due is not None and due.kind not in NOT_FOR_TIMES:
             values.setdefault(due.name, due_value(due, self._due_time))
-        return in_types(known, values, of=f"the notebook {notebook.name}", more=True)
+        typed = in_types(known, values, of=f"the notebook {notebook.name}", more=True)
+        return typed, type_warnings(known, values)
 
     async def _execute(
         self,
