@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import copy
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 from itertools import chain
 from typing import Any
@@ -48,12 +48,25 @@ GIVEN_KEY = "__vgd_given__"
 SENDER = "_sender"
 """Key under which a node with ``knows_senders`` finds the id of the node that sent a message."""
 
+RUN_IDS = "_stepRuns"
+"""The key that identifies the run of each earlier workflow step, by node ID."""
+
 READ_FROM = "_readFrom"
 """The key in which *read table* repeats ``filename``, so that *write table* does not overwrite that
 file. It is internal, so the debug node omits it."""
 
 IMMUTABLE = frozenset({str, int, float, bool, bytes, complex, type(None), _Undefined})
 """Types whose values may be shared."""
+
+
+def step_results(msgs: Iterable[Message]) -> Message:
+    """Return the keys in which a combination of messages passes on the results of earlier steps."""
+    combined: Message = {}
+    for msg in msgs:
+        for key in ("steps", RUN_IDS) if RUN_IDS in msg else ():
+            if isinstance(msg.get(key), dict):
+                combined[key] = combined.get(key, {}) | msg[key]
+    return combined
 
 
 def as_given(msg: Message) -> Message:

@@ -56,6 +56,7 @@ class StepRun:
         lineage: Describes the work before it, which must be the same.
         is_memoized: Even a run whose files a later flow run may have overwritten is reused.
         may_repeat: A run may be reused although this flow run has already used it.
+        ambiguous: For some offered values, by name, a warning to show if the notebook uses them.
         warn: Shows a warning at the step's node.
     """
 
@@ -63,6 +64,7 @@ class StepRun:
     lineage: Sequence[str] = ()
     is_memoized: bool = True
     may_repeat: bool = True
+    ambiguous: Mapping[str, str] = field(default_factory=dict)
     warn: Callable[[str], None] | None = None
 
 

@@ -408,3 +408,70 @@ def test_a_step_after_table_nodes_runs_once_and_again_when_a_table_changes(folde
         assert executed(folder) == ["both", "last"]
     finally:
         canvas.close()
+
+
+@pytest.fixture
+def with_results(folder, in_process, monkeypatch):
+    """Make each notebook pass the values of a dict, and return it and the parameters they got."""
+    results, parameters = {}, {}
+
+    async def run(self, notebook, values, *, folder, **_):
+        parameters[notebook.stem] = dict(values)
+        return SimpleNamespace(output=notebook, results=results.get(notebook.stem, {}))
+
+    monkeypatch.setattr(runner.Runner, "run", run)
+    for name in "abz":
+        write_step(folder, name)
+    (folder / "t.csv").write_text("n\n1\n")
+    return results, parameters
+
+
+COMBINERS = {
+    "report": {},
+    "append tables": {},
+    "join tables": {"right": "y", "keys": [{"left": "n", "right": "n"}]},
+    "sql": {"engine": "duckdb", "tables": "x, y", "query": "select * from x, y"},
+}
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("passing", "ab")
+@pytest.mark.parametrize("kind", COMBINERS)
+def test_results_pass_through_nodes_that_combine_tables(with_results, kind, passing):
+    results, parameters = with_results
+    results[passing] = {"size": 7}
+    flow = Flow("combined")
+    combiner = flow.add(kind, **COMBINERS[kind])
+    for step, name in ("ax", "by"):
+        flow.notebook(f"{step}.ipynb").read_table("t.csv", id=name, name=name) >> combiner
+    combiner.notebook("z.ipynb")
+    with flow.run() as run:
+        assert run.wait(PATIENCE_S)
+        assert run.verdict().reason == ""
+    assert parameters["z"] == {"size": 7}
+
+
+@pytest.mark.parametrize(
+    ("name", "is_parallel", "warnings"), [("size", True, 1), ("size", False, 0), ("other", True, 0)]
+)
+def test_a_step_warns_if_two_branches_set_its_parameter(with_results, name, is_parallel, warnings):
+    with_results[0].update(a={name: 1}, b={name: 2})
+    flow = Flow("conflict")
+    a = flow.notebook("a.ipynb")
+    flow.gather(a, (flow if is_parallel else a).notebook("b.ipynb")).notebook("z.ipynb")
+    with flow.run() as run:
+        run.wait()
+        texts = [record.text for record in run.logs()]
+    assert len(texts) == warnings
+    assert all('"a.ipynb"' in text and '"b.ipynb"' in text for text in texts)
+
+
+def test_a_table_node_that_two_steps_start_is_reported():
+    flow = Flow("twice")
+    a, b = flow.notebook("a.ipynb"), flow.notebook("b.ipynb")
+    flow.gather(a, b).append_tables()
+    a.read_table("once.csv")
+    flow.gather(a, b).read_table("twice.csv", id="twice")
+    (problem,) = flow.check()
+    assert problem.node == "twice"
+    assert "once for each of the 2 steps" in problem.seen

@@ -10,6 +10,7 @@ from waiting import until
 
 from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
 from vgd_kernel.features.jobs.execution import MAX_RESTARTS, STOPPED
+from vgd_kernel.features.jobs.model import run_remarks
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.errors import FlowError
 
@@ -199,7 +200,9 @@ async def test_an_interrupted_run_is_reported_and_is_repeated_only_if_that_is_sa
     assert (ended.state, ended.error, len(runner.asked)) == (state, error, attempts)
     notification = (await sent.get())[-1]["payload"]
     assert notification["on"] == occasion
-    assert "The server stopped during attempt 1." in notification["text"]
+    assert ended.interruption in notification["text"]
+    assert "attempt 1" in ended.interruption
+    assert run_remarks(ended.model_dump()).count("The server stopped") == 1
 
 
 async def test_a_later_run_waits_for_a_retry_until_that_is_canceled(

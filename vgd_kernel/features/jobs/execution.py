@@ -288,9 +288,14 @@ class Execution:
     async def _interrupted(self, job: Job, run: JobRun, wait_s: float = 0.0) -> float | None:
         """Requeue or fail a run that a stopped server interrupted; return its next start time."""
         reason = _reason_not_to_repeat(job, run)
-        outcome = reason or "The run was restarted and may repeat work."
-        note = f"{run.interruption} The server stopped during attempt {run.attempt}. {outcome}"
-        run = run.model_copy(update={"interruption": note.lstrip()})
+        if reason:  # the run's error gives the cause
+            note = f"The interrupted attempt {run.attempt} was not repeated. {reason}"
+        else:
+            note = (
+                f"The server stopped during attempt {run.attempt}. The run was restarted and may "
+                "repeat work."
+            )
+        run = run.model_copy(update={"interruption": f"{run.interruption} {note}".lstrip()})
         if reason:
             left = await asyncio.to_thread(self._launcher.leftovers, job, run)
             await self._ended(run, "failed", error=STOPPED, **left)

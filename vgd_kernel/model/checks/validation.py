@@ -22,6 +22,7 @@ from vgd_kernel.model.checks.links import check_links
 from vgd_kernel.model.checks.loops import check_loops
 from vgd_kernel.model.checks.reachability import check_reach
 from vgd_kernel.model.checks.secrets import check_secrets
+from vgd_kernel.model.checks.steps import check_steps
 from vgd_kernel.model.checks.types import check_types
 from vgd_kernel.model.checks.view import View
 from vgd_kernel.model.distribution.placement import check_placements
@@ -43,6 +44,7 @@ CHECKS: tuple[Callable[[View], Iterable[Problem]], ...] = (
     check_links,
     check_agents,
     check_reach,
+    check_steps,
     check_loops,
     check_types,
     check_configs,

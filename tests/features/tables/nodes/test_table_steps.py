@@ -402,3 +402,10 @@ def test_the_order_of_dates_is_judged_by_all_days_of_a_log():
 def test_a_format_without_parts_of_a_date_is_refused():
     with pytest.raises(FieldError, match=r"use %d\.%m\.%Y"):
         result("dates and texts", SALES, column="day", action="write", format="DD.MM.YYYY")
+
+
+@pytest.mark.parametrize("fields", [{}, {"mode": "expression"}, {"rules": [{"column": "n"}]}])
+def test_a_filter_without_a_condition_says_that_it_keeps_all_rows(fields):
+    frame, warnings = step("filter rows", **fields).apply([{"n": 1}, {"n": 2}])
+    assert len(frame) == 2
+    assert warnings == ["The filter has no complete condition, so it keeps all rows."]

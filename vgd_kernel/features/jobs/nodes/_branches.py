@@ -53,7 +53,7 @@ class Branch:
 
 def branches_of(upstream: Upstream, id: str) -> list[Branch]:
     """Return the branches that lead to a step, except loops that begin at the step itself."""
-    senders = [sender for sender in upstream[id].senders if id not in _leading_to(upstream, sender)]
+    senders = [sender for sender in upstream[id].senders if id not in leading_to(upstream, sender)]
     return [
         _branch(upstream, sender, last, first)
         for sender in senders
@@ -83,7 +83,7 @@ def _strands(upstream: Upstream, last: str, seen: set[str]) -> Iterator[tuple[st
 
 
 def _branch(upstream: Upstream, sender: str, last: str, first: str) -> Branch:
-    nodes, own = _leading_to(upstream, sender), _leading_to(upstream, last)
+    nodes, own = leading_to(upstream, sender), leading_to(upstream, last)
     configs = {id: config for id in own if (config := upstream[id].config) is not None}
     roots = {id for id in own if not upstream[id].senders}
     sources = {id: configs[id] for id in roots if id in configs}
@@ -108,7 +108,8 @@ def _branch(upstream: Upstream, sender: str, last: str, first: str) -> Branch:
     )
 
 
-def _leading_to(upstream: Upstream, id: str) -> frozenset[str]:
+def leading_to(upstream: Upstream, id: str) -> frozenset[str]:
+    """Return a node and all nodes before it."""
     reached, pending = {id}, [id]
     while pending:
         senders = set(upstream[pending.pop()].senders) - reached

@@ -18,7 +18,7 @@ from typing import Any
 
 from vgd_kernel.features.jobs.nodes._branches import Branch, Upstream, branches_of, is_step
 from vgd_kernel.model import Context, Message
-from vgd_kernel.model.message import SENDER
+from vgd_kernel.model.message import RUN_IDS, SENDER
 from vgd_kernel.model.runtime.platform_context import platform
 
 MAX_WAITING = 1000
@@ -26,9 +26,6 @@ MAX_WAITING = 1000
 
 POLL_S = 0.05
 """How often a round checks whether a missing branch still works; notebooks take seconds."""
-
-RUN_IDS = "_stepRuns"
-"""The message key that identifies the run of each earlier step, by node ID."""
 
 Request = Callable[[Message], dict[str, Any]]
 """Returns the values that a message would give to the step, by name."""

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable
+from itertools import combinations
 from pathlib import Path
 
-from vgd_kernel.features.jobs.nodes._branches import branches_of
-from vgd_kernel.features.jobs.nodes._joiner import RUN_IDS
+from vgd_kernel.features.jobs.nodes._branches import branches_of, leading_to
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.message import RUN_IDS
 from vgd_kernel.model.runtime.folders import Input, folder_of, inputs_named
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.services import RESUMED_SINCE
@@ -42,6 +43,22 @@ async def lineage_of(ctx: Context, msg: Message) -> list[str]:
         settings.append(platform(ctx).run_id)  # this run began midway, after unknown work
     stamps = await asyncio.to_thread(_stamps, files, folder_of(ctx.service).path.joinpath)
     return [*sorted(map(str, runs.values())), *settings, *stamps]
+
+
+def ambiguous_results(ctx: Context, msg: Message) -> dict[str, str]:
+    """Return a warning for each result to which steps on separate branches give other values."""
+    upstream, warnings = platform(ctx).upstream(), {}
+    steps = {id: results for id, results in msg["steps"].items() if id in upstream}
+    for one, other in combinations(steps, 2):
+        if one in leading_to(upstream, other) or other in leading_to(upstream, one):
+            continue
+        for name in steps[one].keys() & steps[other].keys():
+            if repr(steps[one][name]) != repr(steps[other][name]):
+                warnings[name] = (
+                    f'"{upstream[one].label}" and "{upstream[other].label}" pass different values '
+                    f"for the parameter {name!r}, and only one is used. Rename one of the results."
+                )
+    return warnings
 
 
 def is_followed_by_step(ctx: Context) -> bool:

@@ -12,12 +12,12 @@ from typing import Annotated, Any
 
 from pydantic import BeforeValidator
 
-from vgd_kernel.features.jobs.nodes._joiner import RUN_IDS, InputJoiner, Request
+from vgd_kernel.features.jobs.nodes._joiner import InputJoiner, Request
 from vgd_kernel.model import Context, Message, Receive, hidden_field, text_field, typed_field
 from vgd_kernel.model.errors import ExpressionError, PlatformError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import Form, hint
-from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.message import RUN_IDS, UNDEFINED
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, StepMemory
 from vgd_kernel.model.values.typed_inputs import compile_input, parse_json
 

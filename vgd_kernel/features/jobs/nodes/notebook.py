@@ -10,7 +10,11 @@ from typing import Any, ClassVar, Literal
 from pydantic import Field
 
 from vgd_kernel.features.jobs.nodes._branches import branches_of
-from vgd_kernel.features.jobs.nodes._lineage import is_followed_by_step, lineage_of
+from vgd_kernel.features.jobs.nodes._lineage import (
+    ambiguous_results,
+    is_followed_by_step,
+    lineage_of,
+)
 from vgd_kernel.features.jobs.nodes._steps import (
     PARAMETERS_FORM,
     Values,
@@ -159,6 +163,7 @@ class Notebook(Node):
                         await lineage_of(ctx, msg),
                         is_memoized=is_memoized,
                         may_repeat=self.reuse == "always" or not is_continued,
+                        ambiguous=ambiguous_results(ctx, msg),
                         warn=lambda text: ctx.log(text, level="warn", msg=msg),
                     ),
                     **sandboxed,

@@ -82,6 +82,8 @@ class Notebooks:
         )
         cache = NotebookCache(runs)
         step = step or StepRun()
+        used = values.keys() - parameters.keys()
+        warnings += (text for name, text in step.ambiguous.items() if name in used)
         if step.warn is not None and warnings:
             step.warn(" ".join(warnings))
         key = await asyncio.to_thread(

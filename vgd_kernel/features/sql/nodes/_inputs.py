@@ -13,7 +13,7 @@ from vgd_kernel.features.sql.statements import calculated_names, inserted_names,
 from vgd_kernel.features.tables.stray_text import numeric_text_columns, with_numbers
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.message import SENDER
+from vgd_kernel.model.message import SENDER, step_results
 from vgd_kernel.model.runtime.platform_context import platform
 
 MAX_WAITING = 100
@@ -76,6 +76,7 @@ class InputTables:
                 self._ctx.log(text, level="warn")
         first = chosen[next(iter(self._waiting))]
         merged = {**first, "payload": {name: each["payload"] for name, each in chosen.items()}}
+        merged |= step_results(chosen.values())
         lists = [
             each["warnings"] for each in chosen.values() if isinstance(each.get("warnings"), list)
         ]

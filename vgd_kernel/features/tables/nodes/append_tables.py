@@ -13,7 +13,7 @@ from vgd_kernel.features.tables.nodes.join_tables import LONG_WAIT_S, MAX_WAITIN
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.errors import QueueFullError
-from vgd_kernel.model.message import SENDER
+from vgd_kernel.model.message import SENDER, step_results
 from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.runtime.platform_context import platform
 
@@ -68,6 +68,7 @@ class AppendTables(TableStep):
                 return None
             for other in messages[1:]:
                 add_warnings(messages[0], other.get("warnings"))
+            messages[0] |= step_results(messages)
             if rounds.is_doubtful:
                 ctx.log(_STALE, level="warn")
                 add_warnings(messages[0], [_STALE])

@@ -189,3 +189,5 @@ class FilterRows(TableStep):
             rows = operate(scope, "and" if self.match == "all" else "or", filled)
             rows = rows if self.action == "keep" else operate(scope, "not", [rows])
             yield f"{table}[{rows.code}]"
+        else:
+            table.warn("The filter has no complete condition, so it keeps all rows.")

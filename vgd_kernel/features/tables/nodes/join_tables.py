@@ -31,7 +31,7 @@ from vgd_kernel.model import Context, Label, Message, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError, QueueFullError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.message import SENDER
+from vgd_kernel.model.message import SENDER, step_results
 from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.units.times import zone_name
@@ -222,6 +222,7 @@ class JoinTables(TableStep):
             for first, second in pairs:
                 tables = first.get("payload"), second.get("payload")
                 add_warnings(first, second.get("warnings"))
+                first.update(step_results((first, second)))
                 if pairing.doubt:
                     ctx.log(pairing.doubt, level="warn")
                     add_warnings(first, [pairing.doubt])

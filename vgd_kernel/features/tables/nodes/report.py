@@ -31,7 +31,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError, FlowError, VgdError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.message import SENDER
+from vgd_kernel.model.message import SENDER, step_results
 from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.runtime.folders import default_file
 from vgd_kernel.model.runtime.platform_context import platform
@@ -204,6 +204,7 @@ class SectionCollector:
         self._is_complete = False
         self._lock = asyncio.Lock()
         self._round = ""
+        self._steps: Message = {}
         self._counts: dict[tuple[str, ...], int] = {}
 
     async def take(self, msg: Message) -> None:
@@ -245,6 +246,7 @@ class SectionCollector:
                 "table."
             )
         self._fresh[key] = part
+        self._steps = step_results((self._steps, msg))
 
     async def _publish(self, last: Message) -> None:
         ctx, msg = self._ctx, {"_msgid": last.get("_msgid")}
@@ -258,7 +260,8 @@ class SectionCollector:
             warnings = [_missing_warning(senders, silent, has_older=bool(older))] if silent else []
             for warning in warnings:
                 ctx.log(warning, level="warn")
-            self._older, self._fresh = older | fresh, {}
+            msg |= self._steps
+            self._older, self._fresh, self._steps = older | fresh, {}, {}
             order = {id: at for at, (id, _) in enumerate(senders)}
             parts = sorted(self._older.values(), key=lambda part: order.get(part.sender, 0))
             try:
