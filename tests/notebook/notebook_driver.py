@@ -30,6 +30,14 @@ def essence(entries):
     return {} if is_empty else {id: settings(e) for id, e in by_id.items()}, set(wires_in(by_id))
 
 
+def receivers(entries):
+    """Return the nodes that each output sends to, in order."""
+    outputs = {}
+    for source, port, target in wires_in({entry["id"]: entry for entry in entries}):
+        outputs.setdefault((source, port), []).append(target)
+    return outputs
+
+
 class Notebook:
     """Cells by ID, and the kernel that ran them."""
 
@@ -103,7 +111,9 @@ class Notebook:
 
     def check(self):
         shown = self.program.with_fresh_ids(self.flow.entries())
-        assert essence(self.fresh().entries()) == essence(shown), self.code
+        fresh = self.fresh().entries()
+        assert essence(fresh) == essence(shown), self.code
+        assert receivers(fresh) == receivers(shown), self.code
 
     def draw(self, *actions, choices=None):
         """Apply each action, a function of the canvas, by itself. Return the code."""

@@ -152,6 +152,34 @@ def test_a_cell_whose_node_is_gone_or_no_longer_meant_is_named(notebook, caplog,
 
 
 @both
+def test_a_numbered_id_that_a_new_kernel_gives_to_another_node_is_reported(notebook, caplog):
+    notebook.start("rides.delay(1)", "rides.delay(2)", 'flow["delay-2"].debug()')
+    notebook.run("b", "rides.delay(1).delay(3)")
+    assert notebook.stale() == ["d"]
+    assert 'In a new kernel, "delay-2"' in caplog.text
+    notebook.run("d")
+    assert notebook.is_fresh()
+    assert not notebook.stale()
+    caplog.clear()
+    notebook.run("e", 'flow.entry("delay-2");')
+    assert 'In a new kernel, "delay-2"' in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("key", "code"),
+    [
+        ("delay-2", "rides.json()"),
+        ("a b", 'rides.delay(1)\nrides.json(name="a b")'),
+        ("c", 'rides.delay(1)\nrides.json(name="c")'),
+    ],
+)
+def test_a_key_that_is_gone_or_ambiguous_in_a_new_kernel_is_reported(notebook, key, code):
+    named = 'rides.delay(2).range(name="a b").range(name="c")'
+    notebook.start("rides.delay(1)", named, f'flow["{key}"].debug()')
+    notebook.run("b", code)
+    assert notebook.stale() == ["d"]
+
+
 def test_a_reading_cell_changes_nothing(notebook):
     notebook.start('node = flow["rides"]\nflow.svg();', "rides.debug()")
     changes = []

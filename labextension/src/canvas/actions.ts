@@ -29,7 +29,7 @@ import {
 import type { FlowWriter } from '../model/flow.js';
 import { boxOf, fitGroups, isGroup, withMembers, withWholeGroups } from '../model/groups.js';
 import { pasteOffset, pasteInto, withDependencies } from '../model/clipboard.js';
-import { detachNodes } from '../model/rewire.js';
+import { detachNodes, isChainSection } from '../model/rewire.js';
 import { framesOf, place, regroup, shifted } from '../model/move.js';
 import { isPort } from '../model/ports.js';
 import { insertIntoWire } from '../model/insertIntoWire.js';
@@ -226,13 +226,14 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       });
     },
 
-    /** Removes the selection. With `heal`, connects its upstream and downstream nodes. */
-    remove: ({ heal = false } = {}): void => {
+    /** Removes the selection. `heal` says when its upstream and downstream nodes are connected. */
+    remove: (heal: 'never' | 'in-chain' | 'always' = 'never'): void => {
       const { graph, ui, palette } = now();
       if (graph.selected.size === 0 && graph.selectedWires.length === 0) return;
       const ids = selectedIds();
       change(writer => {
-        if (heal) detachNodes(writer, ids, ui.tab);
+        if (heal === 'always' || (heal === 'in-chain' && isChainSection(writer, ids, ui.tab)))
+          detachNodes(writer, ids, ui.tab);
         for (const wire of graph.selectedWires) removeWire(writer, wire);
         const groups = [...ids].map(id => textOf(writer.get(id)?.['g']));
         removeEntries(writer, ids);

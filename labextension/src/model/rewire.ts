@@ -24,6 +24,17 @@ export function detachNodes(writer: FlowWriter, ids: ReadonlySet<string>, tab: s
   }
 }
 
+/** Whether nodes are a section of a chain: one wire enters them, and each has one output. */
+export function isChainSection(writer: FlowWriter, ids: ReadonlySet<string>, tab: string): boolean {
+  const { entering, leaving } = crossing(wiresOn(writer.entries(), tab), ids);
+  const hasOneOutput = (id: string): boolean => {
+    const ports = writer.get(id)?.['wires'];
+    return !Array.isArray(ports) || ports.length <= 1;
+  };
+  const exits = new Set(leaving.map(({ source }) => source));
+  return entering.length === 1 && exits.size === 1 && [...ids].every(hasOneOutput);
+}
+
 /** Whether a node could be dropped into a wire: it has no wires yet. */
 export function isUnwired(id: string, wires: readonly WireEnds[]): boolean {
   return !wires.some(({ source, target }) => source === id || target === id);

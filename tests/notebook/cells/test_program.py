@@ -4,10 +4,11 @@ import json
 import pickle
 import textwrap
 from functools import partial
+from itertools import permutations
 from pathlib import Path
 
 import pytest
-from notebook_driver import Notebook, essence
+from notebook_driver import Notebook, essence, receivers
 
 from vgd_kernel import Flow, col, msg
 from vgd_kernel.app import secret_store
@@ -167,7 +168,75 @@ def test_a_new_rule_gets_a_variable_where_outputs_are_unpacked(notebook):
     )
 
 
+@pytest.mark.parametrize(
+    ("source", "expression", "value"),
+    [
+        ("for by in 'a':\n    flow.sort_rows(by, limit=n, name='s')", "n", "3"),
+        ("def f(most):\n    flow.sort_rows(limit=most + 1, name='s')\nf(n)", "most + 1", "4"),
+        ("options = {'limit': n}\nflow.sort_rows(name='s', **options)", "options", "3"),
+        ("for o in [{'limit': n}]:\n    flow.add('sort rows', name='s', **o)", "o", "3"),
+    ],
+)
+def test_a_variable_that_only_a_later_statement_can_override_is_shown_and_asked_about(
+    notebook, source, expression, value
+):
+    def edit(canvas):
+        canvas.set("s", limit=9)
+
+    book = notebook("n = 3", HEAD + source)
+    assert book.program.bindings()["s"]["limit"] == Binding(expression, value, False)
+    book.draw(lambda c: c.set("s", name="t"))
+    asked = question(book, edit)
+    assert asked.options == {"replace": f"Replace {expression} in this node"}
+    assert "limit=9" in book.draw(edit, choices={asked.key: "replace"})
+    assert "limit" not in book.program.bindings().get("s", {})
+    book.draw(lambda c: c.set("s", limit=10))
+
+
 # Structure
+
+
+def test_a_new_wire_is_the_last_of_its_output(notebook):
+    book = notebook(f"{HEAD}a = flow.inject()\nflow.json().debug()\na.delay()")
+    book.draw(lambda c: c.connect("inject", "json"))
+    assert body(book) == "a = flow.inject()\na.delay()\na.json().debug()"
+    book.draw(lambda c: c.set("inject", wires=[["json", "delay"]]))
+    assert body(book) == "a = flow.inject()\na.json().debug()\na.delay()"
+
+
+@pytest.mark.parametrize("order", list(permutations(["json", "delay", "debug"])))
+def test_the_code_of_a_whole_flow_delivers_in_the_same_order(order):
+    flow = Flow("x")
+    start = flow.inject()
+    flow.gather(start, start.json()).debug()
+    start.delay()
+    flow.update("inject", {"wires": [list(order)]})
+    exec(code_for(flow.entries(), "x", flow.registry), names := {})
+    assert receivers(names["flow"].entries()) == receivers(flow.entries())
+
+
+@pytest.mark.parametrize(
+    ("later", "action"),
+    [
+        ("a.delay()", lambda c: c.delete("json")),
+        ("start.delay()", lambda c: c.delete("inject")),
+        ('flow["json"].delay()', lambda c: c.delete("json")),
+        ('a.debug()\nflow["debug"].set(active=False)', lambda c: c.add("debug", after="inject")),
+    ],
+)
+def test_an_edit_is_refused_if_it_changes_what_a_cell_that_has_not_run_means(
+    notebook, later, action
+):
+    book = notebook(f"{HEAD}start = flow.inject()\na = start.json()", later)
+    book.run("c0")
+    canvas = book.canvas()
+    canvas.set("json", action="obj")
+    canvas.splice(canvas.add("range"), "inject", "json")
+    assert book.program.plan(canvas.entries(), book.cells).cells.keys() == {"c0"}
+    with pytest.raises(EditRefused, match="has not run") as refused:
+        book.draw(action)
+    book.run(refused.value.cell_id)
+    book.draw(action)
 
 
 def test_an_inserted_step_is_one_call_and_a_deleted_one_disappears(rides):

@@ -8,7 +8,7 @@ import tokenize
 from collections import Counter
 
 import pytest
-from notebook_driver import Notebook, essence
+from notebook_driver import Notebook, essence, receivers
 
 from vgd_kernel.notebook.cells.comparison import wires_in
 from vgd_kernel.notebook.cells.program import ChoiceNeeded, EditRefused
@@ -177,6 +177,10 @@ def edit_on_canvas(rng, book, counts):
     counts["written"] += bool(plan.cells)
     wanted, shown = essence(canvas.entries()), essence(plan.entries)
     assert shown[1] == wanted[1]
+    old, drawn = receivers(before), receivers(canvas.entries())
+    for output, ids_now in receivers(plan.entries).items():  # a replacement takes the old place
+        free = {*ids_now} - {*old.get(output, ())} if {*old.get(output, ())} - {*ids_now} else ()
+        assert [i for i in ids_now if i not in free] == [i for i in drawn[output] if i not in free]
     assert shown[0].keys() == wanted[0].keys()
     if "assign" not in choices.values():
         for id, fields in wanted[0].items():  # the code may add a unique name or an order

@@ -32,13 +32,14 @@ class Difference(NamedTuple):
     """Something that the code has yet to do, with live IDs.
 
     Attributes:
-        kind: The operation. A ``reference`` is a field that names other entries.
+        kind: The operation. A ``reference`` is a field that names other entries. An ``early``
+            wire gets messages before one of the same output that should precede it.
         id: The entry, or the source of a wire.
         key: The field, or the target of a wire.
         port: The output of a wire.
     """
 
-    kind: Literal["add", "remove", "field", "reference", "wire", "unwire"]
+    kind: Literal["add", "remove", "field", "reference", "wire", "unwire", "early"]
     id: str
     key: str = ""
     port: int = 0

@@ -8,7 +8,7 @@ import keyword
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
-from itertools import count
+from itertools import count, pairwise
 from typing import Any
 
 from vgd_kernel.model.builder.defaults import free_id, new_tab
@@ -19,6 +19,7 @@ from vgd_kernel.notebook.cells import chains
 from vgd_kernel.notebook.cells.arguments import Arguments
 from vgd_kernel.notebook.cells.comparison import (
     Difference,
+    Wire,
     reference_keys,
     settings,
     wires_in,
@@ -72,6 +73,7 @@ class Editor:
         todo: How the code so far differs from the target.
         namespace: The notebook's variables.
         generated: The variables that canvas edits have introduced.
+        asked: The nodes in whose calls the user has decided about a variable.
         helpers: The names that new code uses and may have to import.
     """
 
@@ -90,6 +92,8 @@ class Editor:
         self.target = dict(target)
         self.namespace, self._choices, self._stable_ids = namespace, choices, stable_ids
         self.generated, self.helpers = set(generated), set[str]()
+        self.asked: set[str] = set()
+        self._replacements = _replacements(set(_live_wires(replay)), set(wires_in(self.target)))
         self.todo = self._differences(replay)
 
     @property
@@ -130,17 +134,25 @@ class Editor:
                 todo += [
                     Difference("reference" if k in references else "field", id, k) for k in keys
                 ]
-        old = [
-            (replay.live[source], port, replay.live[target])
-            for source, port, target in wires_in(replay.flow.by_id())
-        ]
-        new = wires_in(self.target)
+        old, new = _live_wires(replay), wires_in(self.target)
         before, after = set(old), set(new)
         todo += [
             Difference("unwire", a, b, port) for a, port, b in old if (a, port, b) not in after
         ]
         todo += [Difference("wire", a, b, port) for a, port, b in new if (a, port, b) not in before]
+        ranks = {wire: rank for rank, wire in enumerate(old)}
+        ordered = [w for w in dict.fromkeys(new) if w in before and w not in self._replacements]
+        todo += [
+            Difference("early", second[0], second[2], second[1])
+            for first, second in pairwise(ordered)
+            if first[:2] == second[:2] and ranks[second] < ranks[first]
+        ]
         return dict.fromkeys(todo)
+
+    def receivers(self, id: str, port: int) -> list[str]:
+        """Return the nodes that an output must send to, as far as their order is given."""
+        wires = dict.fromkeys(wires_in(self.target))
+        return [w[2] for w in wires if w[:2] == (id, port) and w not in self._replacements]
 
     def _is_empty_first_tab(self, entry: Entry, draft: Draft) -> bool:
         """Return whether an entry is the tab that the first node would make, and has no node."""
@@ -178,13 +190,17 @@ class Editor:
         Args:
             draft: The code.
             fixes: The differences that it must resolve.
-            may_cause: The kinds of differences that it may add, besides references.
+            may_cause: The kinds of differences that it may add, besides references and early wires.
         """
         target = self.target
         if replay := self._with_stable_ids(draft):
             todo = self._differences(replay)
             caused = {each.kind for each in todo if each not in self.todo}
-            if not any(each in todo for each in fixes) and caused <= {"reference", *may_cause}:
+            if not any(each in todo for each in fixes) and caused <= {
+                "reference",
+                "early",
+                *may_cause,
+            }:
                 self.replay, self.todo = replay, todo
                 return True
         self.target = target
@@ -210,6 +226,11 @@ class Editor:
         if not (is_done and keep):
             self.replay, self.target, self.todo = saved
         return is_done
+
+    def in_order(self, *actions: Callable[[], object]) -> bool:
+        """Carry out actions like `all`, unless they leave more wires out of order."""
+        count = len(self.pending("early"))
+        return self.all(*actions, lambda: len(self.pending("early")) <= count)
 
     # IDs
 
@@ -394,7 +415,10 @@ class Editor:
 
     def order(self, first: str, second: str) -> bool:
         """Move statements so that one entry is made before the statement that makes another."""
-        one, other = (self.replay.makers[id].statement for id in (first, second))
+        return self.move(*(self.replay.makers[id].statement for id in (first, second)))
+
+    def move(self, one: Statement, other: Statement) -> bool:
+        """Move statements so that one runs before another."""
         if one.number < other.number:
             return True
         return (
@@ -405,6 +429,20 @@ class Editor:
                 or self.edit(one, chains.moved(one.text, other.code, one.code))
             )
         )
+
+
+def _live_wires(replay: Replay) -> list[Wire]:
+    wires = dict.fromkeys(wires_in(replay.flow.by_id()))
+    return [(replay.live[source], port, replay.live[target]) for source, port, target in wires]
+
+
+def _replacements(before: set[Wire], after: set[Wire]) -> set[Wire]:
+    """Return the new wires of the outputs that lose one, as when a step is inserted or deleted.
+
+    The canvas lists them last, but they belong where the code had the old wire.
+    """
+    outputs = {wire[:2] for wire in before - after}
+    return {wire for wire in after - before if wire[:2] in outputs}
 
 
 def variable_stem(label: str) -> str:

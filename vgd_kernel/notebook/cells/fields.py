@@ -150,7 +150,7 @@ def written_arguments(replay: Replay, step: Step) -> dict[str, list[Argument]]:
     if isinstance(code, ast.BinOp):
         return {_field_of(each): [each] for each in getattr(code.right, "keywords", ())}
     assert code is not None, "it is in a chain statement"
-    signature = _signature(replay, step)
+    signature = signature_of_step(replay, step)
     if signature is None:
         inner = [each for config in code.args for each in getattr(config, "keywords", ())]
         return {_field_of(each): [each] for each in (*inner, *code.keywords)}
@@ -173,14 +173,15 @@ def written_arguments(replay: Replay, step: Step) -> dict[str, list[Argument]]:
 
 def keys_of(replay: Replay, step: Step, name: str) -> set[str]:
     """Return the fields that a parameter of a call sets."""
-    signature = _signature(replay, step)
+    signature = signature_of_step(replay, step)
     if signature is None:
         return {"env" if name == "parameters" else name}
     parameter = signature.parameters.get(name)
     return set(parameter.keys if parameter else {"tab": "z"}.get(name, ()))
 
 
-def _signature(replay: Replay, step: Step) -> Signature | None:
+def signature_of_step(replay: Replay, step: Step) -> Signature | None:
+    """Return the signature of a call that takes parameters; None if it takes fields."""
     takes_parameters = step.call.type or step.call.method == "configure"
     return signature_for(replay, step.after["type"]) if takes_parameters and step.after else None
 
@@ -275,7 +276,7 @@ class _Node:
             editor.replay, step
         ).keys() >= {*keys}:
             return self._edit_operand(step, keys)
-        signature = _signature(editor.replay, step)
+        signature = signature_of_step(editor.replay, step)
         try:
             changes = (
                 self._parameters(step, signature, keys) if signature else self._fields(step, keys)
@@ -368,7 +369,7 @@ class _Node:
         """Return the arguments for an entry, with the parameters and strings that a call uses."""
         editor, replay = self._editor, self._editor.replay
         written, sets = written_arguments(replay, step), partial(keys_of, replay, step)
-        signature, usual = _signature(replay, step), arguments_for(editor, entry)
+        signature, usual = signature_of_step(replay, step), arguments_for(editor, entry)
         if usual is None or signature is None:
             return None
         taken = {key for name in written for key in sets(name)}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cache, lru_cache
@@ -20,7 +20,7 @@ from vgd_kernel.model.flow import Entry, FlowDocument, parse_entries, strings_in
 from vgd_kernel.model.security.literal_secrets import literals_in
 from vgd_kernel.notebook.cells import sources as other_sources
 from vgd_kernel.notebook.cells import variables, writer
-from vgd_kernel.notebook.cells.arguments import value_of
+from vgd_kernel.notebook.cells.bindings import bound_fields, confirm_overrides
 from vgd_kernel.notebook.cells.chains import variable_of
 from vgd_kernel.notebook.cells.comparison import (
     Renaming,
@@ -32,12 +32,11 @@ from vgd_kernel.notebook.cells.comparison import (
 from vgd_kernel.notebook.cells.editor import ChoiceNeeded as ChoiceNeeded
 from vgd_kernel.notebook.cells.editor import Editor
 from vgd_kernel.notebook.cells.editor import EditRefused as EditRefused
-from vgd_kernel.notebook.cells.fields import keys_of, written_arguments
 from vgd_kernel.notebook.cells.reading import read_cell
-from vgd_kernel.notebook.cells.recorder import Call, Data, Execution, Recorder, fields_of
-from vgd_kernel.notebook.cells.replay import Draft, Replay, ReplayError, Step, with_cached_types
+from vgd_kernel.notebook.cells.recorder import Call, Execution, Recorder
+from vgd_kernel.notebook.cells.replay import Draft, Replay, ReplayError, with_cached_types
 from vgd_kernel.notebook.cells.text import CellText, other_cell
-from vgd_kernel.notebook.cells.values import EVALUATION_ERRORS, Values
+from vgd_kernel.notebook.cells.unrun import check_unrun_cells
 from vgd_kernel.notebook.drawn.notebook import notebook_shell
 from vgd_kernel.notebook.node_ref import NodeRef
 from vgd_kernel.services.secrets.intake import Intake, has_moved_mark, marked
@@ -162,6 +161,7 @@ class Program(Recorder):
             raise refusal
         for cell, message in self.flow._reruns.stale.items() if self.flow._reruns else ():
             raise EditRefused(message, cell)
+        changed = {each.id for each in editor.pending("field")}
         try:
             after = self._write(editor, previous, may_write_files=may_write_files)
         except (RecursionError, SyntaxError) as error:
@@ -169,6 +169,8 @@ class Program(Recorder):
                 "This change cannot be written as code. Make it in the cell, and run that again.",
                 editor.end().cell,
             ) from error
+        check_unrun_cells(editor, {each.cell_id for each in self.executions})
+        confirm_overrides(editor, changed)
         cells = {
             cell: (sources[cell], text.written)
             for cell, text in after.texts.items()
@@ -471,19 +473,21 @@ class Program(Recorder):
         Args:
             sources: The text of all code cells, in which assignments are looked for.
         """
-        bindings: dict[str, dict[str, Binding]] = {}
-        if replay := self._replayed(sources):
-            is_assignable = cache(
-                lambda name: bool(variables.assignment_of(replay, name, self.namespace))
-            )
-            for step in replay.steps:
-                own = bindings.setdefault(step.node, {})
-                for key in {key for change in step.changes for key in change.before}:
-                    own.pop(key, None)
-                for key, code, value in _bound_fields(replay, step):
-                    can_assign = isinstance(code, ast.Name) and is_assignable(code.id)
-                    own[key] = Binding(step.statement.text.plain(code), value, can_assign)
-        return {id: own for id, own in bindings.items() if own and id in self.flow}
+        if (replay := self._replayed(sources)) is None:
+            return {}
+
+        @cache
+        def can_assign(code: str) -> bool:
+            return bool(variables.assignment_of(replay, code, self.namespace))
+
+        return {
+            id: {
+                key: Binding(code, _shortened(literal(value)), can_assign(code))
+                for key, (code, value) in fields.items()
+            }
+            for id, fields in bound_fields(replay).items()
+            if fields and id in self.flow
+        }
 
     def input_orders(self) -> list[list[str]]:
         """Return the senders of each node that orders them by position, in the code's order."""
@@ -511,6 +515,14 @@ class Program(Recorder):
                     own = assigned.setdefault(statement.cell, {})
                     own[name] = NodeRef(flow, replay.live[node.id], node.port)
         return assigned
+
+    def fresh_nodes(self) -> Mapping[str, str]:
+        """Return the live ID of the node that each ID names in a new execution of the code.
+
+        Raises:
+            EditRefused: That execution would fail.
+        """
+        return self._current()[0].live
 
     def fresh_ids(self) -> Mapping[str, str]:
         """Return the ID that a new execution of the code gives each entry, by its live ID."""
@@ -568,20 +580,8 @@ def _is_definition(statement: ast.stmt) -> bool:
     )
 
 
-def _bound_fields(replay: Replay, step: Step) -> Iterator[tuple[str, ast.expr, str]]:
-    """Yield each field that a call computes from a variable, with the expression and its value."""
-    values = Values(variables.known_values(replay, step))
-    for name, written in written_arguments(replay, step).items() if step.code else ():
-        parts = [
-            part for each in written for part in variables.sources_of(replay, step, value_of(each))
-        ]
-        for part in parts[:1]:
-            with suppress(*EVALUATION_ERRORS):
-                value = values.of(part)
-                if not isinstance(value, Data) and fields_of(value) is None:
-                    text = literal(value)
-                    text = text if len(text) <= _MAX_VALUE else f"{text[: _MAX_VALUE - 1]}…"
-                    yield from ((key, part, text) for key in keys_of(replay, step, name))
+def _shortened(text: str) -> str:
+    return text if len(text) <= _MAX_VALUE else f"{text[: _MAX_VALUE - 1]}…"
 
 
 def _write_file(file: Path, before: Sequence[Entry], after: Sequence[Entry]) -> None:

@@ -57,7 +57,7 @@ def read_cell(execution: Execution) -> CellText:
         raise SyntaxError("IPython ran other statements than the cell shows")
     calls: dict[int, list[Call]] = {}
     for call in execution.calls:
-        end = _end_of(call)
+        end = end_of(call.instruction)
         ends = ((each.end_lineno or 0, each.end_col_offset or 0) for each in ran)
         index = next((index for index, each in enumerate(ends) if end <= each), len(ran) - 1)
         calls.setdefault(index, []).append(call)
@@ -80,9 +80,10 @@ def _positions(code: CodeType, _first_line: int, _file: str) -> list[tuple[int |
     return list(code.co_positions())
 
 
-def _end_of(call: Call) -> tuple[int, int]:
-    assert call.instruction is not None, "it was recorded"
-    code, offset = call.instruction
+def end_of(instruction: tuple[CodeType, int] | None) -> tuple[int, int]:
+    """Return the line and column at which the expression of a recorded instruction ends."""
+    assert instruction is not None, "it was recorded"
+    code, offset = instruction
     _, line, _, column = _positions(code, code.co_firstlineno, code.co_filename)[offset // 2]
     return line or 0, column or 0
 
@@ -102,7 +103,7 @@ def _chain_marks(statement: ast.stmt, ran: ast.stmt, calls: Sequence[Call]) -> d
         if isinstance(one, ast.Call | ast.BinOp)
     }
     building = [call for call in calls if call.method != "[]"]
-    marks = {sites.get((call.method, *_end_of(call)), statement): call for call in building}
+    marks = {sites.get((c.method, *end_of(c.instruction)), statement): c for c in building}
     if not building:
         match statement:
             case ast.Assign(value=ast.Subscript(value=ast.Name(), slice=ast.Constant())):

@@ -56,6 +56,7 @@ class Call:
         kwargs: A copy of its keyword arguments.
         changes: What it did to the flow.
         instruction: The code of the cell's statement and the offset of the running instruction.
+        site: The same for the user's code that made the call, which may be in a function.
         is_direct: The statement made the call itself, not a function that it called.
         is_opaque: The call must be replayed from its arguments, not from the cell's text.
         is_literal: The call must be replayed from its changes.
@@ -71,6 +72,7 @@ class Call:
     kwargs: Mapping[str, Any] = field(default_factory=dict)
     changes: list[Change] = field(default_factory=list)
     instruction: tuple[CodeType, int] | None = None
+    site: tuple[CodeType, int] | None = None
     is_direct: bool = False
     is_opaque: bool = False
     is_literal: bool = False
@@ -210,9 +212,10 @@ class Recorder:
         """Note the statement that makes a call, and return its execution; None outside of cells."""
         if (cell := notebook.running_cell()) is None:
             return None
-        frame, call.is_direct = _statement_frame(cell.source)
-        if frame is None:
+        frame, caller = _frames(cell.source)
+        if frame is None or caller is None:
             return None
+        call.site, call.is_direct = (caller.f_code, caller.f_lasti), caller is frame
         call.instruction, self.namespace = (frame.f_code, frame.f_lasti), frame.f_globals
         if self._names[0] is not frame.f_code:
             names = [name for name in frame.f_code.co_names if name in frame.f_globals]
@@ -254,23 +257,24 @@ def fields_of(function: object) -> Entry | None:
     return vars(function).get("node_fields") if type(function) is type(fields_of) else None
 
 
-def _statement_frame(source: str) -> tuple[FrameType | None, bool]:
-    """Return the frame of the cell's running statement, and whether only ours are inside it."""
+def _frames(source: str) -> tuple[FrameType | None, FrameType | None]:
+    """Return the frame of the cell's running statement, and the innermost one that is not ours."""
     namespace = getattr(notebook.notebook_shell(), "user_global_ns", None)
     # A cell magic runs its body in a frame of its own.
     takes_innermost = namespace is None or source.lstrip().startswith("%%")
     frame: FrameType | None = sys._getframe(1)
-    statement, is_direct, is_ours = None, False, True
+    statement = caller = None
     while frame is not None:
+        if caller is None and not str(frame.f_globals.get("__name__")).startswith("vgd_kernel."):
+            caller = frame
         if frame.f_code.co_name == "<module>" and (
             namespace is None or frame.f_globals is namespace
         ):
-            statement, is_direct = frame, is_ours
+            statement = frame
             if takes_innermost:
                 break
-        is_ours = is_ours and str(frame.f_globals.get("__name__")).startswith("vgd_kernel.")
         frame = frame.f_back
-    return statement, is_direct
+    return statement, caller
 
 
 def recorded(method: MethodT) -> MethodT:

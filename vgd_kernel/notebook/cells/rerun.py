@@ -19,7 +19,7 @@ from weakref import WeakSet
 
 from vgd_kernel.model.builder.defaults import free_id
 from vgd_kernel.model.builder.symbols import NodeId
-from vgd_kernel.model.errors import UnknownNodeError
+from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.flow import Change, FlowDocument, document_lock
 from vgd_kernel.notebook.cells.cell_names import names_in, nodes_in
 from vgd_kernel.notebook.cells.rewinding import LAYOUT, Effect, Entries, redo, undo
@@ -276,6 +276,8 @@ class Reruns:
         if isinstance(error, UnknownNodeError):
             self._check_removals(step)
         self._store_record()
+        if self.has_rewound:
+            self._check_keys(step)
         if attempt.later is not None or step.builds or self.stale != attempt.stale:
             self.warn()
 
@@ -309,6 +311,27 @@ class Reruns:
             self._check_variables(each, old[each.id], self._scope(index))
         rebound = {k: v for k, v in attempt.given.items() if v is not attempt.variables.get(k)}
         self._bind(self._scope(), rebound, besides=names_in(step.source).assigned)
+
+    def _check_keys(self, last: _Step) -> None:
+        """Find the IDs in the code that name other nodes than they would in a new kernel."""
+        lookups = {step: _lookups(step) for step in self._steps}
+        others = {key for key in names_in(last.source).keys if key in self._flow}
+        others -= lookups.get(last, {}).keys()
+        if not (others or any(lookups.values())):
+            return
+        try:
+            fresh = self._program.fresh_nodes()
+        except FlowError as error:
+            for step in self._steps:
+                if lookups[step] and step.id == getattr(error, "cell_id", ""):
+                    self.stale.setdefault(step.id, _other_node(step, min(lookups[step])))
+            return
+        for step, nodes in lookups.items():
+            for key, id in nodes.items():
+                if fresh.get(key, None if key == id else id) != id:
+                    self.stale.setdefault(step.id, _other_node(step, key))
+        for key in sorted(key for key in others if fresh.get(key) != key):
+            self._say(_other_node(last, key))
 
     def _check_removals(self, step: _Step) -> None:
         """Have a cell that missed a node rewound next time, if a cell below it removes nodes."""
@@ -356,6 +379,9 @@ class Reruns:
             unusable |= {
                 id for key in keys for id in _named(before, key) - _named(document.by_id(), key)
             }
+            for key in sorted(keys):
+                if len(_named(document.by_id(), key)) > len(_named(before, key)) > 0:
+                    self._mark(step, f'several nodes are now named "{key}"')
             for id in _depended_on(step, before, document.by_id()):
                 self._mark(step, f'it changes the node "{_name(before, id)}", which has changed')
             changes, missing = redo(document, each.effect, unusable)
@@ -459,6 +485,22 @@ def _keys(step: _Step) -> set[str]:
     """Return the IDs and names of the nodes that a step added."""
     added = [each.after for each in step.changes if each.kind == "add" and "x" in each.after]
     return {str(entry[key]) for entry in added for key in ("id", "name") if entry.get(key)}
+
+
+def _lookups(step: _Step) -> dict[str, str]:
+    """Return the node that each ``flow["key"]`` gave, unless the canvas has rewritten the cell."""
+    calls = step.execution.calls if step.execution and step.source == step.cell.source else ()
+    keys = names_in(step.source).keys
+    pairs = ((call.args[0], call.node) for call in calls if call.method == "[]")
+    return {key: id for key, id in pairs if isinstance(key, str) and key in keys and id}
+
+
+def _other_node(step: _Step, key: str) -> str:
+    return (
+        f'In a new kernel, "{key}" in the cell "{_first_line(step)}" would not name the same node. '
+        "Run the cells again, starting with the one that creates the flow, or give the node a "
+        "name of its own."
+    )
 
 
 def _named(entries: Entries, key: str) -> set[str]:

@@ -6,6 +6,7 @@ import ast
 import re
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 from itertools import pairwise
 from typing import Any
 
@@ -26,7 +27,7 @@ _LONG_LINE = 120
 
 def simplify(editor: Editor) -> None:
     """Drop the variables and statements that the edit has made unnecessary."""
-    while any(editor.edit(statement, edits) for statement, edits in _simplifications(editor)):
+    while any(editor.in_order(partial(editor.edit, *each)) for each in _simplifications(editor)):
         pass
 
 

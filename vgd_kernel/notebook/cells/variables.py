@@ -118,24 +118,33 @@ def resolve(editor: Editor, step: Step, loss: Loss) -> bool:
     Raises:
         ChoiceNeeded: The user has yet to choose.
     """
-    code, label = step.statement.text.plain(loss.code), editor.label(step.node)
     name, value = _solved(loss, known_values(editor.replay, step))
-    options = {"replace": f"Replace {code} in this node"}
     parents, argument = step.statement.text.parents, cast("ast.AST", loss.code)
     while parents[argument] is not step.code:
         argument = parents[argument]
     is_only_use = read_names(argument).count(name) == 1  # or the field would change elsewhere too
-    if is_only_use and editor.all(lambda: _assign(editor, name, value), keep=False):
-        options = {"assign": f"Set {name} = {literal(value)}", **options}
-    effect = "Changing its assignment also changes the other nodes that use it. " * (
-        len(options) > 1
-    )
-    question = (
-        f'This value of "{label}" comes from the Python code {code}. {effect}If you replace it, '
-        "the node no longer follows that code or the notebook's parameters."
-    )
-    answer = editor.choice(f"variable:{step.node}:{code}", question, options)
+    can_assign = is_only_use and editor.all(lambda: _assign(editor, name, value), keep=False)
+    assignment = f"{name} = {literal(value)}" if can_assign else ""
+    editor.asked.add(step.node)
+    answer = ask(editor, step.node, step.statement.text.plain(loss.code), assignment)
     return answer == "assign" and _assign(editor, name, value)
+
+
+def ask(editor: Editor, id: str, code: str, assignment: str = "") -> str:
+    """Return whether to ``replace`` some code in a node, or to ``assign`` its variable instead.
+
+    Raises:
+        ChoiceNeeded: The user has yet to choose.
+    """
+    options, effect = {"replace": f"Replace {code} in this node"}, ""
+    if assignment:
+        options = {"assign": f"Set {assignment}", **options}
+        effect = "Changing its assignment also changes the other nodes that use it. "
+    question = (
+        f'This value of "{editor.label(id)}" comes from the Python code {code}. {effect}If you '
+        "replace it, the node no longer follows that code or the notebook's parameters."
+    )
+    return editor.choice(f"variable:{id}:{code}", question, options)
 
 
 def _solved(loss: Loss, known: Mapping[str, Any]) -> tuple[str, Any]:

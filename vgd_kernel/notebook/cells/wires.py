@@ -6,6 +6,7 @@ import ast
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
+from itertools import combinations
 from typing import Any
 
 from vgd_kernel.model.builder.symbols import literal
@@ -142,7 +143,7 @@ def add_wires(editor: Editor) -> None:
         is_unwire = remover and remover.code and remover.call.method == "unwire"
         if remover and is_unwire and drop_call(editor, remover, [each]):
             continue
-        if not editor.all(partial(_chain, editor, each)):
+        if not editor.in_order(partial(_chain, editor, each), partial(_move_early, editor, each)):
             _append_wiring(editor, each)
 
 
@@ -188,9 +189,48 @@ def _append_wiring(editor: Editor, wire: Difference) -> None:
             editor.expose(id)
     steps = [editor.replay.makers[id] for id in (wire.id, wire.key)]
     steps += filter(None, [step_that_wires(editor.replay, (wire.id, wire.port, wire.key))])
+    siblings = ((wire.id, wire.port, each) for each in editor.receivers(wire.id, wire.port))
+    steps += filter(None, (step_that_wires(editor.replay, each) for each in siblings))
     for method in ("connect", "wire") if wire.kind == "wire" else ("unwire",):
         if editor.append(partial(code, method), steps, [wire]):
             return
+
+
+# The order of an output's wires
+
+
+def order_wires(editor: Editor) -> None:
+    """Make each output send to its receivers in the target's order, which can affect results."""
+    for wire in editor.pending("early"):
+        if wire in editor.todo:
+            editor.in_order(partial(_move_early, editor, wire))
+    for id, port in dict.fromkeys((each.id, each.port) for each in editor.pending("early")):
+        _wire_again(editor, id, port)
+
+
+def _move_early(editor: Editor, output: Difference) -> bool:
+    """Sort the statements that wire an output, as far as they can move. Always returns True."""
+    id, port = output.id, output.port
+    for first, second in combinations(editor.receivers(id, port), 2):
+        if any((each.id, each.port) == (id, port) for each in editor.pending("early")):
+            one, other = (step_that_wires(editor.replay, (id, port, e)) for e in (first, second))
+            if one and other:
+                editor.move(one.statement, other.statement)
+    return True
+
+
+def _wire_again(editor: Editor, id: str, port: int) -> None:
+    """Give the wires of an output statements of their own, starting with the first early one."""
+    entry, receivers = editor.target[id], editor.receivers(id, port)
+    early = [Difference("early", id, each, port) in editor.todo for each in receivers]
+    late = receivers[early.index(True) :] if any(early) else []
+    ports = list(entry["wires"])
+    ports[port] = [each for each in ports[port] if each not in late]
+    editor.retarget({id: entry | {"wires": ports}})
+    remove_wires(editor, may_append=True)
+    editor.retarget({id: editor.target[id] | {"wires": entry["wires"]}})
+    for each in late:
+        _append_wiring(editor, Difference("wire", id, each, port))
 
 
 # Removing entries

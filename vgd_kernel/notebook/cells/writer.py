@@ -39,7 +39,7 @@ def write_graph(editor: Editor) -> None:
     """Edit the code until it builds the target, except for the order of inputs."""
     nodes = NodeWriter(editor)
     for _ in range(_PASSES):
-        if all(each.key == "order" and each.kind == "reference" for each in editor.todo):
+        if all(d.kind == "early" or (d.kind, d.key) == ("reference", "order") for d in editor.todo):
             break
         nodes.restore()
         wires.ungroup(editor)
@@ -56,6 +56,7 @@ def write_graph(editor: Editor) -> None:
         wires.drop_repeated_sources(editor)
         nodes.add_groups()
         write_fields(editor, besides=("order",), may_append=True)
+    wires.order_wires(editor)
     tidy.simplify(editor)
 
 
@@ -66,6 +67,7 @@ def finish(editor: Editor) -> Draft:
         EditRefused: The code does not build the target.
     """
     write_fields(editor, may_append=True)
+    wires.order_wires(editor)
     for each in editor.todo:
         step = editor.replay.makers.get(each.id)
         raise EditRefused(

@@ -62,8 +62,9 @@ export const EDIT: readonly EditorCommand[] = [
     menus: ['node', 'wire', 'group'],
     enabled: hasSelection,
     edits: true,
-    run: ({ actions }) => {
-      actions.remove();
+    run: ({ actions, host }) => {
+      // Under a cell, deleting a step is like deleting its call: the chain stays connected.
+      actions.remove(host.code?.state().isLinked ? 'in-chain' : 'never');
     }
   }
 ];

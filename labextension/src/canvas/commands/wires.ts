@@ -58,7 +58,7 @@ export const WIRES: readonly EditorCommand[] = [
     edits: true,
     enabled: hasNodes,
     run: ({ actions }) => {
-      actions.remove({ heal: true });
+      actions.remove('always');
     }
   },
   {

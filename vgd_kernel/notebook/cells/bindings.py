@@ -1,0 +1,140 @@
+"""Finds the fields whose values come from the user's Python, so that no edit drops one unasked."""
+
+from __future__ import annotations
+
+import ast
+import linecache
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+from functools import lru_cache
+from typing import Any, NamedTuple
+
+from vgd_kernel.model.builder.symbols import NodeId
+from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.notebook.cells import variables
+from vgd_kernel.notebook.cells.arguments import Argument, value_of
+from vgd_kernel.notebook.cells.editor import Editor
+from vgd_kernel.notebook.cells.fields import keys_of, signature_of_step, written_arguments
+from vgd_kernel.notebook.cells.reading import end_of, is_functions_cell
+from vgd_kernel.notebook.cells.recorder import Call, Data, fields_of
+from vgd_kernel.notebook.cells.replay import Replay, Step
+from vgd_kernel.notebook.cells.text import read_names
+from vgd_kernel.notebook.cells.values import EVALUATION_ERRORS, Values, is_builder_name
+
+_TAKE_FIELDS = ("add", "place", "configure", "set")
+
+
+class Source(NamedTuple):
+    """The Python code that gives a field its value, and the value of that code."""
+
+    expression: str
+    value: Any
+
+
+def bound_fields(
+    replay: Replay, ids: Collection[str] | None = None
+) -> dict[str, dict[str, Source]]:
+    """Return the sources of the fields of some nodes, or of all, by live ID and field."""
+    bound: dict[str, dict[str, Source]] = {}
+    for step in (each for each in replay.steps if ids is None or each.node in ids):
+        own = bound.setdefault(step.node, {})
+        for key in {key for change in step.changes for key in change.before}:
+            own.pop(key, None)
+        for name, source in _written(replay, step) if step.code else _recorded(replay, step):
+            if not isinstance(source.value, Data | NodeId) and fields_of(source.value) is None:
+                own |= dict.fromkeys(keys_of(replay, step, name), source)
+    return bound
+
+
+def confirm_overrides(editor: Editor, ids: Collection[str]) -> None:
+    """Ask about each value from Python that a finished edit of some nodes overrides.
+
+    Raises:
+        ChoiceNeeded: The user has yet to agree.
+    """
+    before, after = editor.original, editor.replay
+    ids = [id for id in ids if id in after.entries and id not in editor.asked]
+    remaining = bound_fields(after, ids)
+    for id, sources in bound_fields(before, ids).items():
+        for key in sorted(sources.keys() - remaining.get(id, {}).keys()):
+            if before.entries[id].get(key) != after.entries[id].get(key):
+                variables.ask(editor, id, sources[key].expression)
+
+
+def _written(replay: Replay, step: Step) -> Iterator[tuple[str, Source]]:
+    """Yield the parameters that a call in a chain statement computes from variables."""
+    values, text = Values(variables.known_values(replay, step)), step.statement.text
+    for name, written in written_arguments(replay, step).items():
+        for argument in written:
+            parts = variables.sources_of(replay, step, value_of(argument))
+            with suppress(*EVALUATION_ERRORS):
+                if parts and name:
+                    yield name, Source(text.plain(parts[0]), values.of(parts[0]))
+                    break
+                if parts:  # such as **options
+                    code, items = text.plain(value_of(argument)), values.of(value_of(argument))
+                    if isinstance(argument, ast.Starred):
+                        items = dict(enumerate(items, step.code.args.index(argument)))  # type: ignore[union-attr]  # a call
+                    for key, value in dict(items).items():
+                        yield _parameter(replay, step, key, value), Source(code, value)
+
+
+def _recorded(replay: Replay, step: Step) -> Iterator[tuple[str, Source]]:
+    """Yield the parameters that a call in a loop or a function computes from variables."""
+    call = step.call
+    if call.is_literal or not (call.type or call.method in _TAKE_FIELDS):
+        return
+    if is_functions_cell(step.statement.text):  # the magic made the calls
+        return
+    code = _call_site(call)
+    for key, value in (*enumerate(call.args), *call.kwargs.items()):
+        if code is None:  # without the source, any argument may come from a variable
+            expression = step.statement.text.plain(step.statement.code).partition("\n")[0]
+        else:
+            argument = value_of(_argument(code, key))
+            if all(is_builder_name(name, call.known) for name in read_names(argument)):
+                continue
+            expression = ast.unparse(argument)
+        yield _parameter(replay, step, key, value), Source(expression, value)
+
+
+def _parameter(replay: Replay, step: Step, key: int | str, value: Any) -> str:
+    """Return the parameter that takes the argument with a position or keyword."""
+    signature = signature_of_step(replay, step)
+    if signature is None:
+        return key if isinstance(key, str) else ""
+    if isinstance(key, str):
+        return next(iter(signature.bind((), {key: value})), key)
+    if key < len(signature.positional):
+        return signature.positional[key]
+    return star.name if (star := signature.variadic("*")) else ""
+
+
+def _argument(code: ast.Call, key: int | str) -> Argument:
+    """Return the code of the argument with a position or keyword, which may be an unpacked one."""
+    if isinstance(key, int):
+        return next(e for at, e in enumerate(code.args) if at == key or isinstance(e, ast.Starred))
+    named = {each.arg: each for each in code.keywords}
+    return named.get(key) or named[None]
+
+
+def _call_site(call: Call) -> ast.Call | None:
+    """Return the code that made a call, in a cell or a module."""
+    if call.site is None:
+        return None
+    source = "".join(linecache.getlines(call.site[0].co_filename))
+    code = _calls_in(source).get(end_of(call.site))
+    if code is None or getattr(code.func, "attr", call.method) != call.method:
+        return None
+    has_args = len(code.args) == len(call.args) or any(type(e) is ast.Starred for e in code.args)
+    names = {each.arg for each in code.keywords}
+    return code if has_args and (None in names or names == call.kwargs.keys()) else None
+
+
+@lru_cache(maxsize=64)
+def _calls_in(source: str) -> dict[tuple[int | None, int | None], ast.Call]:
+    try:
+        calls = [each for each in ast.walk(parse_python(source)) if isinstance(each, ast.Call)]
+    except (SyntaxError, ValueError):
+        return {}
+    return {(each.end_lineno, each.end_col_offset): each for each in calls}

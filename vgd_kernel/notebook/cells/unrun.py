@@ -1,0 +1,88 @@
+"""Protects the cells that extend a flow but have not run yet, whose nodes the canvas lacks."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Collection
+
+from vgd_kernel.model.builder.names import methods
+from vgd_kernel.notebook.cells.cell_names import names_in
+from vgd_kernel.notebook.cells.editor import Editor, EditRefused
+from vgd_kernel.notebook.cells.replay import Replay, Statement
+from vgd_kernel.notebook.node_ref import NodeRef
+
+_BUILDING = frozenset(
+    "add configure connect group place remove set unwire update wire".split()  # noqa: SIM905
+)
+
+
+def check_unrun_cells(editor: Editor, executed: Collection[str]) -> None:
+    """Check that a finished edit leaves the meaning of the cells that have not run.
+
+    Raises:
+        EditRefused: One of them builds on the flow, and the edit changes which node a variable or
+            key in it or below it means.
+    """
+    before, after = editor.original, editor.replay
+    following = _same_flow(before, editor.start().cell)
+    first = next((s for s in following if s.cell not in executed and _builds(before, s)), None)
+    if first is None:
+        return
+    old, new = _keys(before), _keys(after)
+    stems = {_stem(key) for key, _ in old ^ new}
+    nodes = _nodes(before).items() - _nodes(after).items()
+    for cell in dict.fromkeys(s.cell for s in following if s.number >= first.number):
+        names = names_in(before.draft.texts[cell].written)
+        variables = names.all_inputs(editor.namespace) & {name for name, _ in nodes}
+        if cell not in executed and (variables or stems & set(map(_stem, names.keys))):
+            raise EditRefused(
+                "A later cell adds to this flow and has not run, so the canvas does not show all "
+                "that this change affects. Run that cell, then repeat the change.",
+                first.cell,
+            )
+
+
+def _same_flow(replay: Replay, cell: str) -> list[Statement]:
+    """Return the statements after a cell, until one gives the flow's variable another value."""
+    last = max(each.number for each in replay.statements if each.cell == cell)
+    statements = []
+    for each in replay.statements[last + 1 :]:
+        if replay.draft.variable in each.text.stores[each.text.body.index(each.code)]:
+            break
+        statements.append(each)
+    return statements
+
+
+def _builds(replay: Replay, statement: Statement) -> bool:
+    """Return whether a statement looks as if it changed the flow."""
+    names = set(statement.text.names_read(statement.code))
+    if not names & {replay.draft.variable, *statement.scope}:
+        return False
+    if names & statement.scope.keys() and isinstance(statement.code, ast.For | ast.Assign):
+        return True
+    building = {*_BUILDING, *methods(replay.draft.registry)}
+    return any(
+        isinstance(each, ast.RShift) or (isinstance(each, ast.Attribute) and each.attr in building)
+        for each in ast.walk(statement.code)
+    )
+
+
+def _keys(replay: Replay) -> set[tuple[str, str]]:
+    """Return the IDs and names in a flow, each with the live ID of its node."""
+    pairs = ((e.get(key), id) for id, e in replay.entries.items() for key in ("id", "name"))
+    return {(str(key), id) for key, id in pairs if key}
+
+
+def _nodes(replay: Replay) -> dict[str, tuple[str, int]]:
+    """Return the output that each variable holds at the end, unless its node was removed."""
+    return {
+        name: (replay.live[node.id], node.port)
+        for name, node in replay.scope.items()
+        if isinstance(node, NodeRef) and node.id in replay.flow
+    }
+
+
+def _stem(key: str) -> str:
+    """Return a key without its number, because one more ``debug`` renumbers ``debug-2``."""
+    return re.sub(r"-\d+$", "", key)
