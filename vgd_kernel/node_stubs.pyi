@@ -92,7 +92,8 @@ class TypeOfColumnRow(TypedDict, total=False):
 class _SharedMethods:
     def a2a_send(
         self, /, *, stream: bool = False, at_once: int = 8, keep: bool = True,
-        agent: NodeRef | str | bool | Mapping[str, Any] = "", days: float = 30, name: str = "",
+        agent: NodeRef | str | bool | Mapping[str, Any] = "", days: float = 30,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
@@ -116,7 +117,8 @@ class _SharedMethods:
         in_order: bool = False, url: str = "", pass_on: Sequence[str] | None = None,
         properties: str | Sequence[str | PropertyRow] | None = None,
         json_schema: str | Mapping[str, Any] | Sequence[Any] = "", token: str | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -128,21 +130,24 @@ class _SharedMethods:
         time: str | Property = "", column: str = "", time_column: str = "", key_column: str = "",
         threshold: float = 6, noise: float = 0, method: Literal["adaptive", "fixed"] = "adaptive",
         alarms: Literal["auto", "episode", "value"] = "auto",
-        others: Literal["suppress", "pass"] = "suppress", name: str = "", id: str | None = None,
+        others: Literal["suppress", "pass"] = "suppress", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Detects anomalies in a stream of numbers, separately for each topic, or in a table."""
     def answer(
         self, /, system: str = "", *, model: NodeRef | str | bool | Mapping[str, Any] = "",
-        stream: bool = False, in_order: bool = False, memory: int = 20, name: str = "",
+        stream: bool = False, in_order: bool = False, memory: int = 20,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Answers a question from the passages that were retrieved for it, and cites them."""
     def append_tables(
-        self, /, *, order: Nodes | None = None, name: str = "", id: str | None = None,
+        self, /, *, order: Nodes | None = None, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -153,13 +158,15 @@ class _SharedMethods:
     def ask_a_person(
         self, /, question: str = "Go on?", *, options: Sequence[str] | None = None,
         show: str = "payload", output: str = "answer", url: str = "", token: str | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Holds each message until a person answers a question about it, however long that takes."""
     def ask_the_caller(
-        self, /, *, needs: str | Sequence[str | NeedRow] | None = None, name: str = "",
+        self, /, *, needs: str | Sequence[str | NeedRow] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
@@ -167,7 +174,8 @@ class _SharedMethods:
         """Pauses a call to an *offer* until the caller provides the requested input."""
     def backup(
         self, /, to: str = "", *, keep: int = 7, passphrase_file: StrPath = "",
-        exclude: str | Sequence[str] = "", name: str = "", id: str | None = None,
+        exclude: str | Sequence[str] = "", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -176,16 +184,17 @@ class _SharedMethods:
         self, /, *, mode: Literal["count", "interval", "concat"] = "count", count: float | str = 10,
         overlap: float | str = 0, interval: float | str | timedelta = 10,
         allow_empty_sequence: bool = False, honour_parts: bool = False,
-        topics: str | Sequence[str | BatchTopicRow] | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        topics: str | Sequence[str | BatchTopicRow] | None = None, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Groups messages into sequences, with new `parts`."""
     def cache(
         self, /, file: StrPath = "", *, key: str | Value = ...,
         ttl_s: float | str | timedelta = 3600, count: int = 10000, size_mib: float = 64,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -200,14 +209,16 @@ class _SharedMethods:
         Example: ``node.change(topic="alarm", payload={"celsius": (msg.payload - 32) / 1.8})``
         """
     def chat_out(
-        self, /, *, name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        self, /, *, description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Shows `msg.payload` as the answer in the chat that the message came from; see *chat in*."""
     def check_table(
         self, /, rules: str | Sequence[str | CheckRow] | None = None, *,
-        action: Literal["fail", "route"] = "fail", name: str = "", id: str | None = None,
+        action: Literal["fail", "route"] = "fail", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -216,7 +227,8 @@ class _SharedMethods:
         Example: ``node.check_table([{"test": "unique", "columns": ["id"]}], action="route")``
         """
     def chunk(
-        self, /, *, size: int = 800, overlap: int = 100, name: str = "", id: str | None = None,
+        self, /, *, size: int = 800, overlap: int = 100, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -224,13 +236,15 @@ class _SharedMethods:
     def classify(
         self, /, categories: str | Sequence[str | CategoryRow] | Mapping[str, str] | None = None, *,
         model: NodeRef | str | bool | Mapping[str, Any] = "", system: str = "",
-        in_order: bool = True, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        in_order: bool = True, description: str | None = None, disabled: bool | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Uses a language model to classify messages, with one output per category."""
     def clean_table(
-        self, /, rules: str | Sequence[str | CleaningRow] | None = None, *, name: str = "",
+        self, /, rules: str | Sequence[str | CleaningRow] | None = None, *,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
@@ -245,7 +259,8 @@ class _SharedMethods:
         write_header: Literal["none", "once", "all"] = "none",
         output: Literal["one", "mult"] = "one", line_ending: str = "\\r\\n", skip: float | str = 0,
         parse_numbers: bool = True, include_empty_strings: bool = False,
-        include_null_values: bool = False, name: str = "", id: str | None = None,
+        include_null_values: bool = False, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -253,7 +268,8 @@ class _SharedMethods:
     def dataframe(
         self, /, *, mode: Literal["table", "collect", "rows"] = "table",
         property: str | Property = "payload", columns: str | Sequence[str] = "", types: str = "",
-        index: str = "", count: float | str | None = None, name: str = "", id: str | None = None,
+        index: str = "", count: float | str | None = None, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -266,7 +282,8 @@ class _SharedMethods:
         period: Literal["hour", "day", "week", "month", "quarter", "year"] = "month",
         format: str = "%Y-%m-%d", zone: str = "UTC", find: str = "", replacement: str = "",
         separator: str = "", piece: int = 1, pattern: str = "", width: int = 5, months: int = 1,
-        to: str = "", name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        to: str = "", description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -274,7 +291,8 @@ class _SharedMethods:
     def debug(
         self, /, value: str | Value = ..., *, active: bool = True, to_sidebar: bool = True,
         console: bool = False, to_status: bool = False, status: str | Value | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -286,7 +304,8 @@ class _SharedMethods:
         self, /, duration: float | timedelta = ..., *, rate: float = 1,
         per: float | timedelta = ..., between: tuple[float | timedelta, float | timedelta] = ...,
         mode: Literal["delay", "delayv", "random", "rate", "queue", "timed", "burst"] = "delay",
-        drop: bool = False, allow_rate_override: bool = False, outputs: int = 1, name: str = "",
+        drop: bool = False, allow_rate_override: bool = False, outputs: int = 1,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
@@ -296,7 +315,8 @@ class _SharedMethods:
         Example: ``node.delay(timedelta(seconds=5)); node.delay(rate=10, per=timedelta(minutes=1))``
         """
     def embed(
-        self, /, *, embeddings: NodeRef | str | bool | Mapping[str, Any] = "", name: str = "",
+        self, /, *, embeddings: NodeRef | str | bool | Mapping[str, Any] = "",
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
@@ -305,7 +325,8 @@ class _SharedMethods:
     def evaluate(
         self, /, evaluation: str = "Questions", *, file: StrPath = "vectors.db", k: int = 5,
         model: NodeRef | str | bool | Mapping[str, Any] = "",
-        judge: NodeRef | str | bool | Mapping[str, Any] = "", name: str = "", id: str | None = None,
+        judge: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -313,10 +334,10 @@ class _SharedMethods:
     def exec(
         self, /, command: str = "", *, append_property: str | Property = "", append: str = "",
         use_spawn: bool = False, timeout: float | str | timedelta | None = None,
-        win_hide: bool = False, numeric_return_code: bool = False, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        win_hide: bool = False, numeric_return_code: bool = False, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Runs a command and sends its output."""
     def filter(
@@ -324,7 +345,8 @@ class _SharedMethods:
         mode: Literal["rbe", "rbei", "deadband", "deadbandEq", "narrowband", "narrowbandEq"] = "rbe",
         gap: float | str | None = None, start_value: float | str | None = None,
         compare_with: Literal["in", "out"] = "out", per_topic: bool = True,
-        property: str | Property = "payload", topic: str | Property = "topic", name: str = "",
+        property: str | Property = "payload", topic: str | Property = "topic",
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
@@ -334,7 +356,8 @@ class _SharedMethods:
         self, /, expression: Column | str = "", *,
         rules: str | Column | Sequence[str | Column | ConditionRow] | None = None,
         action: Literal["keep", "drop"] = "keep", mode: Literal["rules", "expression"] = "rules",
-        match: Literal["all", "any"] = "all", name: str = "", id: str | None = None,
+        match: Literal["all", "any"] = "all", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -347,9 +370,10 @@ class _SharedMethods:
         measure: Literal["errors", "latency", "cpu", "memory", "cost", "value"] = "errors",
         language: Literal["python", "jsonata"] = "jsonata",
         better: Literal["higher", "lower"] = "higher", limit: float | str | None = None,
-        tolerance: float = 25, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        tolerance: float = 25, description: str | None = None, disabled: bool | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Defines the metrics that evaluate a deployed flow in rollouts, A/B tests and health checks."""
     def forecast(
@@ -358,10 +382,10 @@ class _SharedMethods:
         gap_s: float | str | timedelta = 0, key: str | Property = "topic",
         time: str | Property = "", column: str = "", time_column: str = "", key_column: str = "",
         ahead_s: float | str | timedelta = 60,
-        method: Literal["auto", "trend", "last", "season"] = "auto", name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        method: Literal["auto", "trend", "last", "season"] = "auto", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Predicts a stream of numbers for each topic, or a table, and warns before it reaches a limit."""
     def function(
@@ -369,18 +393,19 @@ class _SharedMethods:
         language: Literal["javascript", "typescript", "python"] = "javascript", outputs: int = 1,
         timeout: float | str | timedelta = 0, initialize: str = "", finalize: str = "",
         modules: str | Sequence[str | LibraryRow] | Mapping[str, str] | None = None,
-        sandbox: NodeRef | str | bool | Mapping[str, Any] = "", name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        sandbox: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Runs JavaScript (or TypeScript, or Python) on every message."""
     def group_rows(
         self, /, *by: str | Column | Sequence[str],
-        summaries: str | Sequence[str | FigureRow] | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None, **aggregations: Column,
+        summaries: str | Sequence[str | FigureRow] | None = None, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        **aggregations: Column,
     ) -> NodeRef:
         """Groups rows and aggregates each group with sums, averages, counts and more.
 
@@ -390,7 +415,8 @@ class _SharedMethods:
         self, /, selector: str = "", *, property: str | Property = "payload",
         output_property: str | Property = "",
         returns: Literal["html", "text", "attr", "compl"] = "html",
-        as_: Literal["single", "multi"] = "single", content_key: str = "_", name: str = "",
+        as_: Literal["single", "multi"] = "single", content_key: str = "_",
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
@@ -405,14 +431,16 @@ class _SharedMethods:
         proxy: NodeRef | str | bool | Mapping[str, Any] = "", insecure_http_parser: bool = False,
         auth_type: Literal["", "basic", "digest", "bearer"] = "",
         errors_to_catch_only: bool = False, user: str | None = None, password: str | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends HTTP requests and passes on the response."""
     def http_response(
         self, /, status_code: float | str | None = None, *,
-        headers: Mapping[str, Any] | None = None, name: str = "", id: str | None = None,
+        headers: Mapping[str, Any] | None = None, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -420,7 +448,8 @@ class _SharedMethods:
     def influxdb_in(
         self, /, query: str = "", *, influxdb: NodeRef | str | bool | Mapping[str, Any] = "",
         precision: str = "", policy: str = "", is_raw: bool = False, org: str = "organisation",
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -428,14 +457,16 @@ class _SharedMethods:
     def influxdb_out(
         self, /, measurement: str = "", *, influxdb: NodeRef | str | bool | Mapping[str, Any] = "",
         unit: str = "ms", precision: str = "", policy: str = "", database: str = "database",
-        flux_policy: str = "", org: str = "organisation", bucket: str = "bucket", name: str = "",
+        flux_policy: str = "", org: str = "organisation", bucket: str = "bucket",
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Writes `payload` to InfluxDB or VictoriaMetrics."""
     def job(
-        self, /, job: str = "", *, parameters: Mapping[str, Any] | None = None, name: str = "",
+        self, /, job: str = "", *, parameters: Mapping[str, Any] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
@@ -448,9 +479,10 @@ class _SharedMethods:
         joiner: StrPath | bytes | Value = "\\n", use_parts: bool = False, accumulate: bool = False,
         timeout: float | str | timedelta | None = None, count: float | str | None = None,
         reduce_right: bool = False, reduce: str = "", reduce_initial: Any = None,
-        reduce_fixup: str = "", name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        reduce_fixup: str = "", description: str | None = None, disabled: bool | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Joins a sequence of messages, or individual messages, into a single message.
 
@@ -463,7 +495,8 @@ class _SharedMethods:
         lookup: bool = False, ignore_case: bool = False, ignore_spaces: bool = False,
         ignore_type: bool = False,
         direction: Literal["backward", "forward", "nearest"] = "backward", tolerance: str = "",
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -473,13 +506,15 @@ class _SharedMethods:
         """
     def json(
         self, /, *, property: str | Property = "payload", action: Literal["", "str", "obj"] = "",
-        pretty: bool = False, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        pretty: bool = False, description: str | None = None, disabled: bool | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Converts between a JSON string and an object, in either direction."""
     def junction(
-        self, /, *, name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        self, /, *, description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -489,16 +524,18 @@ class _SharedMethods:
         code: str | Callable[..., Any] = "", durability: Literal["auto", "step", "exit"] = "auto",
         most_steps: int = 100, at_once: int = 16, most_threads: int = 1000, url: str = "",
         context: Mapping[str, Any] | None = None, configurable: Mapping[str, Any] | None = None,
-        token: str | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        token: str | None = None, description: str | None = None, disabled: bool | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Runs the group or subflow that contains it as a LangGraph, with checkpoints."""
     def libp2p_dht(
         self, /, key: str = "", *, peer: NodeRef | str | bool | Mapping[str, Any] = "",
         action: Literal["peer", "providers", "provide", "get", "put", "self"] = "peer",
         datatype: Literal["auto-detect", "utf8", "json", "buffer", "base64"] = "auto-detect",
-        timeout: float | str | timedelta = 30, name: str = "", id: str | None = None,
+        timeout: float | str | timedelta = 30, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -508,28 +545,32 @@ class _SharedMethods:
         mode: Literal["dial", "reply"] = "dial", protocol: str = "/vgd/1.0.0",
         framing: Literal["whole", "length", "lines", "none"] = "whole",
         datatype: Literal["auto-detect", "utf8", "json", "buffer", "base64"] = "auto-detect",
-        timeout: float | str | timedelta = 30, name: str = "", id: str | None = None,
+        timeout: float | str | timedelta = 30, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends `msg.payload` to one libp2p peer over a direct stream, and passes on the response."""
     def libp2p_publish(
         self, /, topic: str = "", *, peer: NodeRef | str | bool | Mapping[str, Any] = "",
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Publishes `msg.payload`, signed, to the libp2p peers that subscribe to a topic (gossipsub)."""
     def link_call(
         self, /, links: Nodes | None = None, *, link_type: Literal["static", "dynamic"] = "static",
-        timeout: float | str | timedelta = 30, name: str = "", id: str | None = None,
+        timeout: float | str | timedelta = 30, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Calls the flow that starts at a *link in* node, on any tab, and passes on the response."""
     def link_out(
         self, /, links: Nodes | None = None, *, mode: Literal["link", "return"] = "link",
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -537,23 +578,25 @@ class _SharedMethods:
     def mcp_prompt(
         self, /, prompt: str = "", *, stream: bool = False, at_once: int = 8, keep: bool = True,
         server: NodeRef | str | bool | Mapping[str, Any] = "",
-        arguments: Mapping[str, Any] | None = None, name: str = "", id: str | None = None,
+        arguments: Mapping[str, Any] | None = None, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Gets a prompt from an MCP server, filled in and ready for a *chat* or *agent* node."""
     def mcp_resource(
         self, /, uri: str = "", *, stream: bool = False, at_once: int = 8, keep: bool = True,
-        server: NodeRef | str | bool | Mapping[str, Any] = "", name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        server: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Reads a resource of an MCP server: a file, a record, a page."""
     def mcp_tool(
         self, /, tool: str = "", *, stream: bool = False, at_once: int = 8, keep: bool = True,
         server: NodeRef | str | bool | Mapping[str, Any] = "",
-        arguments: Mapping[str, Any] | None = None, name: str = "", id: str | None = None,
+        arguments: Mapping[str, Any] | None = None, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -563,7 +606,8 @@ class _SharedMethods:
         datatype: Literal["auto-detect", "auto", "utf8", "buffer", "base64", "json", ""] = "auto-detect",
         broker: NodeRef | str | bool | Mapping[str, Any] = "", no_local: bool = False,
         retain_as_published: bool = True, retain_handling: Any = 0, inputs: Literal[0, 1] = 0,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -575,23 +619,25 @@ class _SharedMethods:
         self, /, topic: str = "", *, retain: bool | None = None, qos: float | str | None = None,
         response_topic: str = "", content_type: str = "", user_properties: str = "",
         correlation_data: str = "", expiry: float | str | timedelta | None = None,
-        broker: NodeRef | str | bool | Mapping[str, Any] = "", name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        broker: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Publishes messages to an MQTT broker."""
     def notebook(
         self, /, notebook: StrPath = "", *, parameters: Mapping[str, Any] | None = None,
         inputs: Sequence[str] | None = None,
-        reuse: Literal["resumed", "always", "never"] = "resumed", output: str = "", name: str = "",
+        reuse: Literal["resumed", "always", "never"] = "resumed", output: str = "",
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Runs a Jupyter notebook with papermill, in its own process."""
     def notebook_variable(
-        self, /, variable: object = "", *, name: str = "", id: str | None = None,
+        self, /, variable: object = "", *, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -599,7 +645,8 @@ class _SharedMethods:
     def notify(
         self, /, title: str = "", *, message: str = "",
         level: Literal["info", "success", "warning", "failure"] = "info", url: str | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -607,7 +654,8 @@ class _SharedMethods:
     def outbox(
         self, /, file: StrPath = "", *, size_mib: float = 256,
         when_full: Literal["drop", "refuse"] = "drop", at_once: int = 1, attempts: int = 0,
-        timeout_s: float | str | timedelta = 300, name: str = "", id: str | None = None,
+        timeout_s: float | str | timedelta = 300, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -617,7 +665,8 @@ class _SharedMethods:
         rows: Sequence[str] | None = None, column: str = "", values: str = "",
         function: Literal["sum", "mean", "median", "min", "max", "count", "filled", "distinct", "std", "first", "last"] = "sum",
         columns: Sequence[str] | None = None, names_to: str = "name", values_to: str = "value",
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -630,10 +679,10 @@ class _SharedMethods:
         window: int = 0, facet: str | Column = "",
         summary: Literal["", "sum", "mean", "median", "min", "max", "count"] = "",
         stacked: bool = False, value: str = "", latitude: str | Column = "",
-        longitude: str | Column = "", region: str | Column = "", name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        longitude: str | Column = "", region: str | Column = "", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Draws a chart with Plotly, next to the node, in the notebook and in a report.
 
@@ -642,32 +691,34 @@ class _SharedMethods:
     def predict(
         self, /, model: str = "", *, version: int = 0,
         run_in: Literal["auto", "sandbox", "service"] = "auto", url: str = "", column: str = "",
-        token: str | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        token: str | None = None, description: str | None = None, disabled: bool | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Predicts with a trained model: ONNX, scikit-learn, Hugging Face or a Python function."""
     def prompt(
-        self, /, template: str = "{{payload}}", *, system: str = "", name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        self, /, template: str = "{{payload}}", *, system: str = "", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Builds the prompt for a *chat*, *agent* or *structured output* node from a template."""
     def python(
         self, /, code: str | Callable[..., Any] = "return msg", *, outputs: int = 1,
         run_in: Literal["loop", "thread", "process", "dask"] = "loop",
-        sandbox: NodeRef | str | bool | Mapping[str, Any] = "", name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        sandbox: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Runs Python code on every message."""
     def range(
         self, /, input_min: float | str | None = None, input_max: float | str | None = None,
         output_min: float | str | None = None, output_max: float | str | None = None, *,
         action: Literal["scale", "clamp", "roll", "drop"] = "scale", round: bool = False,
-        property: str | Property = "payload", name: str = "", id: str | None = None,
+        property: str | Property = "payload", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -675,10 +726,10 @@ class _SharedMethods:
     def read_file(
         self, /, filename: StrPath | Value = "", *,
         format: Literal["utf8", "lines", "", "stream"] = "utf8", encoding: str = "none",
-        send_error: bool = False, keep_properties: bool = False, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        send_error: bool = False, keep_properties: bool = False, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Reads a file."""
     def read_table(
@@ -692,7 +743,8 @@ class _SharedMethods:
         footer_rows: float | str | None = None, quoted: bool = True,
         on_misfit: Literal["warn", "fail"] = "warn", at_start: bool = True, file_column: str = "",
         join_columns: bool = False, s3_key_id: str | None = None, s3_secret: str | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -703,7 +755,8 @@ class _SharedMethods:
     def report(
         self, /, title: str = "", *, order: Nodes | None = None, text: str = "", columns: int = 2,
         rows: int = 50, decimal: Literal[".", ","] = ".", pdf: bool = False, path: StrPath = "",
-        wait: float | str | timedelta = 30, name: str = "", id: str | None = None,
+        wait: float | str | timedelta = 30, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -712,7 +765,8 @@ class _SharedMethods:
         Example: ``flow.gather(table, chart).report("Sales", path="sales.html")``
         """
     def rerank(
-        self, /, model: str = ..., *, count: int = 4, min_score: float = 0, name: str = "",
+        self, /, model: str = ..., *, count: int = 4, min_score: float = 0,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
@@ -723,7 +777,8 @@ class _SharedMethods:
         period: Literal["second", "minute", "hour", "day", "week", "month", "quarter", "year"] = "day",
         *, every: int = 1, by: Sequence[str] | None = None,
         summaries: str | Sequence[str | FigureRow] | None = None,
-        fill: Literal["empty", "zero", "previous", "skip"] = "empty", name: str = "",
+        fill: Literal["empty", "zero", "previous", "skip"] = "empty",
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None, **aggregations: Column,
@@ -737,7 +792,8 @@ class _SharedMethods:
         embeddings: NodeRef | str | bool | Mapping[str, Any] = "",
         mode: Literal["hybrid", "vectors", "words"] = "hybrid", count: int = 5,
         max_distance: float | None = None, filter: str | Mapping[str, Any] | Sequence[Any] = "",
-        model: NodeRef | str | bool | Mapping[str, Any] = "", memory: int = 20, name: str = "",
+        model: NodeRef | str | bool | Mapping[str, Any] = "", memory: int = 20,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
@@ -746,7 +802,8 @@ class _SharedMethods:
     def select_columns(
         self, /, *columns: str | Column | Sequence[str],
         action: Literal["keep", "drop", "front"] = "keep",
-        renames: str | Sequence[str | RenameRow] | Mapping[str, str] | None = None, name: str = "",
+        renames: str | Sequence[str | RenameRow] | Mapping[str, str] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
@@ -760,7 +817,8 @@ class _SharedMethods:
         format: Literal["text", "html"] = "text", tables: Literal["csv", "excel"] = "csv",
         cc: str = "", bcc: str = "", file: StrPath = "", host: str = "",
         security: Literal["starttls", "tls", "none"] = "starttls", port: str = "", sender: str = "",
-        user: str | None = None, password: str | None = None, name: str = "", id: str | None = None,
+        user: str | None = None, password: str | None = None, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -769,16 +827,18 @@ class _SharedMethods:
         self, /, *, target: str = "payload", target_type: Literal["msg", "seq"] = "msg",
         msg_key: str | Value | None = None, seq_key: str | Value = ...,
         order: Literal["ascending", "descending"] = "ascending", as_numbers: bool = False,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sorts an array property or a sequence of messages."""
     def sort_rows(
         self, /, *by: str | Column | SortKey | Sequence[str | SortKey], limit: int = 0,
-        ignore_case: bool = False, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        ignore_case: bool = False, description: str | None = None, disabled: bool | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sorts the rows of a table, and optionally keeps only the top rows.
 
@@ -787,10 +847,10 @@ class _SharedMethods:
     def split(
         self, /, separator: StrPath | bytes | int | Value = "\\n", *,
         property: str | Property = "payload", items_per_message: float | str = 1,
-        stream: bool = False, key_property: str | Property = "", name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        stream: bool = False, key_property: str | Property = "", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Splits a message into a sequence of messages."""
     def sql(
@@ -805,26 +865,28 @@ class _SharedMethods:
         embeddings: NodeRef | str | bool | Mapping[str, Any] = "",
         model: NodeRef | str | bool | Mapping[str, Any] = "", tables: str = "", table: str = "",
         if_exists: Literal["append", "replace", "fail"] = "append", exact_decimals: bool = False,
-        url: str | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        url: str | None = None, description: str | None = None, disabled: bool | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Runs SQL in SQLite, in DuckDB or on a database server, for each message."""
     def structured_output(
         self, /, properties: str | Sequence[str | PropertyRow] | None = None, *,
         model: NodeRef | str | bool | Mapping[str, Any] = "", system: str = "",
         json_schema: str | Mapping[str, Any] | Sequence[Any] = "", in_order: bool = True,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Uses a language model to extract the properties of an object, for example from an email."""
     def switch(
         self, /, *conditions: Value, otherwise: bool = False, property: str | Value = ...,
-        check_all: bool = True, recreate_sequences: bool = False, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        check_all: bool = True, recreate_sequences: bool = False, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Routes a message to the outputs whose rules match. Each rule has its own output.
 
@@ -833,7 +895,8 @@ class _SharedMethods:
     def table(
         self, /, table: str = "readings", *, columns: str = "value: number", key: str = "id",
         action: Literal["write", "read", "delete", "sql", "conflicts"] = "write", sql: str = "",
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -841,7 +904,8 @@ class _SharedMethods:
     def tcp_out(
         self, /, host: str = "", port: float | str | None = None, *,
         mode: Literal["client", "server", "reply"] = "client", base64: bool = False,
-        end: bool = False, tls: NodeRef | str | bool | Mapping[str, Any] = "", name: str = "",
+        end: bool = False, tls: NodeRef | str | bool | Mapping[str, Any] = "",
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
@@ -852,7 +916,8 @@ class _SharedMethods:
         close: Literal["time", "char", "count", "sit", "immed"] = "time",
         returns: Literal["buffer", "string"] = "buffer", after: float | str = 0,
         delimiter: str = "", keep_delimiter: bool = False,
-        tls: NodeRef | str | bool | Mapping[str, Any] = "", name: str = "", id: str | None = None,
+        tls: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -860,7 +925,8 @@ class _SharedMethods:
     def tell_the_caller(
         self, /, text: str = "", *,
         kind: Literal["progress", "log", "text", "changed"] = "progress", percent: float = 50,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -868,23 +934,25 @@ class _SharedMethods:
     def template(
         self, /, template: str = ..., *, field: str | Value = ...,
         syntax: Literal["mustache", "plain"] = "mustache",
-        output: Literal["str", "json", "yaml"] = "str", name: str = "", id: str | None = None,
+        output: Literal["str", "json", "yaml"] = "str", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Renders a Mustache template and stores the result in a property."""
     def trace(
-        self, /, condition: str = "", *, percent: float = 100, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        self, /, condition: str = "", *, percent: float = 100, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Traces a sample of the messages from this point on, with the time spent in each node."""
     def trigger(
         self, /, *, send: Any = "1", duration: float | timedelta = ..., then: Any = "0",
         extend: bool = False, override_delay: bool = False, reset: str = "",
         by: Literal["all", "topic"] = "all", topic: str | Property = "topic", outputs: int = 1,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -896,7 +964,8 @@ class _SharedMethods:
         self, /, host: str = "", port: float | str | None = None, *, interface: str = "",
         ip_version: Literal["udp4", "udp6"] = "udp4", local_port: float | str | None = None,
         base64: bool = False, multicast: Literal["false", "broad", "multi"] = "false",
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -905,7 +974,8 @@ class _SharedMethods:
         self, /, *columns: str | Column | Sequence[str],
         action: Literal["unique", "duplicates", "first", "last", "sample", "share"] = "unique",
         keep: Literal["first", "last", "none"] = "first", count: int = 100, percent: float = 10,
-        seed: int = 0, name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        seed: int = 0, description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -913,17 +983,18 @@ class _SharedMethods:
     def vector_store(
         self, /, file: StrPath = "vectors.db", *, collection: str = "documents",
         embeddings: NodeRef | str | bool | Mapping[str, Any] = "", prune: bool = True,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Stores documents in an SQLite file, where *retrieve* finds them."""
     def websocket_out(
         self, /, server: NodeRef | str | bool | Mapping[str, Any] = "", *,
-        client: NodeRef | str | bool | Mapping[str, Any] = "", name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        client: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends `msg.payload` through a WebSocket listener or client."""
     def window(
@@ -931,7 +1002,8 @@ class _SharedMethods:
         function: Literal["rank", "dense rank", "row number", "running sum", "previous", "next", "moving average", "share", "top"] = "rank",
         column: str = "", *, order: str | Column | SortKey | Sequence[str | SortKey] | None = None,
         size: int = 3, offset: int = 1, by: Sequence[str] | None = None, to: str = "",
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -942,7 +1014,8 @@ class _SharedMethods:
     def write_file(
         self, /, filename: StrPath | Value = "", *,
         mode: Literal["append", "overwrite", "delete"] = "append", append_newline: bool = True,
-        create_dir: bool = False, encoding: str = "none", name: str = "", id: str | None = None,
+        create_dir: bool = False, encoding: str = "none", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -953,20 +1026,23 @@ class _SharedMethods:
         format: Literal["", "csv", "excel", "parquet", "feather", "json", "jsonl", "sqlite"] = "",
         sheet: str = "", separator: str = "", decimal: Literal[".", ","] = ".", encoding: str = "",
         append: bool = False, s3_key_id: str | None = None, s3_secret: str | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Writes a table as CSV, Excel, Parquet, Feather, JSON, JSON Lines or SQLite."""
     def xml(
         self, /, attribute_key: str = "", *, property: str | Property = "payload",
-        text_key: str = "", name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        text_key: str = "", description: str | None = None, disabled: bool | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Converts between an XML string and an object, in either direction."""
     def yaml(
-        self, /, *, property: str | Property = "payload", name: str = "", id: str | None = None,
+        self, /, *, property: str | Property = "payload", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -982,21 +1058,24 @@ class FlowMethods(_SharedMethods):
         open_for: float | str | timedelta = 30, largest: float = 16,
         tls: NodeRef | str | bool | Mapping[str, Any] = "", trust_card: bool = False,
         push: bool = False, own_url: str = "", look_every: float | str | timedelta = 30,
-        secret: str | None = None, name: str = "", id: str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        secret: str | None = None, description: str | None = None, disabled: bool | None = None,
+        name: str = "", id: str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """A remote agent that speaks A2A 1.0 or 0.3, for *a2a send* nodes and for an *agent*."""
     def call_node(
         self, /, address: str = "", *, stream: bool = False, at_once: int = 8, keep: bool = True,
         endpoint: NodeRef | str | bool | Mapping[str, Any] = "",
         method: Literal["POST", "GET", "PUT", "PATCH", "DELETE"] = "POST",
-        headers: Mapping[str, str] | None = None, name: str = "", id: str | None = None,
+        headers: Mapping[str, str] | None = None, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends `payload` to an HTTP, MQTT, MCP or A2A address, and passes on the response."""
     def catch(
-        self, /, scope: Nodes | None = None, *, uncaught: bool = False, name: str = "",
+        self, /, scope: Nodes | None = None, *, uncaught: bool = False,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
@@ -1004,7 +1083,8 @@ class FlowMethods(_SharedMethods):
         """Catches errors from nodes on the same tab, so that the flow can handle them."""
     def chat_node(
         self, /, system: str = "", *, model: NodeRef | str | bool | Mapping[str, Any] = "",
-        stream: bool = False, memory: int = 20, in_order: bool = False, name: str = "",
+        stream: bool = False, memory: int = 20, in_order: bool = False,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
@@ -1016,7 +1096,8 @@ class FlowMethods(_SharedMethods):
         visitors_details: bool = True, visitors_answer: bool = True, most_characters: int = 20000,
         timeout_s: float | str | timedelta = 600, file: StrPath = "",
         documents: Literal["auto", "always", "never"] = "auto", key: str | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -1035,19 +1116,22 @@ class FlowMethods(_SharedMethods):
         thinking: Literal["", "on", "off"] = "", thinking_tokens: int = 0, num_ctx: int = 0,
         stop: Sequence[str] | None = None, prompt_caching: bool = False,
         fallback: NodeRef | str | bool | Mapping[str, Any] = "", key: str | None = None,
-        aws_key_id: str | None = None, aws_secret: str | None = None, name: str = "",
+        aws_key_id: str | None = None, aws_secret: str | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """A language model that *chat*, *agent* and other nodes share."""
     def comment(
-        self, /, info: str = "", *, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        self, /, info: str = "", *, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Adds a note to the flow. It does nothing when the flow runs."""
     def complete(
-        self, /, scope: Nodes | None = None, *, name: str = "", id: str | None = None,
+        self, /, scope: Nodes | None = None, *, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -1057,7 +1141,8 @@ class FlowMethods(_SharedMethods):
         kind: Literal["local", "provider", "class"] = "local", url: str = "",
         options: str | Mapping[str, Any] | Sequence[Any] = "",
         pooling: Literal["mean", "first"] = "mean", question_prefix: str = "",
-        passage_prefix: str = "", key: str | None = None, name: str = "", id: str | None = None,
+        passage_prefix: str = "", key: str | None = None, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """The model that *embed*, *vector store* and *retrieve* use in place of all-MiniLM-L6-v2."""
@@ -1069,22 +1154,24 @@ class FlowMethods(_SharedMethods):
         backoff: float | str | timedelta = 0.5, repeat: bool = False, trips_after: int = 5,
         open_for: float | str | timedelta = 30, largest: float = 16,
         tls: NodeRef | str | bool | Mapping[str, Any] = "", secret: str | None = None,
-        name: str = "", id: str | None = None, raw: Mapping[str, Any] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """The address, credentials, timeouts and retries of a service that *call* nodes use."""
     def global_config(
-        self, /, *, env: str | Sequence[str | GlobalVariableRow] | None = None, name: str = "",
+        self, /, *, env: str | Sequence[str | GlobalVariableRow] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Defines environment variables for all nodes in the flow."""
     def http_in(
         self, /, url: str = "", *, method: Literal["get", "post", "put", "delete", "patch"] = "get",
-        upload: bool = False, skip_body_parsing: bool = False, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        upload: bool = False, skip_body_parsing: bool = False, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Creates a message for each HTTP request to a URL.
 
@@ -1092,9 +1179,9 @@ class FlowMethods(_SharedMethods):
         """
     def http_proxy(
         self, /, url: str = "", *, noproxy: Sequence[str] | None = None,
-        username: str | None = None, password: str | None = None, name: str = "",
-        id: str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        username: str | None = None, password: str | None = None, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Configures a proxy for **http request** nodes."""
     def influxdb(
@@ -1103,16 +1190,17 @@ class FlowMethods(_SharedMethods):
         port: float | str = 8086, url: str = "http://localhost:8086", database: str = "database",
         usetls: bool = False, tls: NodeRef | str | bool | Mapping[str, Any] = "",
         verifies: bool = True, timeout: float | str | timedelta = 10, username: str | None = None,
-        password: str | None = None, token: str | None = None, name: str = "",
-        id: str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        password: str | None = None, token: str | None = None, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """A connection to InfluxDB 1, 2 or 3 or VictoriaMetrics, used by the *influxdb* nodes."""
     def inject(
         self, /, payload: Any = ..., *, properties: Mapping[str, Any] | None = None,
         message: Mapping[str, Any] | None = None, topic: str = "",
         repeat: float | str | timedelta | None = None, crontab: str = "", once: bool = False,
-        once_delay: float | str | timedelta = 0.1, name: str = "", id: str | None = None,
+        once_delay: float | str | timedelta = 0.1, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -1125,7 +1213,8 @@ class FlowMethods(_SharedMethods):
         peer: NodeRef | str | bool | Mapping[str, Any] = "",
         framing: Literal["whole", "length", "lines", "none"] = "whole",
         datatype: Literal["auto-detect", "utf8", "json", "buffer", "base64"] = "auto-detect",
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -1135,7 +1224,8 @@ class FlowMethods(_SharedMethods):
         bootstrap: Sequence[str] | None = None, mdns: bool = False,
         dht: Literal["server", "client", "off"] = "server", dht_protocol: str = "/ipfs/kad/1.0.0",
         namespaces: Sequence[str] | None = None, relay: bool = False,
-        ice_servers: Sequence[str] | None = None, private_key: str | None = None, name: str = "",
+        ice_servers: Sequence[str] | None = None, private_key: str | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -1143,22 +1233,25 @@ class FlowMethods(_SharedMethods):
     def libp2p_subscribe(
         self, /, topic: str = "", *, peer: NodeRef | str | bool | Mapping[str, Any] = "",
         datatype: Literal["auto-detect", "utf8", "json", "buffer", "base64"] = "auto-detect",
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends the messages that libp2p peers publish on a topic (gossipsub)."""
     def link_in(
-        self, /, name: str = "", *, links: Nodes | None = None, id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        self, /, name: str = "", *, links: Nodes | None = None, description: str | None = None,
+        disabled: bool | None = None, id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Receives messages from the *link out* nodes that are linked to it, on any tab."""
     def load_node(
         self, /, path: StrPath = "", *, patterns: str = "", encoding: str = "",
         columns: str | Sequence[str] = "",
         metadata: Mapping[str, str | int | float | bool] | None = None,
-        ocr: Literal["auto", "off"] = "auto", name: str = "", id: str | None = None,
+        ocr: Literal["auto", "off"] = "auto", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -1173,7 +1266,8 @@ class FlowMethods(_SharedMethods):
         tls: NodeRef | str | bool | Mapping[str, Any] = "", command: str = "",
         variables: Mapping[str, str] | None = None, folder: StrPath = "", issuer: str = "",
         own_url: str = "", prefix: str = "", trust_hints: bool = True, secret: str | None = None,
-        name: str = "", id: str | None = None, raw: Mapping[str, Any] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """An MCP server, for *mcp tool*, *mcp resource* and *mcp prompt* nodes and for an *agent*."""
@@ -1191,8 +1285,9 @@ class FlowMethods(_SharedMethods):
         will_qos: float | str = 0, will_retain: str = "false", will_payload: str = "",
         will_message: Mapping[str, Any] | None = None, user_properties: str = "",
         session_expiry: float | str | timedelta | None = None, user: str | None = None,
-        password: str | None = None, name: str = "", id: str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        password: str | None = None, description: str | None = None, disabled: bool | None = None,
+        name: str = "", id: str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """A connection to an MQTT broker, shared by **mqtt in** and **mqtt out** nodes."""
     def offer_node(
@@ -1200,29 +1295,32 @@ class FlowMethods(_SharedMethods):
         a2a: bool = False, http: bool = False, public: bool = False,
         questions: Literal["caller", "owner"] = "caller", per_minute: int = 600, at_once: int = 100,
         push_hosts: Sequence[str] | None = None, own_url: str = "", key: str | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Publishes *tool* nodes as MCP tools, as the skills of an A2A agent, or over HTTP."""
     def offered_prompt(
         self, /, description: str = "", *,
         parameters: str | Sequence[str | PropertyRow] | None = None,
-        timeout_s: float | str | timedelta = 60, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        timeout_s: float | str | timedelta = 60, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """A prompt that users can select in an MCP client that is connected to an *offer*."""
     def offered_resource(
         self, /, uri: str = "flow://resource", *, description: str = "", media_type: str = "",
-        timeout_s: float | str | timedelta = 60, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        timeout_s: float | str | timedelta = 60, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """A resource that MCP clients of an *offer* can read."""
     def python_environment(
         self, /, *, packages: Sequence[str] | None = None, files: Sequence[str] | None = None,
-        name: str = "", id: str | None = None, raw: Mapping[str, Any] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Declares the Python packages and files that the entire flow needs."""
@@ -1232,13 +1330,15 @@ class FlowMethods(_SharedMethods):
         nodes: str | Sequence[str] = "", variables: str | Sequence[str] = "",
         time_s: float | str | timedelta = 30, cpu_s: float | str | timedelta = 10,
         memory_mib: int = 512, output_mib: int = 64, scratch_mib: int = 64,
-        least_level: Literal["process", "kernel", "namespaces"] = "process", name: str = "",
+        least_level: Literal["process", "kernel", "namespaces"] = "process",
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Runs the code of the entire flow, or of selected nodes, in a sandbox."""
     def status(
-        self, /, scope: Nodes | None = None, *, name: str = "", id: str | None = None,
+        self, /, scope: Nodes | None = None, *, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -1248,7 +1348,8 @@ class FlowMethods(_SharedMethods):
         host: str = "", data_mode: Literal["stream", "single"] = "stream",
         datatype: Literal["buffer", "utf8", "base64"] = "buffer", delimiter: str = "",
         topic: str | None = "", keep_delimiter: bool = False, base64: bool = False,
-        tls: NodeRef | str | bool | Mapping[str, Any] = "", name: str = "", id: str | None = None,
+        tls: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -1259,8 +1360,9 @@ class FlowMethods(_SharedMethods):
         verify_server_cert: bool = True, alpn_protocol: str = "", cert_env: str = "",
         key_env: str = "", ca_env: str = "", certdata: str | None = None,
         keydata: str | None = None, cadata: str | None = None, p12data: str | None = None,
-        passphrase: str | None = None, name: str = "", id: str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        passphrase: str | None = None, description: str | None = None, disabled: bool | None = None,
+        name: str = "", id: str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Certificates and keys for the TLS connections of other nodes."""
     def tool(
@@ -1268,8 +1370,8 @@ class FlowMethods(_SharedMethods):
         parameters: str | Sequence[str | PropertyRow] | None = None,
         effect: Literal["reads", "changes", "asks"] = "changes", untrusted: bool = False,
         timeout_s: float | str | timedelta = 60, any_payload: bool = False,
-        json_schema: str | Mapping[str, Any] | Sequence[Any] = "", name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
+        json_schema: str | Mapping[str, Any] | Sequence[Any] = "", disabled: bool | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -1277,15 +1379,16 @@ class FlowMethods(_SharedMethods):
     def udp_in(
         self, /, port: float | str | None = None, *, interface: str = "",
         ip_version: Literal["udp4", "udp6"] = "udp4", multicast: bool = False, group: str = "",
-        datatype: Literal["buffer", "utf8", "base64"] = "buffer", name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        datatype: Literal["buffer", "utf8", "base64"] = "buffer", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Creates a message for each UDP datagram that arrives on a port."""
     def watch(
         self, /, files: StrPath | Sequence[StrPath] = "", *, recursive: bool = False,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -1293,23 +1396,24 @@ class FlowMethods(_SharedMethods):
     def websocket_client(
         self, /, url: StrPath = "", *, headers: Mapping[str, str | Value] | None = None,
         tls: NodeRef | str | bool | Mapping[str, Any] = "", whole_message: bool = False,
-        heartbeat: float | str | timedelta | None = None, subprotocol: str = "", name: str = "",
+        heartbeat: float | str | timedelta | None = None, subprotocol: str = "",
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """A WebSocket connection to a server. It reconnects automatically."""
     def websocket_in(
         self, /, server: NodeRef | str | bool | Mapping[str, Any] = "", *,
-        client: NodeRef | str | bool | Mapping[str, Any] = "", name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        client: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Receives messages from a WebSocket listener or client."""
     def websocket_listener(
-        self, /, path: StrPath = "", *, whole_message: bool = False, name: str = "",
-        id: str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        self, /, path: StrPath = "", *, whole_message: bool = False, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """A path on the HTTP server for WebSocket clients to connect to."""
 
@@ -1318,14 +1422,16 @@ class OutputMethods(_SharedMethods):
         self, /, address: str = "", *, stream: bool = False, at_once: int = 8, keep: bool = True,
         endpoint: NodeRef | str | bool | Mapping[str, Any] = "",
         method: Literal["POST", "GET", "PUT", "PATCH", "DELETE"] = "POST",
-        headers: Mapping[str, str] | None = None, name: str = "", id: str | None = None,
+        headers: Mapping[str, str] | None = None, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends `payload` to an HTTP, MQTT, MCP or A2A address, and passes on the response."""
     def chat(
         self, /, system: str = "", *, model: NodeRef | str | bool | Mapping[str, Any] = "",
-        stream: bool = False, memory: int = 20, in_order: bool = False, name: str = "",
+        stream: bool = False, memory: int = 20, in_order: bool = False,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
@@ -1335,7 +1441,8 @@ class OutputMethods(_SharedMethods):
         self, /, path: StrPath = "", *, patterns: str = "", encoding: str = "",
         columns: str | Sequence[str] = "",
         metadata: Mapping[str, str | int | float | bool] | None = None,
-        ocr: Literal["auto", "off"] = "auto", name: str = "", id: str | None = None,
+        ocr: Literal["auto", "off"] = "auto", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:

@@ -100,7 +100,8 @@ def test_actions_change_the_code_and_undo_reverts_both(lab: Lab, page: Page) -> 
     find("node-large").click()
     for key in ("ArrowDown", "Delete", "Control+z", "Control+Shift+z"):
         page.keyboard.press(key)
-    assert "filter_rows" not in source_of(page, 0)
+    call = '.filter_rows(col("units") > limit, name="large")  '
+    assert source_of(page, 0) == renamed.replace(call, "")  # the chain stays connected
     for expected in (renamed, renamed, raised, FLOW):
         use_tool(editor, "undo")
         assert source_of(page, 0) == expected

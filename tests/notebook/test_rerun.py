@@ -243,6 +243,25 @@ def test_a_cell_runs_again_after_a_canvas_edit_was_written_into_it(notebook, cap
     assert not caplog.text
 
 
+def test_a_loop_runs_again_after_its_nodes_were_edited_on_the_canvas(notebook, caplog):
+    loop = 'for c in "xy":\n    t.delay(1, name=f"only {c}").json(name=f"sum {c}")'
+    notebook.start(loop, "flow.svg();")
+    flow = notebook.flow
+    with flow.drawing():
+        flow["only y"].set(info="A note")
+    notebook.cells["b"] = flow._program.executions[1].source
+    notebook.run("c")
+    with flow.drawing():
+        flow.unwire("only-x", "sum-x")
+        flow["only x"].split(id="f00d") >> flow["sum x"]
+    notebook.cells["b"] = flow._program.executions[1].source
+    assert "split(" in notebook.cells["b"]
+    for id in "cbb":
+        notebook.run(id)
+        assert notebook.is_fresh()
+    assert not caplog.text
+
+
 def test_nodes_keep_the_positions_that_they_were_given_on_the_canvas(notebook):
     notebook.start("t = t.delay(1)", "t = t.json()", "flow.svg();")
     flow = notebook.flow

@@ -122,6 +122,9 @@ def test_an_assignment_with_an_unknown_effect_is_not_offered(notebook, cells):
         ('col("a") > n', "a >= 3", 'col("a") >= n'),
         ("col('a')>n", "a > 3 and b == 1", "(col('a')>n) & (col(\"b\") == 1)"),
         ('col("a") > len("abc")', "b > 3", 'col("b") > len("abc")'),
+        ('col("a") > n', "a>=3 AND b = 'ö'", '(col("a") >= n) & (col("b") == "ö")'),
+        ('col("a") > n', 'a > n and b != "n"', '(col("a") > n) & (col("b") != "n")'),
+        ('f"a > {n}"', "a >= n and b < 2", 'f"a >= {n} and b < 2"'),
         ("'a > 1'", "a > 2", '"a > 2"'),
         ('col("a") * 2 > 1', "(a + 1) * 2 > 1", '(col("a") + 1) * 2 > 1'),
     ],
@@ -130,6 +133,25 @@ def test_only_the_changed_part_of_an_expression_is_written(notebook, before, for
     book = notebook("n = 3", f"{HEAD}flow.filter_rows({before})")
     book.draw(lambda c: c.set("filter-rows", expression=formula))
     assert book.cells["c1"] == f"{HEAD}flow.filter_rows({after})"
+
+
+@pytest.mark.parametrize("code", ['col("a") > n', 'f"a > {n}"'])
+def test_a_variable_does_not_move_to_another_value_that_happens_to_equal_it(notebook, code):
+    book = notebook("n = 3", f"{HEAD}flow.filter_rows({code})")
+    asked = question(book, lambda c: c.set("filter-rows", expression="a > 5 and b < 3"))
+    assert list(asked.options) == ["replace"]
+
+
+def test_descriptions_the_disabled_flag_and_old_entries_have_plain_keywords(notebook):
+    book = notebook(f"{HEAD}flow.read_table().group_rows()")
+    book.draw(lambda c: c.set("read-table", d=True), lambda c: c.set("group-rows", info="Why"))
+    assert body(book) == 'flow.read_table(disabled=True).group_rows(description="Why")'
+    assert book.flow["read-table"].configure(disabled=None).entry["d"] is False
+    types = ["inject", "change", "csv", "join", "template", "file in"]
+    entries = [{"id": type, "type": type, "z": "t", "x": 1, "y": 1, "wires": []} for type in types]
+    code = code_for([{"id": "t", "type": "tab"}, *entries], "x", book.flow.registry)
+    assert "omit=" not in code, code
+    assert ".place(" not in code, code
 
 
 def test_arguments_come_and_go_around_comments(notebook):

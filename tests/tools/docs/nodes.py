@@ -11,6 +11,7 @@ from docs.tables import anchor, code, heading, table
 from vgd_kernel import Flow
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, SUFFIX, attribute_name, method_of_type
+from vgd_kernel.model.builder.parameters import ANNOTATIONS
 from vgd_kernel.model.builder.signatures import OPTIONS
 from vgd_kernel.model.catalog.palette import palette
 from vgd_kernel.model.convert.svg import draw
@@ -57,6 +58,7 @@ def index(kinds: Sequence[Mapping[str, Any]]) -> str:
         for kind in sorted(kinds, key=lambda kind: str(kind["label"]).lower())
     )
     shared = ((f"`{name}`", code(of), text) for name, (of, text) in OPTIONS.items())
+    notes = ((f"`{each.name}`", code(each.annotation), each.help) for each in ANNOTATIONS)
     parts = [
         "# Nodes",
         "Every node type is a method of a flow, as in `flow.read_table(...)`. A type with an input "
@@ -64,7 +66,7 @@ def index(kinds: Sequence[Mapping[str, Any]]) -> str:
         f"the suffix `{SUFFIX}`. To change a node, pass the same arguments to `node.configure()`.",
         table(("Node", "Method", "Category", "Description"), rows),
         "## Common parameters",
-        table(("Parameter", "Type", "Description"), shared),
+        table(("Parameter", "Type", "Description"), (*notes, *shared)),
     ]
     return "\n\n".join(parts) + "\n"
 
@@ -83,6 +85,7 @@ def entry(kind: Mapping[str, Any]) -> str:
     parameters = (
         (f"`{each.kind}{each.name}`", each.help, ", ".join(f"`{key}`" for key in each.keys))
         for each in signature.parameters.values()
+        if each not in ANNOTATIONS
     )
     parts.append(table(("Parameter", "Description", "Flow file fields"), parameters))
     fields = (

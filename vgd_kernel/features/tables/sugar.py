@@ -15,7 +15,7 @@ from vgd_kernel.features.tables.columns import (
     expression_of,
     formula_of,
 )
-from vgd_kernel.features.tables.nodes._expression_parser import parse
+from vgd_kernel.features.tables.nodes._expression_parser import Syntax, parse
 from vgd_kernel.features.tables.nodes.filter_rows import Condition
 from vgd_kernel.model.builder.parameters import (
     Fields,
@@ -49,11 +49,24 @@ def _read_formula(entry: Fields) -> Any:
         return text
 
 
+def _respelled(text: str) -> str:
+    """Return a formula as `formula_of` spells it, unless that changes its syntax tree."""
+
+    def shape(syntax: Syntax) -> list[Any]:
+        return [syntax.form, repr(syntax.value), *map(shape, syntax.parts)]
+
+    with suppress(FlowError, AttributeError, LookupError, TypeError, ValueError):
+        standard = formula_of(expression_of(parse(text)))
+        return standard if shape(parse(standard)) == shape(parse(text)) else text
+    return text
+
+
 def _formula(help: str) -> Parameter:
     help += " A string is read as a formula, as in the node's form."
     return Parameter(
-        "expression", "Column | str", ("expression",), _write_formula, _read_formula, help
-    )
+        "expression", "Column | str", ("expression",), _write_formula, _read_formula, help,
+        respell=_respelled,
+    )  # fmt: skip
 
 
 _RULE_METHODS = {

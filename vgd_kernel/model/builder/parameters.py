@@ -60,6 +60,7 @@ class Parameter:
             one, ``nodes`` for a list of nodes, ``function`` for Python code, ``variable`` for a
             variable of the notebook.
         implies: Values of other fields, unless other arguments set them.
+        respell: For a formula, returns its text as `write` would store the same expression.
     """
 
     name: str
@@ -71,6 +72,23 @@ class Parameter:
     kind: Literal["", "*", "**"] = ""
     refers_to: str = ""
     implies: Fields = field(default_factory=dict)
+    respell: Callable[[str], str] | None = None
+
+
+def _annotation(name: str, key: str, kind: type, help: str) -> Parameter:
+    def write(value: Any) -> Fields:
+        if not isinstance(value, kind):
+            raise NodeArgumentError(f"{name} takes a {kind.__name__}, not {literal(value):.60}.")
+        return {key: value}
+
+    return Parameter(name, kind.__name__, (key,), write, lambda entry: entry[key], help)
+
+
+ANNOTATIONS = (
+    _annotation("description", "info", str, "A note about the node, in Markdown."),
+    _annotation("disabled", "d", bool, "Keep the node in the flow, but do not run it."),
+)
+"""The parameters for what any node can have on the canvas, unless its type uses their names."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,6 +17,7 @@ from vgd_kernel.feature import parts
 from vgd_kernel.model.builder import core_sugar
 from vgd_kernel.model.builder.names import did_you_mean, nearest, snake_case
 from vgd_kernel.model.builder.parameters import (
+    ANNOTATIONS,
     Fields,
     Parameter,
     Sugar,
@@ -79,6 +80,13 @@ class Signature:
             for each in sugar.parameters
         }
         every = {**written, **derived, **written}
+        own_keys = {key for each in every.values() for key in each.keys}
+        if all(each.kind != "**" or each.annotation == "Column" for each in every.values()):
+            every |= {
+                each.name: each
+                for each in ANNOTATIONS
+                if each.name not in every and own_keys.isdisjoint(each.keys)
+            }
         if sugar.positional is not None:
             self.positional = sugar.positional
         else:
@@ -308,6 +316,10 @@ class Signature:
         raw = {key: value for key, value in current.get("raw", {}).items() if key not in keys}
         stored = self.stored({**unchanged, **updates, "raw": raw | dict(updates.get("raw", {}))})
         before = {**self.defaults, **entry}
+        for key in (
+            each.keys[0] for each in named if each in ANNOTATIONS and each.keys[0] in entry
+        ):
+            stored.setdefault(key, type(entry[key])())  # None resets it
         return {
             key: value
             for key, value in stored.items()
@@ -373,7 +385,7 @@ class Signature:
         """Return an entry that means the same, and that arguments give without ``raw`` or ``omit``.
 
         Missing fields get their defaults, and so do those that have no effect in the node's mode.
-        Rows get the keys that their parameter writes.
+        Rows get the keys that their parameter writes, and formulas get its spelling.
 
         Args:
             entry: A node as a form has made it.
@@ -381,10 +393,11 @@ class Signature:
         """
         is_new = not built
         changed = {k for k, v in entry.items() if not same(v, built.get(k, self.defaults.get(k)))}
-        missing = {
-            k: v for k, v in self.defaults.items() if k not in entry and (is_new or k in built)
-        }
-        entry = self._if_equivalent(entry, missing) or entry
+        missing = [key for key in self.defaults if key not in entry and (is_new or key in built)]
+        entry = self._with_missing(entry, missing)
+        for each in self.parameters.values():
+            if each.respell and each.keys[0] in changed and isinstance(entry[each.keys[0]], str):
+                entry = entry | {each.keys[0]: each.respell(entry[each.keys[0]])}
         for key in (key for key in changed if entry[key] and _is_rows(entry[key])):
             entry = self._with_written_rows(entry, key)
         present = self.defaults | entry
@@ -399,6 +412,17 @@ class Signature:
             new, old, reset = ((self.arguments(each) or {}).get("raw", {}) for each in versions)
             if new.keys() - old.keys() - reset.keys():
                 entry = entry | {k: v for k, v in inactive.items() if k not in old}
+        return entry
+
+    def _with_missing(self, entry: Entry, keys: Sequence[str]) -> Entry:
+        """Fill in fields. Those of an entry from an old version may not have today's defaults."""
+        if complete := self._if_equivalent(entry, {key: self.defaults[key] for key in keys}):
+            return complete
+        with suppress(FlowError):
+            meant = self.defaults | self.cls.load(entry).to_raw()
+            fields = {key: meant[key] for key in keys}
+            self.cls.parse(entry | fields)
+            return self._if_equivalent(entry, fields) or entry
         return entry
 
     def _with_written_rows(self, entry: Entry, key: str) -> Entry:

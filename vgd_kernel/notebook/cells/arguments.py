@@ -177,7 +177,9 @@ class Arguments:
                 if code != self._text.code(ours):
                     edits.append(self._text.replacing(ours, self._operand(code, old, ours)))
             return _spliced(self._text, old, edits)
-        kept = list(self._kept(old, new))
+        if isinstance(value, str) and (code := self._formatted(old, value)):
+            return code
+        kept = list(self._kept(old, piece, new))
         names = [name for part, _ in kept for name in self._variables(part)]
         if set(self._variables(old)) - set(names):
             self._lose(old, value)
@@ -204,7 +206,36 @@ class Arguments:
         value = _evaluated(code, self._values)
         return isinstance(value, str | int | float) and bool(self._variables(code))
 
-    def _kept(self, old: ast.expr, new: ast.expr) -> Iterator[tuple[ast.expr, ast.expr]]:
+    def _formatted(self, old: ast.expr, text: str) -> str:
+        """Return an f-string for a text if it still has each value of the f-string ``old``.
+
+        A value must occur once, after the same word as before.
+        """
+        if not isinstance(old, ast.JoinedStr) or not self._variables(old):
+            return ""
+        pieces, seen, at = list[ast.expr](), "", 0
+        for part in old.values:
+            value = _evaluated(part, self._values)
+            if not isinstance(value, str) or not value:
+                return ""
+            if isinstance(part, ast.FormattedValue):
+                found = list(re.finditer(rf"(?<![^\W_]){re.escape(value)}(?![^\W_]|\.\d)", text))
+                start = found[0].start() if len(found) == 1 else -1
+                if start < at or _last_word(text[:start]) != _last_word(seen):
+                    return ""
+                pieces += [ast.Constant(text[at:start]), part]
+                at = found[0].end()
+            seen += value
+        try:
+            code = ast.unparse(ast.JoinedStr([*pieces, ast.Constant(text[at:])]))
+        except ValueError:  # before Python 3.12, not every f-string can be written
+            return ""
+        is_simple = code.count("'") == 2 and '"' not in code
+        return code.replace("'", '"') if is_simple and self._text.plain(old)[-1] == '"' else code
+
+    def _kept(
+        self, old: ast.expr, piece: _Piece, new: ast.expr
+    ) -> Iterator[tuple[ast.expr, ast.expr]]:
         """Yield the parts of ``old`` with variables that ``new`` also has, and where it does."""
         free = [each for each in ast.walk(new) if isinstance(each, ast.expr) and each is not new]
         values = {each: _evaluated(each, Values({})) for each in free if self._variables(old)}
@@ -213,12 +244,24 @@ class Arguments:
             if not self._variables(part):
                 continue
             places = [each for each in free if self._gives(part, values[each])]
+            places = [each for each in places if self._has_same_role(part, piece, each)]
             if len(places) == 1 and isinstance(part, ast.expr):
                 inside = set(ast.walk(places[0]))
                 free = [e for e in free if e not in inside and places[0] not in ast.walk(e)]
                 yield part, places[0]
             elif not isinstance(part, ast.JoinedStr):
                 parts += ast.iter_child_nodes(part)
+
+    def _has_same_role(self, part: ast.AST, piece: _Piece, place: ast.expr) -> bool:
+        """Return whether a value is still compared with the same thing, and not just equal."""
+        ours, theirs = self._text.parents.get(part), piece.text.parents.get(place)
+        if not isinstance(ours, ast.Compare) or not isinstance(theirs, ast.Compare):
+            return True
+        old, new = (
+            next(side for side in (test.left, *test.comparators) if side is not own)
+            for test, own in ((ours, part), (theirs, place))
+        )
+        return self._gives(old, _evaluated(new, Values({})))
 
     def _gives(self, code: ast.AST, value: Any) -> bool:
         own = _evaluated(code, self._values) if isinstance(code, ast.expr) else UNKNOWN
@@ -263,6 +306,10 @@ def _evaluated(code: ast.expr, values: Values) -> Any:
         return values.of(code)
     except EVALUATION_ERRORS:
         return UNKNOWN
+
+
+def _last_word(text: str) -> list[str]:
+    return re.findall(r"\w+", text)[-1:]
 
 
 def _bracketed(code: str, part: ast.expr, place: ast.expr) -> str:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import ast
 import linecache
-from collections.abc import Collection, Iterator
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from typing import Any, NamedTuple
@@ -22,6 +23,8 @@ from vgd_kernel.notebook.cells.text import read_names
 from vgd_kernel.notebook.cells.values import EVALUATION_ERRORS, Values, is_builder_name
 
 _TAKE_FIELDS = ("add", "place", "configure", "set")
+_WORD = re.compile(r"""\w+|"[^"]*"|'[^']*'|`[^`]*`""")
+"""A name or something quoted in a formula."""
 
 
 class Source(NamedTuple):
@@ -59,6 +62,39 @@ def confirm_overrides(editor: Editor, ids: Collection[str]) -> None:
         for key in sorted(sources.keys() - remaining.get(id, {}).keys()):
             if before.entries[id].get(key) != after.entries[id].get(key):
                 variables.ask(editor, id, sources[key].expression)
+
+
+def with_variables_resolved(
+    replay: Replay, target: Sequence[Mapping[str, Any]]
+) -> list[Mapping[str, Any]]:
+    """Return the target with values in place of the variables that were typed into formulas.
+
+    The form shows the name of a formula's variable, so the user may type it. It is no column.
+    """
+    entries = {entry["id"]: entry for entry in target}
+    for step in (each for each in replay.steps if each.code and each.node in entries):
+        signature, known = signature_of_step(replay, step), variables.known_values(replay, step)
+        for name, parameter in signature.parameters.items() if signature else ():
+            if not parameter.respell:
+                continue
+            key, entry = parameter.keys[0], entries[step.node]
+            old, new = replay.entries.get(step.node, {}).get(key), entry.get(key)
+            if isinstance(old, str) and isinstance(new, str) and new != old:
+                written = written_arguments(replay, step).get(name, ())
+                names = {n for each in written for n in variables.variables_in(replay, step, each)}
+                values = {n: known.get(n) for n in names - set(_WORD.findall(old))}
+                entries[step.node] = {**entry, key: _with_values(new, values)}
+    return list(entries.values())
+
+
+def _with_values(formula: str, values: Mapping[str, Any]) -> str:
+    def constant(word: re.Match[str]) -> str:
+        value = values.get(word[0])
+        if isinstance(value, str):
+            return '"{}"'.format(value.replace('"', '""'))
+        return repr(value).lower() if isinstance(value, int | float) else word[0]
+
+    return _WORD.sub(constant, formula)
 
 
 def _written(replay: Replay, step: Step) -> Iterator[tuple[str, Source]]:

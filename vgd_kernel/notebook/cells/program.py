@@ -20,7 +20,11 @@ from vgd_kernel.model.flow import Entry, FlowDocument, parse_entries, strings_in
 from vgd_kernel.model.security.literal_secrets import literals_in
 from vgd_kernel.notebook.cells import sources as other_sources
 from vgd_kernel.notebook.cells import variables, writer
-from vgd_kernel.notebook.cells.bindings import bound_fields, confirm_overrides
+from vgd_kernel.notebook.cells.bindings import (
+    bound_fields,
+    confirm_overrides,
+    with_variables_resolved,
+)
 from vgd_kernel.notebook.cells.chains import variable_of
 from vgd_kernel.notebook.cells.comparison import (
     Renaming,
@@ -146,6 +150,7 @@ class Program(Recorder):
         choices = {**self._confirmed, **(choices or {})}
         if "file" in choices:
             self._confirmed = {"file": choices["file"]}
+        target = with_variables_resolved(replay, target)
         entries, secrets = self._without_secrets(replay, writer.normalized(replay, target))
         replay.draft = before = replace(replay.draft, tab=first_tab(target) or replay.draft.tab)
         editor = Editor(
