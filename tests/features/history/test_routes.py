@@ -172,6 +172,20 @@ async def test_a_retry_warns_of_a_later_successful_run_before_it_starts(
         await asyncio.to_thread(retry)
 
 
+async def test_a_run_that_has_appended_rows_is_not_resumed(jobs, jp_root_dir):
+    (jp_root_dir / "in.csv").write_text("n\n1\n")
+    entries = flow(
+        node("read", "read table", "save", path="in.csv"),
+        node("save", "write table", "fail", path="all.csv", append=True), code("fail", "1 / 0"),
+    )  # fmt: skip
+    await jobs.add("a.flow.json", entries)
+    body = {"resume": (await jobs.run())["id"]}
+    resume = partial(jobs.call, "POST", "/jobs/{id}/runs", id=jobs.id, body=body)
+    assert "append its rows a second time" in (await resume(expect=400))["message"]
+    (jp_root_dir / "a.flow.json").write_text(json.dumps(edited(entries, "save", append=False)))
+    await resume(expect=202)
+
+
 async def test_a_killed_run_names_its_node_and_only_the_newest_histories_stay(jobs):
     crash = edited(DIVIDE, "divide", code="import os\nos._exit(9)")
     await jobs.add("a.flow.json", edited(crash, "tab", vgd={"history": {"runs": 1}}))
