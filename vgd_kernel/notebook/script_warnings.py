@@ -14,7 +14,8 @@ logger = logging.getLogger(__name__)
 def print_failures(run: Run) -> None:
     """Log a warning for each skipped node now, and later for a node's first unhandled error.
 
-    Python prints them to standard error unless the program has configured logging.
+    The warnings of workflow steps, such as a misspelled parameter, are logged too. Python prints
+    them to standard error unless the program has configured logging.
     """
 
     def warn(failure: Failure) -> None:
@@ -23,6 +24,10 @@ def print_failures(run: Run) -> None:
     def observe(event: Event) -> None:
         if isinstance(event, LogRecord) and run.unhandled.records.get(event.node) is event:
             warn(Failure.of_error(event))
+        elif isinstance(event, LogRecord) and event.level == "warn":
+            plan = run.plan_of(event.node)
+            if plan and plan.config and plan.config.spec.step:
+                warn(Failure.of_error(event))
 
     for failure in run.verdict().failures:
         warn(failure)

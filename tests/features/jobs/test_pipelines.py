@@ -380,6 +380,15 @@ def test_a_step_warns_of_a_value_that_has_another_type_than_its_default(folder, 
     assert "'size' gets 'large', but its default 0" in warning.text
 
 
+def test_a_script_is_warned_of_a_misspelled_parameter(folder, in_process, caplog):
+    write_step(folder, "a")
+    flow = Flow("typo")
+    flow.notebook("a.ipynb", parameters={"sise": 1})
+    with flow.run() as run:
+        run.wait()
+    assert "a.ipynb has no parameter 'sise'" in caplog.text
+
+
 def test_a_retry_names_steps_by_their_labels(retry, capsys):
     retry()
     assert (

@@ -31,6 +31,7 @@ from vgd_kernel.features.jobs.running.parameters import (
     type_warnings,
 )
 from vgd_kernel.features.jobs.running.results import add_result
+from vgd_kernel.features.jobs.running.targets import undeclared
 from vgd_kernel.model.security.guard import NO_GUARD, Guard
 from vgd_kernel.model.services import (
     DUE_PARAMETER_VARIABLE,
@@ -123,7 +124,7 @@ class Notebooks:
         if due is not None and due.kind not in NOT_FOR_TIMES:
             values.setdefault(due.name, due_value(due, self._due_time))
         typed = in_types(known, values, of=f"the notebook {notebook.name}", more=True)
-        return typed, type_warnings(known, values)
+        return typed, [*undeclared(notebook, explicit), *type_warnings(known, values)]
 
     async def _execute(
         self,

@@ -222,7 +222,7 @@ class JoinTables(TableStep):
             for first, second in pairs:
                 tables = first.get("payload"), second.get("payload")
                 add_warnings(first, second.get("warnings"))
-                first.update(step_results((first, second)))
+                first.update(step_results((second, first)))  # a reused second one may be old
                 if pairing.doubt:
                     ctx.log(pairing.doubt, level="warn")
                     add_warnings(first, [pairing.doubt])
