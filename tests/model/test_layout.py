@@ -47,3 +47,4 @@ def test_nothing_is_put_under_a_picture_and_no_picture_over_what_stands_there() 
     assert spot(100 + STEP_X, 60, "debug", ("plot", 100, 60)) == 60  # beside the node itself
     assert spot(100, 60, "plot", ("debug", 100, 60 + STEP_Y)) > 60 + STEP_Y
     assert spot(100, 60, "debug", ("debug", 100, 60 + STEP_Y)) == 60
+    assert spot(100, 60, "debug", ("notebook", 100, 60)) > 60 + STEP_Y, "below its links"

@@ -69,6 +69,8 @@ def free_spot(
         across, down = x - other[0], y - other[1]
         if abs(across) < STEP_X / 2 and abs(down) < STEP_Y / 2:
             return True
+        if other[2] == "notebook" and abs(across) < STEP_X / 2 and 0 < down <= STEP_Y:
+            return True  # its links are there
         if 0 < down < PICTURE_Y and -STEP_X / 2 < across < PICTURE_X:
             return displays(other[2])
         return draws and -PICTURE_Y < down < 0 and -PICTURE_X < across < STEP_X / 2
