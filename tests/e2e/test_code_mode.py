@@ -107,6 +107,7 @@ def test_actions_change_the_code_and_undo_reverts_both(lab: Lab, page: Page) -> 
         assert source_of(page, 0) == expected
     run_cell(page, 1)
     expect(output(page, 1)).to_have_text("(40, 'units > 40')")
+    expect(editor.locator(".react-flow__edge")).to_have_count(2)
 
     # 4. Undo and redo in the cell take the canvas along.
     rename(editor, "out", "last")

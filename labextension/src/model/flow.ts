@@ -92,6 +92,12 @@ export class FlowDoc implements FlowStore {
     conflicts: NO_CONFLICTS
   };
   private readonly leaving = new Set<string>();
+  /**
+   * The fields that the running command has set. They are written when it ends, and never to an
+   * entry that it removes: with the Yjs of JupyterLab, undoing that loses the field on the other
+   * replicas (yjs/yjs#757).
+   */
+  private readonly unwritten = new Map<string, Record<string, Json | undefined>>();
 
   constructor(ydoc: Y.Doc = new Y.Doc()) {
     this.ydoc = ydoc;
@@ -150,7 +156,11 @@ export class FlowDoc implements FlowStore {
     if (merge === '' || merge !== this.merging) this.undoManager.stopCapturing();
     this.merging = merge;
     this.ydoc.transact(() => {
-      command(this.writer());
+      try {
+        command(this.writer());
+      } finally {
+        this.writeFields();
+      }
       this.flush();
     }, this);
   }
@@ -182,6 +192,7 @@ export class FlowDoc implements FlowStore {
       if (entries === null) this.meta.set('broken', text);
       else if (this.meta.has('broken')) this.meta.delete('broken');
       this.replace(entries ?? []);
+      this.writeFields();
     });
     this.undoManager.clear();
   }
@@ -308,10 +319,11 @@ export class FlowDoc implements FlowStore {
   private entry(id: string): Entry | undefined {
     const known = this.cache.get(id);
     if (known) return known;
-    const fields = this.nodes.get(id);
-    const type = fields?.get('type');
-    if (!fields || typeof type !== 'string' || type === '') return undefined;
-    const entry = { ...(plain(fields.toJSON()) as Record<string, Json>), id, type };
+    const all = Object.entries({ ...this.nodes.get(id)?.toJSON(), ...this.unwritten.get(id) });
+    const fields = Object.fromEntries(all.filter(([, value]) => value !== undefined));
+    const type: unknown = fields['type'];
+    if (typeof type !== 'string' || type === '') return undefined;
+    const entry = { ...(plain(fields) as Record<string, Json>), id, type };
     this.cache.set(id, entry);
     return entry;
   }
@@ -322,11 +334,13 @@ export class FlowDoc implements FlowStore {
       entries: () => this.readContent().entries,
       add: entry => {
         if (this.leaving.has(entry.id)) this.flush();
+        this.unwritten.delete(entry.id);
         this.nodes.set(entry.id, new Y.Map(Object.entries(entry)));
         this.order.push([entry.id]);
         this.touch(entry.id, true);
       },
       remove: id => {
+        this.unwritten.delete(id);
         this.nodes.delete(id);
         this.leaving.add(id);
         this.touch(id, true);
@@ -349,13 +363,20 @@ export class FlowDoc implements FlowStore {
   }
 
   private update(id: string, fields: Readonly<Record<string, Json | undefined>>): void {
-    const map = this.nodes.get(id);
-    if (!map) return;
-    for (const [key, value] of Object.entries(fields)) {
-      if (value === undefined) map.delete(key);
-      else if (!map.has(key) || !sameJson(plain(map.get(key)), value)) map.set(key, value);
-    }
+    if (!this.nodes.has(id)) return;
+    this.unwritten.set(id, { ...this.unwritten.get(id), ...fields });
     this.touch(id);
+  }
+
+  private writeFields(): void {
+    for (const [id, fields] of this.unwritten) {
+      const map = this.nodes.get(id);
+      for (const [key, value] of Object.entries(fields)) {
+        if (value === undefined) map?.delete(key);
+        else if (!map?.has(key) || !sameJson(plain(map.get(key)), value)) map?.set(key, value);
+      }
+    }
+    this.unwritten.clear();
   }
 
   private replace(entries: readonly Entry[]): void {

@@ -435,6 +435,8 @@ def test_a_new_node_does_not_take_an_existing_id(notebook):
     assert body(book) == 'flow.read_table().filter_rows(name="filter rows 2").filter_rows()'
     assert book.program.fresh_ids()[book.canvas().id("new")] == "filter-rows-2"
     assert Flow.load(book.flow.save()).entry("read-table")["wires"] == [["filter-rows-2"]]
+    saved = Flow.load("x.flow.json").canonical()
+    assert book.flow._with_fresh_ids().canonical() == saved  # so its job counts as up to date
 
 
 @pytest.mark.parametrize(
