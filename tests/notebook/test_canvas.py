@@ -186,6 +186,11 @@ def test_an_edit_is_told_to_be_not_in_the_run_until_it_is_started_again(flow, br
         return [frame["edited"] for frame in browser.frames if frame["kind"] == "state"][-1]
 
     flow.run()
+    before = flow.entries()
+    flow["out"].remove()
+    assert last()
+    flow.replace(before)  # as undo does
+    assert not last()
     flow["out"].set(x=500)
     assert last() is False
     flow["out"].set(name="end")

@@ -23,7 +23,7 @@ from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.model.runtime.notebook_variables import Variables
 from vgd_kernel.model.values.preview import preview
 from vgd_kernel.notebook.continuation import Continuation
-from vgd_kernel.notebook.copies import Copies
+from vgd_kernel.notebook.copies import Copies, Modifications
 from vgd_kernel.notebook.drawn.flow_edits import edit_questions
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, notebook_shell
 from vgd_kernel.notebook.freshness import Freshness
@@ -93,7 +93,7 @@ class CanvasBackend:
     def __init__(self, flow: Flow, post: Post) -> None:
         self.flow = flow
         self.post = post
-        self._edited = False
+        self._edited = Modifications(flow)
         self._tables: list[dict[str, Any]] = []
         self.freshness = Freshness(flow, post)
         self._continuation = Continuation(flow)
@@ -161,7 +161,7 @@ class CanvasBackend:
 
     def started(self, run: LiveRun) -> None:
         """Show a run on the canvas."""
-        self._edited = False
+        self._edited.reset()
         self._continuation.started(run)
         self.freshness.started(run.document, is_part=run.part is not None)
         message = why_pins_are_ignored(run.document)
@@ -313,9 +313,7 @@ class CanvasBackend:
 
     def _changed(self, change: Change) -> None:
         self.freshness.edited()
-        moved = {*change.before, *change.after} <= {"x", "y", "w", "h"}
-        if self.flow.live is not None and not self._edited and not moved:
-            self._edited = True
+        if self.flow.live is not None and self._edited.note(change):
             self._state(running=True)
 
     def _state(
@@ -329,7 +327,7 @@ class CanvasBackend:
                 "where": "kernel",
                 "problems": [problem.to_json() for problem in problems],
                 "message": message or (str(error) if error is not None else ""),
-                "edited": running and self._edited,
+                "edited": running and bool(self._edited),
             }
         )
 

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.document.pins import without_pin
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.revisions.difference import differences
+from vgd_kernel.model.flow import Change, Entry, FlowDocument
+from vgd_kernel.model.revisions.difference import differences, same
 from vgd_kernel.model.runtime.notebook_variables import without_snapshots
 from vgd_kernel.notebook.variables import after_each_cell
 from vgd_kernel.services.inspection import Ask
@@ -70,6 +70,32 @@ class Copy:
 
 def _definitions(entries: Iterable[Mapping[str, Any]]) -> list[Entry]:
     return [dict(without_pin(entry)) for entry in without_snapshots(entries)]
+
+
+class Modifications:
+    """True while a flow differs from the version that runs. Moves and undone edits do not count."""
+
+    def __init__(self, flow: FlowDocument) -> None:
+        self._flow = flow
+        self.reset()
+
+    def __bool__(self) -> bool:
+        return bool(self._ids)
+
+    def reset(self) -> None:
+        """Take the flow as it is now for the version that runs."""
+        self._running, self._ids = self._flow.by_id(), set[str]()
+
+    def note(self, change: Change) -> bool:
+        """Take in a change of the flow, and return whether the answer has changed."""
+        id, was_modified = change.id, bool(self)
+        entry = self._flow.entry(id) if id in self._flow else {}
+        old, new = (
+            {key: value for key, value in each.items() if key not in _LAYOUT}
+            for each in (self._running.get(id, {}), entry)
+        )
+        (self._ids.discard if same(old, new) else self._ids.add)(id)
+        return bool(self) != was_modified
 
 
 class Copies:

@@ -15,6 +15,7 @@ from vgd_kernel.model.document.layout import STEP_X
 from vgd_kernel.model.document.pins import pins_of, without_pin
 from vgd_kernel.model.flow import Change, Entry
 from vgd_kernel.model.security.secret_stripping import without_secrets
+from vgd_kernel.notebook.cells.comparison import PLACES
 from vgd_kernel.notebook.drawn.identity import Fingerprint, fingerprint, follow
 
 if TYPE_CHECKING:
@@ -22,7 +23,6 @@ if TYPE_CHECKING:
 
 FORMAT = 1
 
-_BOX = ("x", "y", "w", "h")
 
 Appearance = dict[str, Any]
 """Any of ``x``, ``y``, ``w``, ``h`` and ``pin``."""
@@ -30,13 +30,13 @@ Appearance = dict[str, Any]
 
 def appearance_of(entry: Mapping[str, Any], *, with_pin: bool = True) -> Appearance:
     """Return the fields of an entry that are never written into the code."""
-    box = {key: entry[key] for key in _BOX if key in entry}
+    box = {key: entry[key] for key in PLACES if key in entry}
     return box | ({"pin": pin} if with_pin and (pin := pins_of(entry)) else {})
 
 
 def _with_appearance(entry: Mapping[str, Any], appearance: Appearance) -> Entry:
     """Return an entry with another position and size, and with or without a pin."""
-    result = without_pin(entry) | {key: appearance[key] for key in _BOX if key in appearance}
+    result = without_pin(entry) | {key: appearance[key] for key in PLACES if key in appearance}
     if "pin" in appearance:
         result["vgd"] = {**(result.get("vgd") or {}), "pin": appearance["pin"]}
     return result
@@ -205,10 +205,10 @@ def _is_row(row: Any) -> bool:
     return (
         isinstance(row, Mapping)
         and all(isinstance(row.get(key), str) for key in Fingerprint._fields)
-        and all(isinstance(row[key], int | float) for key in _BOX if key in row)
+        and all(isinstance(row[key], int | float) for key in PLACES if key in row)
     )
 
 
 def _read_row(row: Mapping[str, Any]) -> tuple[Fingerprint, Appearance]:
     mark = Fingerprint(*(row[key] for key in Fingerprint._fields))
-    return mark, {key: row[key] for key in (*_BOX, "pin") if key in row}
+    return mark, {key: row[key] for key in (*PLACES, "pin") if key in row}

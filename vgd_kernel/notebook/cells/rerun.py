@@ -22,7 +22,8 @@ from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.flow import Change, FlowDocument, document_lock
 from vgd_kernel.notebook.cells.cell_names import names_in, nodes_in
-from vgd_kernel.notebook.cells.rewinding import LAYOUT, Effect, Entries, redo, undo
+from vgd_kernel.notebook.cells.comparison import PLACES
+from vgd_kernel.notebook.cells.rewinding import Effect, Entries, redo, undo
 from vgd_kernel.notebook.drawn import notebook
 
 if TYPE_CHECKING:
@@ -517,7 +518,7 @@ def _depended_on(step: _Step, old: Entries, new: Entries) -> list[str]:
         if call.method in ("configure", "set", "update", "replace") or not call.changes:
             parts = (call.receiver, *call.args) if call.method != "[]" else ()
             named = [each.id if isinstance(each, NodeId) else each for each in parts]
-            ignored = (*LAYOUT, "wires") if call.method in ("configure", "set") else LAYOUT
+            ignored = (*PLACES, "wires") if call.method in ("configure", "set") else PLACES
             ids += [
                 id
                 for id in ([*old, *new] if call.method == "replace" else named)

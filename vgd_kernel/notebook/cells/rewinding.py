@@ -11,7 +11,6 @@ from vgd_kernel.notebook.drawn.edits import built
 
 Entries = Mapping[str, Entry]
 
-LAYOUT = ("x", "y", "w", "h")
 
 _ID_LISTS = ("links", "scope", "nodes", "tools")
 

@@ -22,6 +22,7 @@ from vgd_kernel.model.errors import FlowError, FlowInvalidError, ServerError, Vg
 from vgd_kernel.model.flow import Change
 from vgd_kernel.model.telemetry.faults import shown
 from vgd_kernel.notebook.canvas_backend import CanvasBackend, RemoteRun
+from vgd_kernel.notebook.copies import Modifications
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.server import connect, known_server
 from vgd_kernel.system.rpc import PendingRequests
@@ -50,7 +51,7 @@ class DeploymentView(RemoteRun):
         self._notify = backend.notify
         self._name = ""
         self._status: dict[str, Any] | None = None
-        self._edited = False
+        self._edited = Modifications(backend.flow)
         self._deployed_ids: Mapping[str, str] = {}  # where they differ from those on the canvas
         self._task: Future[None] | None = None
         self._socket: Any = None
@@ -207,7 +208,7 @@ class DeploymentView(RemoteRun):
                 "waits": is_wanted and status["state"] in ("waiting", "failed"),
                 "degraded": is_degraded,
                 "problems": self._for_canvas(status["problems"]), "message": " · ".join(about),
-                "edited": is_wanted and self._edited,
+                "edited": is_wanted and bool(self._edited),
                 "rollout": status.get("rollout"), "verdict": status.get("verdict", ""),
                 "urls": status.get("urls", []), "url_notes": status.get("url_notes", []),
             }
@@ -224,7 +225,9 @@ class DeploymentView(RemoteRun):
         self._leave()
         if (before := _following.get((self.space, name))) is not None:
             before._leave()
-        self._name, self._edited = name, self._edited and name == self._name
+        if name != self._name:
+            self._edited.reset()
+        self._name = name
         _following[self.space, name] = self
         ids = self._flow._program.fresh_ids() if self._flow._program else {}
         self._deployed_ids = {live: fresh for live, fresh in ids.items() if live != fresh}
@@ -232,7 +235,8 @@ class DeploymentView(RemoteRun):
 
     def deployed(self, name: str, space: str = "") -> None:
         """Show the deployment that was just created from the flow."""
-        self._edited, self.space = False, space
+        self.space = space
+        self._edited.reset()
         self._copies.changed()
         self.follow(name)
 
@@ -242,9 +246,7 @@ class DeploymentView(RemoteRun):
             self._task = None
 
     def _changed(self, change: Change) -> None:
-        moved = {*change.before, *change.after} <= {"x", "y", "w", "h"}
-        if self._status is not None and not self._edited and not moved:
-            self._edited = True
+        if self._status is not None and self._edited.note(change):
             self.show()
 
     async def _follow(self, name: str) -> None:
