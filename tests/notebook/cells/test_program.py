@@ -380,6 +380,22 @@ def test_a_node_from_a_loop_gets_one_statement_before_the_run(notebook):
     assert body(book) == f'{loop}flow["b"].remove()\n{end}'
 
 
+def test_a_step_that_is_inserted_into_a_loop_s_wire_has_its_statements_together(notebook):
+    loop = "for name in 'a':\n    flow.json(name=name).debug()\nflow['a'].set(action='obj')\n"
+    book = notebook(HEAD + loop)
+    book.draw(lambda c: c.splice(c.add("delay"), "a", "debug"))
+    assert body(book) == loop + (
+        'flow.unwire(flow["a"], flow["debug"])\ndelay = flow["a"].delay()\n'
+        'flow.connect(delay, flow["debug"])\n'
+    )
+
+
+def test_a_variable_whose_name_is_taken_gets_its_node_s_type(notebook):
+    book = notebook(f'{HEAD}big = flow.filter_rows(name="big").sort_rows()')
+    book.draw(lambda c: c.add("debug", after="big"))
+    assert "\nbig = big_filter.sort_rows()\nbig_filter.debug()" in book.code
+
+
 def test_a_node_is_edited_in_the_cell_that_made_it_and_no_other_code_runs(notebook):
     first = f"\n\n%cd -q .\ncalls = []\n{HEAD}a = flow.json(name=calls.append(1) or 'é')"
     book = notebook(first, "  a.\\\n    debug()\n  flow", "%%time\na.delay()")

@@ -311,6 +311,9 @@ class Editor:
             is_used = name in stored or name in besides or name in self.namespace
             return not (is_reserved or is_used or self.reads(name))
 
+        entry = self.target.get(id, {})
+        if entry.get("name") and not is_free(stem):  # big_filter says more than big_2
+            stem += f"_{variable_stem(entry['type']).partition('_')[0]}"
         name = next(filter(is_free, (f"{stem}_{n}" if n > 1 else stem for n in count(1))))
         self.generated.add(name)
         return name

@@ -185,6 +185,8 @@ class NodeWriter:
 
         def place() -> Statement:
             steps = [editor.replay.makers[id] for id in self._existing(calls)]
+            if any(step.code is None for step in steps):  # next to the statements that rewire it
+                return editor.end(steps)
             adding = [s for s in editor.replay.steps if any(c.kind == "add" for c in s.changes)]
             last = max(steps or adding or editor.replay.steps, key=lambda s: s.statement.number)
             return editor.end(steps, cell=last.statement.cell)
