@@ -19,7 +19,7 @@ from vgd_kernel.features.mesh.survey import FILE
 
 pytestmark = [
     pytest.mark.long(
-        "e2e/test_operations.py",
+        "web/features/monitoring/lab/operations.test.tsx",
         "web/features/deployments/lab/cluster.test.tsx",
         "web/features/mesh",
     ),

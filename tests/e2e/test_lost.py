@@ -60,6 +60,7 @@ def expect_server_gone(page: Page) -> None:
     expect(dialog).to_have_count(0)
 
 
+@pytest.mark.long("web/lab/link.test.ts", "e2e/test_canvas.py")
 def test_edits_outlive_a_lost_kernel_a_changed_file_and_a_lost_server(
     plain_lab: Lab, page: Page
 ) -> None:
@@ -123,7 +124,7 @@ def while_the_server_is_gone(editor: Locator, lab: Lab, name: str) -> None:
     wait_until(lambda: named(lab, name, "out", "kept"), "the file")
 
 
-@pytest.mark.long
+@pytest.mark.long("e2e/test_together.py")
 def test_edits_of_two_people_outlive_a_restart_of_the_server(
     lab: Lab, page: Page, other_page: Page
 ) -> None:

@@ -44,6 +44,7 @@ def watchful_lab(tmp_path: Path, end: Callable[[Lab], None]) -> Iterator[Lab]:
     end(server)
 
 
+@pytest.mark.long("web/features/monitoring/lab/operations.test.tsx")
 def test_the_person_sees_what_happened_why_and_what_was_done(watchful_lab: Lab, page: Page) -> None:
     with Client(watchful_lab.url, watchful_lab.token) as client:
         client.deploy("shop", shop(GOOD))

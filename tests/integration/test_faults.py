@@ -12,10 +12,11 @@ FEW = [fault for fault in FAULTS if not re.search("freezes|server is down|kills 
 """The other three take most of the time, and have tests of their own without the load."""
 
 
+@pytest.mark.long("integration/test_ledger.py")
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(
     ("faults", "seed"),
-    [(FEW, 1), *(pytest.param(FAULTS, n, marks=pytest.mark.long) for n in (1, 2, 3, 4))],
+    [(FEW, 1), *((FAULTS, n) for n in (1, 2, 3, 4))],
 )
 async def test_whatever_dies_no_message_is_lost_and_order_holds(tmp_path, faults, seed):
     trial = Trial(tmp_path, silent_after_s=6)  # only the worker that is frozen is so silent
