@@ -88,7 +88,6 @@ def test_values_are_explored_and_contexts_changed_while_the_flow_runs(lab: Lab, 
     expect(value).to_have_count(0)
 
 
-@pytest.mark.long("web/canvas/watch.test.tsx", "e2e/test_debugging.py")
 def test_a_held_message_is_changed_and_a_node_runs_alone_or_pinned(lab: Lab, page: Page) -> None:
     editor = open_flow(page, lab, "breaks.ipynb", "flow.live.values('out')[-1]['double']")
 

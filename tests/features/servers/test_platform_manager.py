@@ -88,7 +88,6 @@ async def save(manager, name):
     return True
 
 
-@pytest.mark.long
 @pytest.mark.integration
 @pytest.mark.defaults("servers")
 async def test_from_one_server_to_three_and_back_nothing_is_lost(make):
