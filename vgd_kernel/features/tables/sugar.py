@@ -104,7 +104,12 @@ def _rule_of(condition: Column) -> dict[str, Any]:
             parts += part.parts[::-1]
         else:
             values.append(number_text(value))
-    empty = {"column": next(iter(names), ""), "value": "", "value2": "", "values": []}
+    empty: dict[str, Any] = {
+        "column": next(iter(names), ""),
+        "value": "",
+        "value2": "",
+        "values": [],
+    }
     one, two = (dict(zip(keys, values, strict=False)) for keys in (["value"], ["value", "value2"]))
     for test in (*_COMPARISONS, *_RULE_METHODS, "not in", "not contains", "not empty"):
         own = {"values": values} if test.endswith("in") else two if test == "between" else one

@@ -123,7 +123,8 @@ def _recorded(replay: Replay, step: Step) -> Iterator[tuple[str, Source]]:
     if is_functions_cell(step.statement.text):  # the magic made the calls
         return
     code = _call_site(call)
-    for key, value in (*enumerate(call.args), *call.kwargs.items()):
+    arguments: list[tuple[int | str, Any]] = [*enumerate(call.args), *call.kwargs.items()]
+    for key, value in arguments:
         if code is None:  # without the source, any argument may come from a variable
             expression = step.statement.text.plain(step.statement.code).partition("\n")[0]
         else:
