@@ -47,6 +47,12 @@ def test_a_terminal_shows_how_much_of_how_much_is_done() -> None:
 
 
 @pytest.mark.starts("python")
+def test_a_script_that_imports_ipykernel_prints_no_widget() -> None:
+    code = "import ipykernel.zmqshell" + SCRIPT.format(after_s=0)
+    assert subprocess.check_output([sys.executable, "-c", code]) == b""
+
+
+@pytest.mark.starts("python")
 def test_what_ends_soon_shows_nothing() -> None:
     assert shown_on_a_terminal(60) == ""
 

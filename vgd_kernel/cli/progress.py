@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import time
 from types import TracebackType
 from typing import Any, Self
@@ -66,9 +67,11 @@ class Progress:
 def _bar(**options: Any) -> Any:
     """Return tqdm's bar for where this process shows its output; False where there is none."""
     try:
-        from tqdm import auto
+        from tqdm import auto, tqdm
     except ImportError:  # comes with papermill, which an edge worker does not have
         return False
-    in_notebook = auto.notebook_tqdm.__module__ == "tqdm.notebook"
-    # None shows it only on a terminal, which a kernel's output is not
-    return auto.tqdm(**options, leave=False, disable=False if in_notebook else None)
+    # tqdm takes any process that has imported ipykernel for a notebook, and prints the widget
+    shell = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
+    if hasattr(shell, "kernel") and auto.notebook_tqdm.__module__ == "tqdm.notebook":
+        return auto.tqdm(**options, leave=False, disable=False)
+    return tqdm(**options, leave=False, disable=None)  # None shows it only on a terminal
