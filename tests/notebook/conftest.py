@@ -1,7 +1,11 @@
 """A notebook without Jupyter: `kernel` runs cells as functions, and starts again."""
 
+from functools import cache
+
 import pytest
 from drawing import Kernel
+
+from vgd_kernel.equipment import runtime_services
 
 
 @pytest.fixture
@@ -10,3 +14,10 @@ def kernel(tmp_path, tmp_path_factory, monkeypatch):
     made = Kernel(monkeypatch, tmp_path)
     yield made
     made.restart()
+
+
+@pytest.fixture
+def own_port(monkeypatch):
+    """Serve HTTP on a free port; the cached services of this process may have the default one."""
+    monkeypatch.setenv("VGD_HTTP_PORT", "0")
+    monkeypatch.setattr("vgd_kernel.app.runtime_services", cache(runtime_services.__wrapped__))

@@ -567,8 +567,7 @@ def test_a_returned_table_is_reported_by_its_type() -> None:
     assert "of type DataFrame" in logged(flow, pd.DataFrame({"a": [1], "b": [2]}))[1]
 
 
-def test_a_url_that_another_flow_serves_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("VGD_HTTP_PORT", "0")
+def test_a_url_that_another_flow_serves_is_reported(own_port) -> None:
     first, second = Flow("first"), Flow("second")
     for flow in (first, second, second):
         flow.http_in("/hook").http_response()

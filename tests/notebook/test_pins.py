@@ -14,7 +14,7 @@ import pytest
 from kernels import kernel_manager
 from nbclient import NotebookClient
 
-from vgd_kernel import Flow, equipment
+from vgd_kernel import Flow
 from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.notebook.loop import engine_loop
@@ -39,13 +39,6 @@ def rate(flow):
     flow.pin("fetch", "stale")
     flow.save("rate.flow.json")
     return flow
-
-
-@pytest.fixture
-def own_port(monkeypatch):
-    monkeypatch.setenv("VGD_HTTP_PORT", "0")
-    # the cached services of this process may have another port
-    monkeypatch.setattr("vgd_kernel.app.runtime_services", equipment.runtime_services.__wrapped__)
 
 
 def values(flow, *presses, **options):
