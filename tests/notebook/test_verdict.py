@@ -3,6 +3,8 @@
 import asyncio
 import json
 import re
+import subprocess
+import sys
 
 import pytest
 
@@ -204,3 +206,15 @@ def test_the_history_of_a_notebooks_flow_follows_its_verdict(handling, tmp_path,
 def test_a_script_is_warned_of_skipped_nodes(caplog):
     with flow_of(PASSES, node("x", "no such type")).run():
         assert 'Node "x" (no such type) was skipped' in caplog.text
+
+
+@pytest.mark.starts("python")
+def test_a_script_that_ends_before_its_batch_is_warned():
+    script = "import vgd_kernel as v; f = v.Flow(); f.junction(id='a').delay(60); f.run().send('a')"
+    done = subprocess.run([sys.executable, "-c", script], capture_output=True, check=True)
+    assert b"The program ended before the run did" in done.stderr
+
+
+def test_a_wire_from_an_output_that_does_not_exist_is_reported():
+    flow = flow_of(node("sort", "sort rows") | {"wires": [[], ["out"]]}, node("out", "debug"))
+    assert [each.field for each in flow.check() if "no such output" in each.seen] == ["wires.1"]

@@ -34,11 +34,20 @@ def notebook_for(flow: Sequence[Entry], name: str, *, starter: bool = False) -> 
     source, entries = code_and_entries(nodes, name, registry)
     texts = [f"# {note.get('name', '')}\n\n{note.get('info', '')}".strip() for note in notes]
     cells = [*(new_cell(text, kind="markdown") for text in texts), new_cell(source)]
-    notebook = new_notebook([*cells, new_cell("run = flow.run()")] if starter else cells)
+    notebook = new_notebook([*cells, new_cell(_run_code(nodes))] if starter else cells)
     plain = [without_secrets(entry, registry) for entry in entries]
     layout = layout_record(name, cells[-1]["id"], plain)
     notebook["metadata"]["vgd"] = {"layouts": {name: layout}}
     return notebook
+
+
+def _run_code(entries: Sequence[Entry]) -> str:
+    """Return the code that runs a flow, and waits for its end if it is a batch."""
+    for entry in entries:
+        cls = installed().get(entry["type"])
+        if cls is not None and cls.load(entry).listens_or_repeats():
+            return "run = flow.run()"
+    return "run = flow.run()\nrun.wait(None)\nrun"
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import logging
 
 from vgd_kernel.engine import Run
@@ -29,6 +30,13 @@ def print_failures(run: Run) -> None:
             if plan and plan.config and plan.config.spec.step:
                 warn(Failure.of_error(event))
 
+    def warn_if_busy() -> None:
+        if run.is_batch and not run.is_idle:
+            text = "The program ended before the run did. Call run.wait(None) to wait for it."
+            logger.warning('Warning in flow "%s": %s', run.options.name or "flow", text)
+
+    atexit.register(warn_if_busy)
+    run.on_halt.append(lambda: atexit.unregister(warn_if_busy))
     for failure in run.verdict().failures:
         warn(failure)
     run.observe(observe)

@@ -24,7 +24,7 @@ from vgd_kernel.model.checks.reachability import check_reach
 from vgd_kernel.model.checks.secrets import check_secrets
 from vgd_kernel.model.checks.steps import check_steps
 from vgd_kernel.model.checks.types import check_types
-from vgd_kernel.model.checks.view import View
+from vgd_kernel.model.checks.view import View, make_problem
 from vgd_kernel.model.distribution.placement import check_placements
 from vgd_kernel.model.document.cases import check_cases
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, bad_instance
@@ -181,6 +181,7 @@ def _check_node(
         yield unknown_type(entry, registry)
         return
     yield from ignored_fields(cls, entry)
+    yield from _missing_outputs(cls, entry)
     config = cls.parse(entry)
     if service is not None:
         need_libraries(cls.spec, entry["id"])
@@ -189,6 +190,22 @@ def _check_node(
         configs[entry["id"]] = config
     for pair in wrong:
         yield field_problem(entry["id"], entry["type"], *pair)
+
+
+def _missing_outputs(cls: type[Node], entry: Mapping[str, Any]) -> Iterator[Problem]:
+    """Yield a warning for each wire from an output that the node's type does not have."""
+    if cls.follows_node_red() or not isinstance(count := cls.spec.outputs, int):
+        return
+    for port, target in wires_of(entry):
+        if port >= count:
+            yield make_problem(
+                entry,
+                f"wires.{port}",
+                f'Output {port} is wired to "{target}", but the node has no such output',
+                "",
+                "Move the wire to an output that exists, or remove it. The first one is 0.",
+                code="config",
+            )
 
 
 def _check_wires(entry: Mapping[str, Any], document: FlowDocument) -> Iterator[Problem]:

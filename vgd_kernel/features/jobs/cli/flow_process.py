@@ -83,7 +83,7 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
     history.facts["is_job"] = True  # its nodes may run further flows
     retry = _plan_retry(folder, original, history) if task.get("is_retry") else None
     for problem in check_flow(document, types_for(document, None, "jobs", may_run=True)):
-        if problem.severity == "error" or problem.code == "config":
+        if problem.severity == "error" or problem.code in ("config", "missing-target"):
             say(f"vgd: {problem.severity}: {problem}", error=True)
     watcher = _Watcher(folder)
     directory = RunFolder(Path.cwd(), checks_inputs=True)  # the process is in the flow's folder
