@@ -2,9 +2,9 @@
  * Serializes a notebook's saves, since JupyterLab mistakes concurrent ones for a change on disk.
  */
 
-import type { DocumentRegistry } from '@jupyterlab/docregistry';
+import type { DocumentRegistry } from "@jupyterlab/docregistry";
 
-type Context = Pick<DocumentRegistry.Context, 'save'>;
+type Context = Pick<DocumentRegistry.Context, "save" | "isDisposed">;
 
 const ofContext = new WeakMap<Context, SaveQueue>();
 
@@ -22,7 +22,7 @@ export class SaveQueue {
       const own = last.then(() => {
         this.waiting -= 1;
         this.beganAt = Date.now();
-        return save();
+        return context.isDisposed ? undefined : save(); // a closed notebook would show an error
       });
       last = own.catch(() => undefined); // the caller gets the error
       return own;
