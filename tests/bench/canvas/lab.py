@@ -114,9 +114,11 @@ def _edits(browser: Browser, server: Lab, count: int) -> Iterator[Row]:
     before = len(json.loads(output_text(page, 1)))
     editor.get_by_test_id("node-out").click()
     page.evaluate(TYPED)
+    writing = editor.locator(".vgd-code-progress[aria-busy=true]")
     for index in range(count):
         page.keyboard.press("ArrowRight" if index % 2 else "ArrowLeft")
         page.wait_for_timeout(PAUSE_MS)
+        writing.wait_for(state="detached")  # moves that have to wait are merged into one change
     typed = page.evaluate("window.typed")
     run_cell(page, 1)
     seen = json.loads(output_text(page, 1))[before:]
