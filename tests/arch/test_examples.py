@@ -12,6 +12,7 @@ import pytest
 from screenshots import ANIMATION, PICTURES
 
 from vgd_kernel.cli.main import main, make_parser
+from vgd_kernel.services.guide import guide_files
 from vgd_kernel.settings import read_settings
 
 ROOT = Path(__file__).parents[2]
@@ -131,3 +132,9 @@ def test_no_example_has_abbreviated_rule_keys() -> None:
 )
 def test_rule_keys_are_recognized_in_every_notation(example: str, is_abbreviated: bool) -> None:
     assert bool(RULE_KEY.search(example)) is is_abbreviated
+
+
+def test_a_user_s_copy_of_the_guide_has_every_notebook():
+    notebooks = {file for file in GUIDE.glob("*/*.ipynb") if not file.parent.name.startswith(".")}
+    assert GUIDE / "pipeline/extract.ipynb" in notebooks
+    assert notebooks | {*GUIDE.glob("*.ipynb")} <= {*guide_files().values()}

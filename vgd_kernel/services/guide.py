@@ -10,8 +10,8 @@ from vgd_kernel.model.errors import PlatformError
 FIRST = "00_first_flow.ipynb"
 
 _KINDS = (
-    "*.ipynb", "*.flow.json", "*.csv", "*.xlsx", "hub/*.py", "images/*.png", "images/*.gif",
-    "reference/*.md",
+    "*.ipynb", "*.flow.json", "*.csv", "*.xlsx", "hub/*.py", "pipeline/*.ipynb",
+    "images/*.png", "images/*.gif", "reference/*.md",
 )  # fmt: skip
 
 
