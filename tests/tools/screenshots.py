@@ -52,7 +52,10 @@ RUN_CELL = """async index => {
   const { commands, shell } = window.jupyterapp;
   shell.currentWidget.content.activeCellIndex = index;
   await commands.execute('notebook:run-cell');
+  const { outputs } = shell.currentWidget.context.model.toJSON().cells[index];
+  return outputs.filter(each => each.output_type === 'error').map(each => each.evalue);
 }"""
+"""Runs a cell and returns its errors, which the page may not show yet."""
 
 Scene = Callable[[Page], Locator]
 """Arranges the interface and returns the element to capture."""
@@ -265,9 +268,7 @@ def run_notebook(page: Page, lab: Lab, name: str, until: str) -> None:
     wait_for_kernel(page)
     page.evaluate("window.jupyterapp.shell.collapseLeft()")
     for at in (at for at in code if at <= last):
-        page.evaluate(RUN_CELL, at)
-        errors = page.locator('[data-mime-type="application/vnd.jupyter.error"]').all_inner_texts()
-        if errors:
+        if errors := page.evaluate(RUN_CELL, at):
             raise RuntimeError(f"Cell {at} of {name} failed:\n{errors[0]}")
 
 
