@@ -15,6 +15,7 @@ from lab_driver import (
     make_lab,
     open_lab,
     output_text,
+    read_whole,
     run_cell,
     source_of,
     wait_for_kernel,
@@ -152,7 +153,7 @@ def _growth(page: Page, server: Lab, name: str) -> float:
     before = file.stat().st_mtime_ns
     page.keyboard.press("Control+s")
     wait_until(lambda: file.stat().st_mtime_ns != before, "the notebook to be saved")
-    notebook: Any = nbformat.read(file, as_version=4)
+    notebook: Any = nbformat.reads(json.dumps(read_whole(file)), as_version=4)
     shown = next(output for output in notebook.cells[0].outputs if "data" in output)
     shown["data"].pop("image/svg+xml")
     widgets = notebook.metadata.get("widgets", {})
