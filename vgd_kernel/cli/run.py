@@ -232,9 +232,11 @@ async def _run(
         if not arguments.inject:
             flow_run.start_first_steps()
         await _wait(flow_run, stopped, arguments)
+        printer.conclude(flow_run, is_final=is_final)
     finally:
         await flow_run.stop()
-        printer.conclude(flow_run, is_final=is_final)
+        # a message that is lost while stopping fails the command; an abandoned task does not
+        printer.failed |= any(error.msgid for error in flow_run.unhandled.records.values())
         printer.summarize_warnings()
         ensure_exit(arguments, int(printer.failed))
 
