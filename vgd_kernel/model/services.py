@@ -15,6 +15,7 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node, Receive, RunIn
+from vgd_kernel.model.runtime.append_log import Write
 from vgd_kernel.model.security.guard import NO_GUARD, Guard
 
 ThingT = TypeVar("ThingT")
@@ -35,6 +36,7 @@ class StepMemory(dict[str, tuple[str, dict[str, Any]]]):
     Attributes:
         copies: The executed copy of each notebook node's latest run, by node ID.
         continued_s: When the unfinished run began that the starting run continues, in epoch time.
+        writes: What that run has written, or else the latest run; see `AppendLog`.
         oldest_s: The starting run reuses no notebook run from before this epoch time.
         on_result: Called with a node's ID, and whether its result was reused.
     """
@@ -43,6 +45,7 @@ class StepMemory(dict[str, tuple[str, dict[str, Any]]]):
         super().__init__()
         self.copies: dict[str, Path] = {}
         self.continued_s: float | None = None
+        self.writes: list[Write] = []
         self.oldest_s = 0.0
         self.on_result: Callable[[str, bool], None] = lambda node, was_reused: None
 

@@ -33,6 +33,7 @@ from vgd_kernel.model.document.pins import Pinned, PinReader, fires_on, pins_of,
 from vgd_kernel.model.errors import FlowError, MessageError, UnknownNodeError
 from vgd_kernel.model.message import as_given
 from vgd_kernel.model.python.environment import declarations
+from vgd_kernel.model.runtime.append_log import AppendLog
 from vgd_kernel.model.services import RESUMED_SINCE, StepMemory
 from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord
 from vgd_kernel.model.telemetry.faults import Fault, failures, summarize
@@ -46,7 +47,7 @@ from vgd_kernel.notebook.live_debugger import LiveDebugger
 from vgd_kernel.notebook.loop import CALL_TIMEOUT_S, engine_loop
 from vgd_kernel.notebook.messages import Listener, Messages, payload_frame
 from vgd_kernel.notebook.pinning import report_pins, with_usable_pins
-from vgd_kernel.notebook.script_warnings import print_failures
+from vgd_kernel.notebook.script_warnings import print_doubts, print_failures
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.services.inspection.node_data import NodeData, RetainedMessage
 from vgd_kernel.services.pins import read_pin
@@ -148,13 +149,18 @@ class LiveRun(ExtendedRun):
         )
         # Unchanged notebooks are reused upstream of a node, but run again from that node on.
         resumed = {RESUMED_SINCE: "0" if part[0] == "to" else "inf"} if part else {}
+        memory = inspector.steps
+        if part is None and memory.continued_s is None:
+            memory.writes = []
+        appends = AppendLog(memory.writes, is_repeat=memory.continued_s is not None)
         snapshot = state if isinstance(state, Mapping) else None
         path = None if state is None or isinstance(state, Mapping) else Path(state).resolve()
         options = RunOptions(
             name=name, strict=strict, observer=keep, prepare=inspector.prepare,
             environment=resumed, snapshot=snapshot,
             services={
-                StepMemory: inspector.steps, PinReader: PinReader(read_pin), **(services or {})
+                StepMemory: memory, AppendLog: appends, PinReader: PinReader(read_pin),
+                **(services or {}),
             },
             folder=RunFolder.of_file(file, shares_modules=True),
         )  # fmt: skip
@@ -181,6 +187,7 @@ class LiveRun(ExtendedRun):
             job_flows.register(run, history)
         if notebook_shell() is None:
             engine_loop().call(print_failures, run.engine)
+            print_doubts(name, frozen, types)
         try:
             engine_loop().wait(run.engine.wait_listening())
         except BaseException:  # after an interrupt, the caller has no run to stop

@@ -5,11 +5,23 @@ from __future__ import annotations
 import atexit
 import logging
 
+from vgd_kernel.app import check_flow
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.reporting.verdict import Failure
+from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.telemetry.events import Event, LogRecord
 
 logger = logging.getLogger(__name__)
+
+
+def print_doubts(name: str, document: FlowDocument, registry: Registry) -> None:
+    """Log the warnings of `Flow.check` about a pipeline's settings and wires, as a job does."""
+    kinds = (registry.get(str(entry["type"])) for entry in document)
+    if any(kind is not None and kind.spec.step for kind in kinds):
+        for problem in check_flow(document, registry):
+            if problem.severity == "warning" and problem.code == "config":
+                logger.warning('Warning in flow "%s": %s', name or "flow", problem)
 
 
 def print_failures(run: Run) -> None:

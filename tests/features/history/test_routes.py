@@ -172,7 +172,7 @@ async def test_a_retry_warns_of_a_later_successful_run_before_it_starts(
         await asyncio.to_thread(retry)
 
 
-async def test_a_run_that_has_appended_rows_is_not_resumed(jobs, jp_root_dir):
+async def test_a_resumed_run_does_not_append_its_rows_again(jobs, jp_root_dir):
     (jp_root_dir / "in.csv").write_text("n\n1\n")
     entries = flow(
         node("read", "read table", "save", path="in.csv"),
@@ -180,10 +180,10 @@ async def test_a_run_that_has_appended_rows_is_not_resumed(jobs, jp_root_dir):
     )  # fmt: skip
     await jobs.add("a.flow.json", entries)
     body = {"resume": (await jobs.run())["id"]}
-    resume = partial(jobs.call, "POST", "/jobs/{id}/runs", id=jobs.id, body=body)
-    assert "append its rows a second time" in (await resume(expect=400))["message"]
-    (jp_root_dir / "a.flow.json").write_text(json.dumps(edited(entries, "save", append=False)))
-    await resume(expect=202)
+    (jp_root_dir / "a.flow.json").write_text(json.dumps(edited(entries, "fail", code="pass")))
+    resumed = await jobs.call("POST", "/jobs/{id}/runs", id=jobs.id, body=body, expect=202)
+    assert (await jobs.end(resumed))["state"] == "succeeded"
+    assert (jp_root_dir / "all.csv").read_text() == "n\n1\n"
 
 
 async def test_a_killed_run_names_its_node_and_only_the_newest_histories_stay(jobs):

@@ -85,7 +85,8 @@ def in_process(monkeypatch):
         return {}
 
     def run_job(target, folder, run, resume, variables):
-        prepared = runner._prepare(target, {}, run, folder, resume, "", None)
+        retried = variables.get(RETRY_VARIABLE)
+        prepared = runner._prepare(target, {}, run, folder, resume, "", None, retried)
         reports = SimpleNamespace(progress=lambda *_: None)
         with monkeypatch.context() as patch:
             for name, value in prepared.environment.items():
@@ -484,3 +485,112 @@ def test_a_table_node_that_two_steps_start_is_reported():
     (problem,) = flow.check()
     assert problem.node == "twice"
     assert "once for each of the 2 steps" in problem.seen
+
+
+@pytest.mark.integration
+def test_a_script_and_a_job_warn_of_a_table_node_that_runs_twice(
+    folder, in_process, caplog, capsys
+):
+    for name in "ab":
+        write_step(folder, name)
+    (folder / "t.csv").write_text("n\n1\n")
+    flow = Flow("twice")
+    flow.gather(flow.notebook("a.ipynb"), flow.notebook("b.ipynb")).read_table("t.csv")
+    with flow.run() as run:
+        run.wait()
+    assert caplog.text.count("once for each of the 2 steps") == 1
+    capsys.readouterr()
+    flow.save(folder / "twice.flow.json")
+    in_process(folder / "twice.flow.json", folder / "runs/1", "1", None, {})
+    assert "once for each of the 2 steps" in capsys.readouterr().err
+
+
+@pytest.fixture
+def appending(folder, in_process):
+    """A flow whose last step fails, and a function that runs it and returns the error, if any."""
+    (folder / "in.csv").write_text("n\n1\n")
+    write_step(folder, "last")
+    (folder / "last.broken").touch()
+    flow = Flow("appending")
+    read = flow.read_table("in.csv", id="read")
+    read.write_table("all.csv", append=True, id="save").notebook("last.ipynb")
+    canvas, runs = Canvas(flow), []
+
+    def attempt(way, *, is_first=False):
+        if way == "canvas":
+            return " ".join(canvas.click(full=is_first))
+        flow.save(target := folder / "appending.flow.json")
+        runs.append(runs[-1] if way == "restart" and not is_first else f"r{len(runs)}")
+        try:
+            in_process(target, folder / "runs" / runs[-1], runs[-1], None if is_first else "r0", {})
+        except FlowError as error:
+            return str(error)
+        return ""
+
+    yield flow, attempt
+    canvas.close()
+
+
+def rows_of(folder):
+    return (folder / "all.csv").read_text().split()[1:]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("way", ["canvas", "resume", "restart"])
+def test_the_attempts_of_a_run_append_its_rows_once(folder, appending, way):
+    _, attempt = appending
+    assert "last.ipynb" in attempt(way, is_first=True)
+    assert "last.ipynb" in attempt(way)
+    (folder / "last.broken").unlink()
+    assert (attempt(way), rows_of(folder)) == ("", ["1"])
+    assert (attempt(way, is_first=True), rows_of(folder)) == ("", ["1", "1"])
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("way", ["canvas", "resume"])
+@pytest.mark.parametrize(
+    ("file", "text", "error", "rows"),
+    [
+        ("in.csv", "n\n22\n", "appended different rows to all.csv", ["1"]),
+        ("all.csv", "n\n7\n8\n", "all.csv, which has changed since", ["7", "8"]),
+        ("all.csv", "n\n0\n1\n5\n", "", ["0", "1", "5"]),
+        ("all.csv", "n\n0\n", "", ["0", "1"]),
+    ],
+)
+def test_a_later_attempt_notices_changes(folder, appending, way, file, text, error, rows):
+    _, attempt = appending
+    (folder / "all.csv").write_text("n\n0\n" if file == "all.csv" else "n\n")
+    attempt(way, is_first=True)
+    (folder / "last.broken").unlink()
+    (folder / file).write_text(text)
+    reason = attempt(way)
+    assert error in reason if error else not reason
+    assert rows_of(folder) == rows
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("replaces", [False, True])
+@pytest.mark.parametrize("suffix", ["csv", "xlsx", "sqlite", "parquet"])
+def test_rows_are_appended_again_only_to_a_replaced_file(folder, appending, suffix, replaces):
+    flow, attempt = appending
+    flow["save"].set(path=f"all.{suffix}", append=not replaces)
+    flow["save"].write_table(f"all.{suffix}", append=True).read_table(f"all.{suffix}").write_table(
+        "copy.csv"
+    )
+    attempt("resume", is_first=True)
+    (folder / "last.broken").unlink()
+    assert attempt("resume") == ""
+    assert (folder / "copy.csv").read_text().split() == ["n", "1", "1"]
+
+
+@pytest.mark.integration
+def test_a_table_that_failed_is_appended_although_it_comes_first(folder, appending):
+    flow, attempt = appending
+    flow["read"].set(path="")
+    names = flow.add("inject", payload='["late.csv", "in.csv"]', payloadType="json").split()
+    rule = {"t": "set", "p": "filename", "to": "payload", "tot": "msg"}
+    names >> flow.add("change", rules=[rule]) >> flow["read"]
+    (folder / "last.broken").unlink()
+    assert "late.csv" in attempt("restart", is_first=True)
+    (folder / "late.csv").write_text("n\n2\n")
+    assert (attempt("restart"), rows_of(folder)) == ("", ["1", "2"])

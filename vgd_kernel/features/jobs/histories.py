@@ -15,8 +15,6 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from vgd_kernel.features.jobs.model import Job, JobRun
-from vgd_kernel.features.jobs.run_history.graph import Graph
-from vgd_kernel.features.jobs.run_history.stored import StoredRun
 from vgd_kernel.features.jobs.running.flow_parameters import read_flow
 from vgd_kernel.features.jobs.running.folder import RETRIED, RUNS
 from vgd_kernel.features.jobs.running.results import RESULTS
@@ -24,7 +22,6 @@ from vgd_kernel.features.jobs.running.targets import FLOW
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.document.history_limits import HistoryLimits, history_limits
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.registry import installed
 from vgd_kernel.services.run_record import HISTORY
 
 MAX_JOB_BYTES = 1_000_000_000
@@ -98,20 +95,6 @@ def _size(folder: Path) -> int:
         with contextlib.suppress(OSError):
             size += sum(os.lstat(f"{place}/{name}").st_size for name in names)
     return size
-
-
-def appending_nodes(root: Path, job: Job, run: JobRun) -> list[str]:
-    """Return the names of the nodes that have appended rows in a run, and would do so again."""
-    names: list[str] = []
-    for folder in histories_of(root, run.folder).values() if run.folder else ():
-        with contextlib.suppress(VgdError, OSError):  # without a history, nothing is known
-            stored = StoredRun.open(folder)
-            graph = Graph(read_flow(root / job.target).entries(), installed())
-            for id, node in stored.nodes.items() if stored.index.get("is_job") else ():
-                is_done = node["type"] == "write table" and node["state"] in ("succeeded", "reused")
-                if is_done and getattr(graph.config(id), "append", False):
-                    names.append(graph.name(id))
-    return list(dict.fromkeys(names))
 
 
 def prepare_retry(root: Path, failed: JobRun, history: Path, folder: str) -> None:

@@ -20,7 +20,7 @@ from vgd_kernel.features.jobs.due_times import DueTimes
 from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
 from vgd_kernel.features.jobs.execution import Execution, Leadership
 from vgd_kernel.features.jobs.file_trigger import FileTriggers
-from vgd_kernel.features.jobs.histories import appending_nodes, prepare_retry, remove_histories
+from vgd_kernel.features.jobs.histories import prepare_retry, remove_histories
 from vgd_kernel.features.jobs.launcher import RunLauncher
 from vgd_kernel.features.jobs.model import Job, JobRun, JobTrigger, Progress, TimeTrigger
 from vgd_kernel.features.jobs.moved_jobs import move_jobs
@@ -339,7 +339,12 @@ class Schedule:
         origin = await asyncio.to_thread(self._store[RunTable].get, within) if within else None
         if resumes:
             origin = await self.run(id, resumes)
-            await asyncio.to_thread(self._check_resumable, job, origin)
+            if kind_of(Path(job.target)) == "notebook":
+                text = (
+                    f"{job.target} is a notebook, and only flows can be resumed. Run it again "
+                    "from the beginning."
+                )
+                raise FieldError(("resume", text))
         await self._check_waiting(job, within)
         values = await asyncio.to_thread(self._launcher.values, job, parameters or {})
         resumed = dict(origin.parameters) if origin and resumes else {}
@@ -360,21 +365,6 @@ class Schedule:
         await asyncio.to_thread(self._store[RunTable].add, run)
         self._execution.add(job, [run])
         return run
-
-    def _check_resumable(self, job: Job, run: JobRun) -> None:
-        if kind_of(Path(job.target)) == "notebook":
-            text = (
-                f"{job.target} is a notebook, and only flows can be resumed. Run it again from the "
-                "beginning."
-            )
-            raise FieldError(("resume", text))
-        if names := appending_nodes(self._validator.root, job, run):
-            text = (
-                f'Resuming skips only notebooks, so "{names[0]}" would append its rows a second '
-                "time. Retry the run instead (Retry from this node, job.retry() or vgd history "
-                "retry), which skips all finished nodes."
-            )
-            raise FieldError(("resume", text))
 
     async def retry(self, job: Job, failed: JobRun, history: Path, *, cause: str) -> JobRun:
         """Queue a run that continues a failed one, for the same due time and parameters.

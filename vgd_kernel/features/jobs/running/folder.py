@@ -9,7 +9,7 @@ from pathlib import Path
 
 from vgd_kernel.features.jobs.running.results import RESULTS
 from vgd_kernel.features.jobs.running.written import WRITTEN
-from vgd_kernel.services.run_record import HISTORY, RECORD
+from vgd_kernel.services.run_record import HISTORY, RECORD, read_record
 from vgd_kernel.system.process import last_lines
 
 RUNS = "runs"
@@ -17,6 +17,10 @@ RUNS = "runs"
 
 LOG = "log.txt"
 """The file with everything that the run printed: cells, nodes and the process itself."""
+
+
+APPENDS = "appends.jsonl"
+"""The file with the `AppendLog` of a flow's run."""
 
 
 RETRIED = "retried"
@@ -55,9 +59,18 @@ def step_folder(job: Path, target: Path) -> Path:
 
 def files_of(folder: Path) -> list[Path]:
     """Return what a run left in its folder besides its log and record, in order of name."""
-    own = {LOG, RECORD, RESULTS, WRITTEN}
+    own = {APPENDS, LOG, RECORD, RESULTS, WRITTEN}
     paths = (path for path in folder.rglob("*") if HISTORY not in path.relative_to(folder).parts)
     return sorted(path for path in paths if path.is_file() and path.name not in own)
+
+
+def attempts_of(folder: Path) -> list[Path]:
+    """Return a run's folder, and those of all runs that resume or retry the same first run."""
+    record = read_record(folder)
+    if record.get("origin") == record.get("run"):
+        return [folder]
+    siblings = folder.parent.glob("*")
+    return [each for each in siblings if read_record(each).get("origin") == record["origin"]]
 
 
 def last_line(folder: Path) -> str:

@@ -96,8 +96,9 @@ class Runner:
         sandbox: Mapping[str, Any] | None = None,
     ) -> Outcome:
         """See `JobRunner.run`."""
+        retried = (variables or {}).get(RETRY_VARIABLE)
         prepared = await asyncio.to_thread(
-            _prepare, target, parameters, run, folder, resume, kernel, source
+            _prepare, target, parameters, run, folder, resume, kernel, source, retried
         )
         prepared.environment.update(variables or {})
         if RETRY_VARIABLE in (variables or {}):
@@ -204,6 +205,7 @@ def _prepare(
     resume: str | None,
     kernel: str,
     source: Path | None,
+    retried: str | None = None,
 ) -> _Prepared:
     """Check all that can be checked before a process is started.
 
@@ -224,7 +226,8 @@ def _prepare(
         refuse_empty(document := read_flow(source), target.name)
         entries = list(document)
     started = time.time()
-    since = _begun_first(folder, resume) if resume else None
+    earlier = _record_of(folder, resume or retried)
+    since = float(earlier["since"]) if resume and earlier else None
     if resume and since is None and resume != run:  # a retry on another server starts over
         raise TargetError(
             f"Cannot resume run {resume!r}: its folder is not in {folder.parent}. It was deleted, "
@@ -236,7 +239,7 @@ def _prepare(
     task = {"target": str(target), "folder": str(folder), "parameters": values,
             "output": str(output or ""), "kernel": kernel, "source": str(source)}  # fmt: skip
     record = {"run": run, "target": str(target), "parameters": values, "started": started,
-              "since": since or started}  # fmt: skip
+              "since": since or started, "origin": earlier.get("origin", run)}  # fmt: skip
     write_record(folder, record)
     return _Prepared(folder, output, task, environment, record, entries)
 
@@ -266,10 +269,10 @@ def _order(
     )  # fmt: skip
 
 
-def _begun_first(folder: Path, resumed: str) -> float | None:
-    """Return when a run began, or the first one that it resumed; None if its folder is gone."""
-    records = map(read_record, folder.parent.glob("*"))
-    return next((float(each["since"]) for each in records if each.get("run") == resumed), None)
+def _record_of(folder: Path, run: str | None) -> dict[str, Any]:
+    """Return the record of a run next to a folder; empty if there is none."""
+    records = map(read_record, folder.parent.glob("*") if run else ())
+    return next((each for each in records if each.get("run") == run), {})
 
 
 # A flow in which nothing can run is not a successful job.

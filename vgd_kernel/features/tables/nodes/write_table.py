@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Literal
 from pydantic import Field
 
 from vgd_kernel.features.tables.model import Publishing
+from vgd_kernel.features.tables.nodes._appends import Appends, SaveOnce
 from vgd_kernel.features.tables.nodes._formats.options import Format, Options, TableError
 from vgd_kernel.features.tables.nodes._frames import to_frame
 from vgd_kernel.features.tables.nodes._planning import before_write, streaming
@@ -174,8 +175,9 @@ class WriteTable(TableFileNode):
         locate = locator(ctx, "write")
         has_setting = bool(limits_of(ctx.service).file_folder)
         publishing = ctx.service(Publishing)  # type: ignore[type-abstract]  # by protocol
+        appends = Appends(ctx)
 
-        def store(value: Any, name: str) -> tuple[int, list[str]]:
+        def store(value: Any, name: str, once: SaveOnce) -> tuple[int, list[str] | None]:
             from vgd_kernel.features.tables.nodes._formats.writing import write  # heavy
 
             if not name:
@@ -184,21 +186,25 @@ class WriteTable(TableFileNode):
             options = Options(storage=self.storage(), guard=guard_of(ctx.service))
             save = partial(write, frame, name, self.file_style(), publishing, options)
             if "://" in name or self.append:
-                return len(frame), save()
-            reuse = reuse_of(ctx, self)
-            return len(frame), reuse(save, inputs=frame, writes=Path(name).expanduser())
+                return len(frame), once(frame, save)
+            reuse = partial(reuse_of(ctx, self), inputs=frame, writes=Path(name).expanduser())
+            return len(frame), once(frame, lambda: reuse(save))
 
         async def work(msg: Message) -> Message:
             name = self.file_name(ctx, msg)
             ctx.status("blue", "ring", "writing")
             try:
                 await before_write(ctx, locate(name))
-                rows, warnings = await asyncio.to_thread(store, msg.get("payload"), locate(name))
+                once = appends.once(msg, locate(name), self.file_style())
+                value = msg.get("payload")
+                rows, warnings = await asyncio.to_thread(store, value, locate(name), once)
             except FlowError as error:
                 ctx.status("red", "ring", error.seen[:80])
                 raise
             text = f"{counted(rows, 'row')} {'appended' if self.append else 'written'}"
-            for warning in warnings:
+            if warnings is None:
+                text += " in an earlier attempt"
+            for warning in warnings or ():
                 ctx.log(warning, level="warn")
             if warnings:
                 earlier = msg.get("warnings")
@@ -208,4 +214,4 @@ class WriteTable(TableFileNode):
             msg["filename"] = locate(name) if has_setting else name
             return msg
 
-        return ctx.parallel(streaming(ctx, self, work), at_once=1)
+        return appends.patient(ctx.parallel(streaming(ctx, self, work), at_once=1))
