@@ -232,11 +232,12 @@ async def _run(
         if not arguments.inject:
             flow_run.start_first_steps()
         await _wait(flow_run, stopped, arguments)
-        printer.conclude(flow_run, is_final=is_final)
     finally:
+        had_flow_error = "" in flow_run.unhandled.records
         await flow_run.stop()
-        # a message that is lost while stopping fails the command; an abandoned task does not
-        printer.failed |= any(error.msgid for error in flow_run.unhandled.records.values())
+        if not had_flow_error:  # a node's error while stopping fails it; abandoned work does not
+            flow_run.unhandled.records.pop("", None)
+        printer.conclude(flow_run, is_final=is_final)
         printer.summarize_warnings()
         ensure_exit(arguments, int(printer.failed))
 
