@@ -361,6 +361,26 @@ def test_a_retry_repeats_the_steps_whose_files_a_later_run_has_overwritten(diamo
     assert retry(diamond.click) == EVERYTHING
 
 
+@pytest.mark.integration
+@pytest.mark.parametrize("is_overwritten", [False, True])
+def test_a_retry_is_refused_if_a_written_table_has_changed(folder, diamond, retry, is_overwritten):
+    (folder / "in.csv").write_text("n\n1\n")
+    diamond.flow.read_table("in.csv").write_table("clean.csv") >> diamond.flow["usage"]
+    if is_overwritten:
+        with pytest.raises(FlowError, match=r"clean\.csv has changed since"):
+            retry(lambda: (folder / "clean.csv").write_text("n\n22\n"))
+    else:
+        assert retry() == ["summary", "usage"]
+
+
+def test_a_job_warns_of_a_wire_to_a_missing_node(folder, in_process, capsys):
+    entries = [{"id": "t", "type": "tab"}, {"id": "a", "type": "inject", "z": "t"}]
+    entries[1]["wires"] = [["typo"]]
+    (folder / "a.flow.json").write_text(json.dumps(entries))
+    in_process(folder / "a.flow.json", folder / "runs/1", "1", None, {})
+    assert 'wired to "typo", which is not in the flow' in capsys.readouterr().err
+
+
 def test_run_from_a_step_does_not_reuse_what_followed_other_files(folder, diamond):
     diamond.flow["usage"].set(reuse="always")
     (folder / "usage.broken").unlink()

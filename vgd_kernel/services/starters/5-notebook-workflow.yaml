@@ -44,7 +44,7 @@ nodes:
     name: A notebook workflow
     info: |
       The notebooks are in the folder `starter-data`. Each runs in its own process, and its results
-      become the parameters of the next. Click **Schedule** in the toolbar to run it on a schedule.
+      become the parameters of the next. Click **Run** to run them now, or **Schedule** for a job.
     x: 350
     y: 70
     vgd: {note: {w: 560, h: 110}}

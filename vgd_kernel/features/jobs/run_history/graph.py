@@ -160,15 +160,13 @@ class Graph:
 
     def file_stamps(self, id: str, folder: Path) -> dict[str, list[int]]:
         """Return the size and the time of each existing file that a node is known to read."""
-        stamps = {}
-        for name in self._files_read(id, folder):
-            with suppress(FileNotFoundError):  # a database's last connection has just closed
-                if (folder / name).is_file() and not is_side_file(folder / name):
-                    status = (folder / name).stat()
-                    stamps[name] = [status.st_size, status.st_mtime_ns]
-                    if (log := write_ahead_log(folder / name)) and log.stat().st_size:
-                        stamps[name] += [log.stat().st_size, log.stat().st_mtime_ns]
-        return stamps
+        return _stamps(self._files_read(id, folder), folder)
+
+    def written_stamps(self, id: str, folder: Path) -> dict[str, list[int]]:
+        """Return the same for the files that a node is known to replace."""
+        config = self.config(id)
+        files = config.input_files() if config and not getattr(config, "append", False) else ()
+        return _stamps((each.name for each in files if each.access == "write"), folder)
 
     def _files_read(self, id: str, folder: Path) -> Iterator[str]:
         config = self.config(id)
@@ -233,3 +231,15 @@ def _reach(starts: Iterable[str], steps: Mapping[str, list[str]]) -> list[str]:
         order += [other for other in dict.fromkeys(steps[id]) if other not in seen]
         seen.update(steps[id])
     return order
+
+
+def _stamps(names: Iterable[str], folder: Path) -> dict[str, list[int]]:
+    stamps = {}
+    for name in names:
+        with suppress(FileNotFoundError):  # a database's last connection has just closed
+            if (folder / name).is_file() and not is_side_file(folder / name):
+                status = (folder / name).stat()
+                stamps[name] = [status.st_size, status.st_mtime_ns]
+                if (log := write_ahead_log(folder / name)) and log.stat().st_size:
+                    stamps[name] += [log.stat().st_size, log.stat().st_mtime_ns]
+    return stamps

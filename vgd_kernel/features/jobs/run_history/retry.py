@@ -194,6 +194,8 @@ class Retry:
                 changes[id] = f"{min(notebooks)} has changed"
             elif self._is_superseded(id):
                 changes[id] = f"a later run may have overwritten the files of {self._name(id)}"
+            elif name := self._overwritten_file(id, later):
+                changes[id] = f"{name} has changed since {self._name(id)} wrote it"
         # A new file matters only where the stored input is certain to fail again. Otherwise it
         # may be the file of a later day, and the user wants to finish the work on the stored one.
         hopeless = [
@@ -220,6 +222,16 @@ class Retry:
             return False
         latest = NotebookCache(notebook.parent).latest_flow_run(notebook)
         return latest not in {node.get("flow_run", "") for node in nodes.values()} | {""}
+
+    def _overwritten_file(self, id: str, later: set[str]) -> str:
+        """Return a changed file that a finished node wrote, if a node that will run may read it."""
+        written = self._stored.nodes[id].get("written", {}) if self._has_run(id) else {}
+        now = self._new.written_stamps(id, self._folder)
+        for name in (name for name in written if written[name] != now.get(name)):
+            for reader in later.intersection(self._new.downstream([id])):
+                if self._new.is_step(reader) or name in self._new.file_stamps(reader, self._folder):
+                    return str(name)
+        return ""
 
     def _was_deferred(self, id: str) -> bool:
         """Return whether all that a node sent were tables that were not computed yet."""

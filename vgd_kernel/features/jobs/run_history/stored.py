@@ -31,7 +31,7 @@ INDEX, REACHED, VALUE_SUFFIX = "index.json", "reached.txt", ".json.gz"
 _VALUE_NAME = re.compile(r"[0-9a-f]{24}")
 _PRIVATE = (
     "input", "outputs", "failed", "display", "files", "flow_run", "handled", "uncaught",
-    "is_left_out",
+    "written", "is_left_out",
 )  # fmt: skip
 
 

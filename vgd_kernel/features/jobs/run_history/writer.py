@@ -254,6 +254,8 @@ class _Entry:
         nodes = index["nodes"]
         for id, node in nodes.items():
             node["files"] = self._files.get(id, {})
+            if is_final and (written := self._graph.written_stamps(id, self._directory)):
+                node["written"] = written
             if id in self._notebooks:
                 node["flow_run"] = self._run.id
         if (retried := self._writer.retried) is not None:
@@ -284,7 +286,8 @@ class _Entry:
                 for name in value_names(old):
                     if not (self._folder / (name + VALUE_SUFFIX)).exists():
                         self._save(name, retried.content(name))
-                nodes[id] = {**old, "state": "reused"}
+                written = {"written": nodes[id]["written"]} if "written" in nodes[id] else {}
+                nodes[id] = {**old, **written, "state": "reused"}
 
 
 def _since(now: NodeCounters, before: NodeCounters | None) -> NodeCounters:
