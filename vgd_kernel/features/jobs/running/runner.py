@@ -271,7 +271,7 @@ def _order(
 
 def _record_of(folder: Path, run: str | None) -> dict[str, Any]:
     """Return the record of a run next to a folder; empty if there is none."""
-    records = map(read_record, folder.parent.glob("*") if run else ())
+    records = [read_record(each) for each in folder.parent.glob("*")] if run else []
     return next((each for each in records if each.get("run") == run), {})
 
 
