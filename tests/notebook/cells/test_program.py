@@ -501,6 +501,20 @@ def test_the_order_of_inputs_is_written_when_a_move_changes_it(notebook):
     assert body(book) == source
 
 
+def test_a_written_order_is_no_problem_and_survives_a_node_that_is_typed_above(notebook):
+    loop = 'parts = [flow.read_table(f"{m}.csv", name=m) for m in ("jan", "feb")]\n'
+    book = notebook(f'{HEAD}{loop}flow.gather(*parts).append_tables(name="all")')
+    book.draw(lambda c: c.splice(c.add("filter rows", "new", y=0), "jan", "all"))
+    assert 'order=["filter-rows-to-all", "feb"]' in book.code
+    book.cells["c0"] = book.code.replace("parts = ", "flow.filter_rows()\nparts = ")
+    flow = book.fresh()
+    assert flow.entry("jan")["wires"] == [flow.entry("all")["order"][:1]]
+    assert "order" not in [problem.field for problem in flow.check()]
+    flow["all"].set(order=["filter-rows", "feb"])
+    [problem] = [problem for problem in flow.check() if problem.field == "order"]
+    assert problem.seen == '"filter-rows" is not an input of this node'
+
+
 # Other entries
 
 

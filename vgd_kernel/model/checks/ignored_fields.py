@@ -6,8 +6,10 @@ import json
 from collections.abc import Collection, Iterator
 from difflib import get_close_matches
 
+from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.checks.misspelled_fields import misspelled_fields
-from vgd_kernel.model.checks.view import Entry, make_problem
+from vgd_kernel.model.checks.view import Entry, View, make_problem
+from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.field_modes import layout_of, other_modes, rows_of, with_implied_modes
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
@@ -29,8 +31,9 @@ def ignored_fields(cls: type[Node], entry: Entry) -> Iterator[Problem]:
         return
     accepts_any = cls.model_config.get("extra") == "allow"
     values = with_implied_modes(layout_of(cls), cls.upgrade(entry))
+    order = ("order",) if "order" in entry and orders_inputs(cls) else ()
     for path, layout, row in rows_of(layout_of(cls), values):
-        others = () if path else (*DOCUMENT_FIELDS, *EDITOR_FIELDS, *cls.model_fields)
+        others = () if path else (*DOCUMENT_FIELDS, *EDITOR_FIELDS, *cls.model_fields, *order)
         for key in () if accepts_any else row:
             if key not in layout.defaults and key not in others:
                 yield _unknown(entry, path, key, layout.defaults.keys())
@@ -43,6 +46,33 @@ def ignored_fields(cls: type[Node], entry: Entry) -> Iterator[Problem]:
                 f'This field has no effect while "{mode}" is {json.dumps(current)}',
                 "",
                 f'Set "{mode}" to {" or ".join(map(json.dumps, allowed))}, or clear the field.',
+                code="config",
+            )
+
+
+def orders_inputs(cls: type[Node]) -> bool:
+    """Return whether the order of a node's senders affects its result."""
+    parameter = signature_of(cls).parameters.get("order")
+    return parameter is not None and parameter.refers_to == "nodes"
+
+
+def check_input_orders(view: View) -> Iterator[Problem]:
+    """Yield a warning for each ``order`` that lists something else in place of an input."""
+    for entry in view.running():
+        id, order = entry["id"], entry.get("order")
+        if not (isinstance(order, list) and id in view.configs):
+            continue
+        if not orders_inputs(type(view.configs[id])):
+            continue
+        senders = [e["id"] for e in view.document if any(to == id for _, to in wires_of(e))]
+        others = [each for each in order if each not in senders]
+        if others and len(senders) > 1 and any(each not in order for each in senders):
+            yield make_problem(
+                entry,
+                "order",
+                f'"{others[0]}" is not an input of this node',
+                f"one of {', '.join(senders)}",
+                "Correct the ID. Until then, the inputs that are not listed come last.",
                 code="config",
             )
 

@@ -17,7 +17,7 @@ from vgd_kernel.model.catalog.npm_packages import package_of
 from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX
 from vgd_kernel.model.checks.agents import check_agents
 from vgd_kernel.model.checks.configs import check_configs
-from vgd_kernel.model.checks.ignored_fields import ignored_fields
+from vgd_kernel.model.checks.ignored_fields import check_input_orders, ignored_fields
 from vgd_kernel.model.checks.links import check_links
 from vgd_kernel.model.checks.loops import check_loops
 from vgd_kernel.model.checks.reachability import check_reach
@@ -138,6 +138,7 @@ def check(
     view = View(document, registry, configs)
     for look in (*CHECKS, *(part.check for part in parts("flow_checks"))):
         problems += look(view)
+    problems += check_input_orders(view)
     problems += check_cases(document)
     problems += check_limits(document)
     problems += check_placements(document)

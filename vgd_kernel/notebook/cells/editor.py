@@ -266,6 +266,22 @@ class Editor:
             if id in self._stable_ids:
                 yield self._set_argument(replay, id, "id", old)
 
+    def fix_id(self, id: str, suffix: str) -> None:
+        """Write the ID of an unnamed node, or a node that is typed above it would take that ID.
+
+        Unless something uses the ID, the suffix makes it one that no node gets automatically.
+        """
+        replay = self.replay
+        if id not in replay.entries or replay.entries[id].get("name"):
+            return
+        step = replay.makers[id]
+        if not (isinstance(step.code, ast.Call) and step.call.type and step.node == id):
+            return
+        if all(each.arg != "id" for each in step.code.keywords):
+            own = free_id(f"{step.call.type} {suffix}", replay.live.__contains__)
+            fresh = replay.fresh[id] if id in self._stable_ids else own
+            self.edit(step.statement, [self._set_argument(replay, id, "id", fresh)[1]])
+
     def _unique(self, replay: Replay, id: str) -> tuple[str, str]:
         """Return the argument that gives a node an ID of its own: a name, unless it has one."""
         entry, taken = replay.entries[id], self.original.live.keys() - {self.original.fresh.get(id)}

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import Registry
 from vgd_kernel.model.builder.defaults import first_tab, new_tab
-from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.builder.symbols import literal
+from vgd_kernel.model.checks import ignored_fields
 from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.notebook.cells import tidy, wires
@@ -66,6 +66,9 @@ def finish(editor: Editor) -> Draft:
     Raises:
         EditRefused: The code does not build the target.
     """
+    for each in editor.pending("reference"):
+        for sender in editor.target[each.id].get("order") or () if each.key == "order" else ():
+            editor.fix_id(sender, f"to {editor.label(each.id)}")
     write_fields(editor, may_append=True)
     wires.order_wires(editor)
     for each in editor.todo:
@@ -81,8 +84,7 @@ def finish(editor: Editor) -> Draft:
 def orders_inputs(registry: Registry, entry: Mapping[str, Any]) -> bool:
     """Return whether the order of a node's senders affects its result."""
     cls = registry.get(entry["type"])
-    parameter = signature_of(cls).parameters.get("order") if cls else None
-    return parameter is not None and parameter.refers_to == "nodes"
+    return cls is not None and ignored_fields.orders_inputs(cls)
 
 
 def order_inputs(editor: Editor, previous: Mapping[str, Mapping[str, Any]]) -> None:
