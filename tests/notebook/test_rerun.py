@@ -12,6 +12,7 @@ from traitlets.config import Config
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook.cells import rerun
+from vgd_kernel.notebook.copies import Copies, Copy
 
 START = 'from vgd_kernel import Flow, col\nflow = Flow("f")\nt = rides = flow.inject(name="rides")'
 
@@ -178,6 +179,57 @@ def test_a_key_that_is_gone_or_ambiguous_in_a_new_kernel_is_reported(notebook, k
     notebook.start("rides.delay(1)", named, f'flow["{key}"].debug()')
     notebook.run("b", code)
     assert notebook.stale() == ["d"]
+
+
+@pytest.mark.parametrize(("old", "new", "use"), [("15", "30", "n"), ("[1]", "[2]", "n[0]")])
+def test_a_changed_parameter_names_the_cell_that_used_it(notebook, old, new, use):
+    notebook.run("p", f"n = {old}")
+    notebook.start(f"rides.delay({use})", "n = 5", "rides.delay(n)", "flow.svg();")
+    flow, notices = notebook.flow, []
+    assert flow.canvas
+    flow._backend.post = notices.append
+    notebook.run("p")
+    assert not notebook.stale(), "the cell ran with this value"
+    notebook.run("p", f"n = {new}")
+    request = f'Run the cell "rides.delay({use})" again, because the variable n has changed.'
+    assert flow._reruns.stale == {"b": request}
+    assert request in [frame.get("message") for frame in notices]
+    target = [e | {"name": "x"} if e["id"] == "delay" else e for e in flow.entries()]
+    with pytest.raises(FlowError, match="variable n has changed"):
+        flow._program.plan(target, notebook.cells)
+    notebook.run("p", f"n = {old}")
+    assert not notebook.stale()
+    notebook.run("p", f"n = {new}")
+    notebook.run("b")
+    notebook.run("f", "n = 7")
+    assert (notebook.is_fresh(), notebook.stale()) == (True, [])
+
+
+def test_a_parameter_that_the_canvas_has_set_leaves_no_cell_stale(notebook):
+    notebook.run("p", "n = 3")
+    notebook.start("rides.sort_rows(limit=n)")
+    flow = notebook.flow
+    target = [e | {"limit": 4} if e["id"] == "sort-rows" else e for e in flow.entries()]
+    plan = flow._program.plan(target, notebook.cells, choices={"variable:sort-rows:n": "assign"})
+    flow._program.commit(plan)
+    flow.replace(plan.entries)
+    notebook.run("p", "n = 4")
+    assert not notebook.stale()
+    notebook.run("p", "n = 3")
+    assert notebook.stale() == ["b"]
+
+
+def test_a_copy_is_not_updated_until_the_named_cell_has_run(notebook):
+    notebook.start("t = t.delay(1)", "t.debug()")
+    updates, copies = [], Copies(notebook.flow, lambda frame: None)
+    copies.finders["job"] = lambda: [Copy("job", "j", "j", "", [], [], lambda: updates.append(1))]
+    notebook.run("b", "t = t.delay(1).json()")
+    with pytest.raises(FlowError, match=r'not updated. Run the cell "t.debug\(\)" again'):
+        copies._update("job", "j")
+    assert not updates
+    notebook.run("c")
+    copies._update("job", "j")
+    assert updates
 
 
 def test_a_reading_cell_changes_nothing(notebook):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -40,7 +40,7 @@ class Copy:
     id: str
     name: str
     about: str
-    saved: Iterable[Mapping[str, Any]]
+    saved: Sequence[Mapping[str, Any]]
     current: Iterable[Mapping[str, Any]]
     update: Callable[[], object]
     is_stopped: bool = False
@@ -128,10 +128,12 @@ class Copies:
             self.changed()
 
     def _list(self) -> list[dict[str, Any]]:
-        rows = [copy.to_json() for find in self.finders.values() for copy in find()]
+        copies = [copy for find in self.finders.values() for copy in find()]
+        rows = [copy.to_json() for copy in copies]
         self._has_any = bool(rows)
         if self._flow._program is not None:
             self._flow._program.has_copies = self._has_any
+            self._flow._program.copied_ids = {e["id"] for copy in copies for e in copy.saved}
         return rows
 
     def _find(self, kind: str, id: str) -> Copy:
@@ -146,5 +148,7 @@ class Copies:
         return {"saved": saved, "current": current}
 
     def _update(self, kind: str, id: str) -> None:
+        if (reruns := self._flow._reruns) and (requests := list(reruns.stale.values())):
+            raise FlowError(f"The {kind} was not updated. {requests[0]}")
         self._find(kind, id).update()
         self.changed()

@@ -15,6 +15,7 @@ from vgd_kernel.app import secret_store
 from vgd_kernel.notebook import base_flow
 from vgd_kernel.notebook.cells.code import code_and_entries, code_for
 from vgd_kernel.notebook.cells.program import Binding, ChoiceNeeded, EditRefused
+from vgd_kernel.notebook.copies import Copies, Copy
 from vgd_kernel.notebook.drawn import notebook as notebooks
 
 START = 'from vgd_kernel import Flow\n\nflow = Flow("x")\nflow'
@@ -468,6 +469,19 @@ def test_a_rename_keeps_the_id_only_if_something_uses_it(notebook, use, call, us
     book = notebook(f'{HEAD}flow.debug(name="a b")', f"if False: {use}")
     book.draw(lambda c: c.set("a b", name="c"))
     assert body(book) == f"flow.debug({call})\n# %%\nif False: {used}"
+
+
+def test_a_rename_keeps_only_the_ids_that_a_job_has(notebook):
+    book = notebook(f"{HEAD}flow.inject()")
+    copies, saved = Copies(book.flow, lambda frame: None), book.flow.entries()
+    copies.finders["job"] = lambda: [Copy("job", "j", "j", "", saved, saved, print)]
+    copies._list()
+    book.draw(
+        lambda c: c.add("json", "new", after="inject"),
+        lambda c: c.set("new", name="b"),
+        lambda c: c.set("inject", name="a"),
+    )
+    assert body(book) == 'flow.inject(name="a", id="inject").json(name="b")'
 
 
 def test_later_code_finds_a_drawn_node_by_the_id_that_the_code_gives_it(notebook):

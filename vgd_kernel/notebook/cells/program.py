@@ -108,12 +108,14 @@ class Program(Recorder):
     """The code that builds a flow.
 
     Attributes:
-        has_copies: Set it when a job or deployment was made from the flow. Edits then keep its IDs.
+        has_copies: Set it when a job or deployment was made from the flow.
+        copied_ids: The IDs that those have, which edits keep.
     """
 
     def __init__(self, flow: BaseFlow) -> None:
         super().__init__(flow)
         self.has_copies = False
+        self.copied_ids: set[str] = set()
         self._texts: dict[Execution, tuple[int, CellText]] = {}
         self._unchecked: set[Call] = set()
         self._sources: Mapping[str, str] = {}
@@ -215,14 +217,12 @@ class Program(Recorder):
 
     def _stable_ids(self, replay: Replay) -> set[str]:
         """Return the nodes whose IDs code, state, a job or a deployment uses."""
-        if self.has_copies:
-            return set(replay.fresh)
         texts, chains = (
             replay.draft.texts.values(),
             {s.statement.code for s in replay.steps if s.code},
         )
         others = (each.code for each in replay.statements if each.code not in chains)
-        used = {key for statement in others for key in _keys_in(statement)}
+        used = self.copied_ids | {key for statement in others for key in _keys_in(statement)}
         for step in replay.steps:
             if step.call.method in ("wire", "unwire", "update", "remove", "group") and step.code:
                 args = getattr(step.code, "args", ())
@@ -435,6 +435,8 @@ class Program(Recorder):
             compiler = getattr(notebook_shell(), "compile", None)  # lets `inspect` find the source
             file = compiler.cache(f"{source}\n") if compiler else "<canvas>"
             exec(compile(source, file, "exec", dont_inherit=True), self.namespace)  # noqa: S102
+            if self.flow._reruns is not None:
+                self.flow._reruns.assigned(new.stores[new.body.index(statement)])
 
     def _bind(self, old: Replay, new: Replay) -> None:
         def outputs(replay: Replay) -> dict[str, NodeRef]:

@@ -13,6 +13,7 @@ from __future__ import annotations
 import logging
 import re
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 from weakref import WeakSet
@@ -23,6 +24,7 @@ from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.flow import Change, FlowDocument, document_lock
 from vgd_kernel.notebook.cells.cell_names import names_in, nodes_in
 from vgd_kernel.notebook.cells.comparison import PLACES
+from vgd_kernel.notebook.cells.recorder import UNKNOWN
 from vgd_kernel.notebook.cells.rewinding import Effect, Entries, redo, undo
 from vgd_kernel.notebook.drawn import notebook
 
@@ -49,6 +51,8 @@ class _Step:
         assigned: The variables to which it assigned nodes.
         execution: Its record, if it has one.
         follows: A cell below it whose nodes it needs, so that it counts as running after that one.
+        used: The `_plain_value` of each variable that it read.
+        outdated: Those to which a cell above it has since given another value.
     """
 
     cell: notebook.Cell
@@ -56,6 +60,8 @@ class _Step:
     assigned: Variables = field(default_factory=dict)
     execution: Execution | None = None
     follows: str = ""
+    used: dict[str, str] = field(default_factory=dict)
+    outdated: set[str] = field(default_factory=set)
 
     @property
     def id(self) -> str:
@@ -151,6 +157,7 @@ class Reruns:
         if cell.id != self._creator.id:
             self._revert_deleted(cell)
         step, names = _Step(cell, cell.source), names_in(cell.source)
+        step.used = self._inputs(cell.source)
         self._first_runs.setdefault(step.id)
         scalars = {name: self._namespace.get(name) for name in names.assigned}
         attempt = self._attempt = _Attempt(
@@ -256,6 +263,9 @@ class Reruns:
             if value is not attempt.given.get(name) or name in names.assigned
         }
         if not self._steps:
+            step.used = {
+                k: v for k, v in self._inputs(step.source).items() if k not in names.assigned
+            }
             self._steps = [step]
             return
         if step.id == self._creator.id:  # it did not create the flow again
@@ -281,6 +291,55 @@ class Reruns:
             self._check_keys(step)
         if attempt.later is not None or step.builds or self.stale != attempt.stale:
             self.warn()
+        self._check_values(step)
+
+    def _check_values(self, last: _Step) -> None:
+        """Mark the building cells below one that has changed a variable that they read.
+
+        Only the canvas is told, because Run All is about to run them.
+        """
+        sources, names = last.cell.notebook_sources, names_in(last.source).assigned
+        steps, ids = {step.id: step for step in self._steps if step.builds}, list(sources)
+        for id in ids[ids.index(last.id) + 1 :] if last.id in ids and names else ():
+            if (step := steps.get(id)) and (own := names & step.used.keys()):
+                own -= {str(entry.get("variable")) for entry in self._flow}  # each run reads it
+                changed = {name for name in own if step.used[name] != self._plain_value(name)}
+                self._outdate(step, (step.outdated - own) | changed)
+            names -= names_in(sources[id]).assigned
+
+    def _outdate(self, step: _Step, names: set[str]) -> None:
+        """Set the variables because of which a step is stale."""
+
+        def request() -> str:
+            return _request(step, f"the variable {min(step.outdated)} has changed")
+
+        if step.outdated and self.stale.get(step.id) == request():
+            del self.stale[step.id]
+        step.outdated = names
+        if names:
+            message = self.stale.setdefault(step.id, request())
+            if self._flow._backend is not None:
+                self._flow._backend.notify("warn", message)
+
+    def _inputs(self, source: str) -> dict[str, str]:
+        """Return the plain values of the variables that a cell reads."""
+        names = names_in(source).all_inputs(self._namespace)
+        return {name: value for name in names if (value := self._plain_value(name))}
+
+    def assigned(self, names: Iterable[str]) -> None:
+        """Note that a canvas edit has set variables, and that the flow has followed them."""
+        for step in self._steps:
+            for name in step.used.keys() & set(names):
+                step.used[name] = self._plain_value(name)
+
+    def _plain_value(self, name: str) -> str:
+        """Return a variable's value as text; empty if it is not plain."""
+        value = self._namespace.get(name)
+        if type(value) not in (*_SCALARS, list, tuple, dict):
+            return ""
+        with suppress(ValueError):  # an integer with too many digits
+            return "" if self._program._plain(value) is UNKNOWN else repr(value)
+        return ""
 
     def _reassigned(self, step: _Step) -> set[str]:
         """Return the variables in which the cell has put something other than nodes."""
