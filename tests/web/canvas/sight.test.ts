@@ -18,7 +18,14 @@ function viewOf(nodes: readonly unknown[], width: number, height: number) {
   const graph = { selected: new Set<string>(), nodes: [] };
   const live = { display: () => undefined, displays: () => [], metrics: () => undefined };
   const shown = { x: 0, y: 0, zoom: 1 };
-  const parts = () => ({ graph, live, palette: PALETTE, snapshot: doc.getSnapshot(), ui });
+  const parts = () => ({
+    graph,
+    host: {},
+    live,
+    palette: PALETTE,
+    snapshot: doc.getSnapshot(),
+    ui
+  });
   const flow = {
     getViewport: () => ({ ...shown }),
     getZoom: () => shown.zoom,

@@ -13,7 +13,7 @@ import type { JSONObject, JSONValue } from '@lumino/coreutils';
 import { isObject, newId, textOf } from '../../model/entry.js';
 import { FLOW_MIME, WIDGET_MIME } from '../output/savedFlow.js';
 import { SaveQueue } from '../output/saveQueue.js';
-import { objectOf, PAGE } from './notebookCode.js';
+import { objectOf, PAGE } from './messages.js';
 
 const COMM_ID = 'vgd.changes';
 const METADATA = 'vgd';

@@ -16,7 +16,8 @@ import { reasonOf } from '../../model/reason.js';
 import type { CodeWriter, WriterRequest } from '../../widget/session.js';
 import { cellOf, Refusal, writeCells, type CellChange } from './cellWriter.js';
 import { highlightText } from './highlights.js';
-import { NotebookCode, objectOf, PAGE, type Cursor } from './notebookCode.js';
+import { objectOf, PAGE } from './messages.js';
+import { NotebookCode, type Cursor } from './notebookCode.js';
 
 /** The pause before asking again, while a collaborator's edit is being written. */
 const RETRY_MS = 100;

@@ -9,17 +9,15 @@ import type { KernelMessage } from '@jupyterlab/services';
 import type { JSONValue } from '@lumino/coreutils';
 import { Signal } from '@lumino/signaling';
 import type { Widget } from '@lumino/widgets';
-import { isObject, newId, sameJson, textOf } from '../../model/entry.js';
+import { isObject, sameJson, textOf } from '../../model/entry.js';
 import { reasonOf } from '../../model/reason.js';
 import { runCells, type OutputHost } from '../output/notebook.js';
 import { WIDGET_MIME } from '../output/savedFlow.js';
 import { cellOf, writeCells, type CellChange, type NotebookPanel } from './cellWriter.js';
+import { objectOf, PAGE } from './messages.js';
 
 const COMM_ID = 'vgd.cells';
 const METADATA = 'vgd';
-
-/** Identifies this page to kernels, whose messages reach all collaborators. */
-export const PAGE = newId();
 
 type Data = Record<string, unknown>;
 
@@ -144,8 +142,4 @@ export class NotebookCode {
     const { kernel } = this.panel.context.sessionContext.session ?? {};
     kernel?.createComm(COMM_ID).open({ token, isWritten });
   }
-}
-
-export function objectOf(value: unknown): Data {
-  return isObject(value) ? value : {};
 }

@@ -2,9 +2,9 @@
  * Serializes a notebook's saves, since JupyterLab mistakes concurrent ones for a change on disk.
  */
 
-import type { DocumentRegistry } from "@jupyterlab/docregistry";
+import type { DocumentRegistry } from '@jupyterlab/docregistry';
 
-type Context = Pick<DocumentRegistry.Context, "save" | "isDisposed">;
+type Context = Pick<DocumentRegistry.Context, 'save' | 'isDisposed'>;
 
 const ofContext = new WeakMap<Context, SaveQueue>();
 

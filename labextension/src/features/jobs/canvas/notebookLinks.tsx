@@ -76,7 +76,7 @@ function openCommand(linked: Linked, label: string): EditorCommand {
   return {
     id: `open-${linked}`,
     label,
-    group: 'Edit',
+    group: 'Run',
     icon: 'notebook',
     menus: ['node'],
     offered: scope => selected(scope) !== undefined,
