@@ -147,6 +147,15 @@ def test_a_refused_edit_is_reverted_and_not_stored(lab):
     assert lab.canvases == {}
 
 
+def test_the_first_edit_that_spells_out_a_computed_name_says_so(lab):
+    view = View(lab, lab.run(FLOW + 'for m in ["jan"]:\n    flow.debug(name=f"dear {m}")\n'))
+    view.set("out", active=False)
+    view.set("dear-jan", active=False)
+    view.set("dear-jan", info="A note")
+    [notice] = [frame["message"] for frame in view.frames if frame.get("kind") == "notice"]
+    assert 'the node "dear jan", whose name comes from the Python code' in notice
+
+
 def test_a_plan_is_not_committed_after_a_cell_has_changed_the_flow(lab):
     view = View(lab, lab.run(FLOW))
     reply = view.plan(view.change("out", name="other"))

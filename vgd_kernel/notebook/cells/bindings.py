@@ -14,12 +14,13 @@ from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.cells import variables
 from vgd_kernel.notebook.cells.arguments import Argument, value_of
+from vgd_kernel.notebook.cells.cell_names import names_in
 from vgd_kernel.notebook.cells.editor import Editor
 from vgd_kernel.notebook.cells.fields import keys_of, signature_of_step, written_arguments
 from vgd_kernel.notebook.cells.reading import end_of, is_functions_cell
 from vgd_kernel.notebook.cells.recorder import Call, Data, fields_of
 from vgd_kernel.notebook.cells.replay import Replay, Step
-from vgd_kernel.notebook.cells.text import read_names
+from vgd_kernel.notebook.cells.text import CellText, read_names
 from vgd_kernel.notebook.cells.values import EVALUATION_ERRORS, Values, is_builder_name
 
 _TAKE_FIELDS = ("add", "place", "configure", "set")
@@ -62,6 +63,26 @@ def confirm_overrides(editor: Editor, ids: Collection[str]) -> None:
         for key in sorted(sources.keys() - remaining.get(id, {}).keys()):
             if before.entries[id].get(key) != after.entries[id].get(key):
                 variables.ask(editor, id, sources[key].expression)
+
+
+def computed_name_notice(editor: Editor) -> str:
+    """Return a warning if a finished edit spells out a name that the user's Python computes."""
+    if not editor.replay.keys:
+        return ""
+    known = {key for each in editor.original.draft.texts.values() for key in _keys(each)}
+    for key, id in editor.replay.keys.items():
+        name = None if key in known else bound_fields(editor.replay, [id]).get(id, {}).get("name")
+        if name and any(key in _keys(each) for each in editor.draft.texts.values()):
+            return (
+                f'The code now looks up the node "{key}", whose name comes from the Python code '
+                f"{name.expression.rstrip(':')}. The lookup fails if other values or parameters no "
+                "longer create that node."
+            )
+    return ""
+
+
+def _keys(text: CellText) -> frozenset[str]:
+    return names_in(text.written).keys
 
 
 def with_variables_resolved(

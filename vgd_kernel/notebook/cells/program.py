@@ -22,6 +22,7 @@ from vgd_kernel.notebook.cells import sources as other_sources
 from vgd_kernel.notebook.cells import variables, writer
 from vgd_kernel.notebook.cells.bindings import (
     bound_fields,
+    computed_name_notice,
     confirm_overrides,
     with_variables_resolved,
 )
@@ -94,6 +95,7 @@ class Plan:
         entries: The flow afterward, with live IDs. It can differ from the target, as when other
             nodes follow a changed variable.
         files: The flow files that change.
+        notice: A warning about the new code; empty if there is none.
     """
 
     cells: Mapping[str, tuple[str, str]]
@@ -102,6 +104,7 @@ class Plan:
     _drafts: tuple[Draft, Draft] | None = field(default=None, repr=False)
     _generated: frozenset[str] = field(default=frozenset(), repr=False)
     _secrets: Mapping[str, dict[str, str]] = field(default_factory=dict, repr=False)
+    notice: str = ""
 
 
 class Program(Recorder):
@@ -186,7 +189,8 @@ class Program(Recorder):
         old, new = other_sources.files_of(before), other_sources.files_of(after)
         files = [file for file in new if new[file] != old.get(file)]
         generated = frozenset(editor.generated)
-        return Plan(cells, writer.result(editor), files, (before, after), generated, secrets)
+        result, notice = writer.result(editor), computed_name_notice(editor)
+        return Plan(cells, result, files, (before, after), generated, secrets, notice)
 
     def _write(
         self, editor: Editor, previous: Mapping[str, Entry], *, may_write_files: bool

@@ -310,6 +310,8 @@ class CellSession:
         with self._program.unrecorded():
             self._sync.overrule(last.update, entries)
         self._committed(before, last.cells)
+        if last.plan is not None and last.plan.notice:
+            self._post({"kind": "notice", "level": "warn", "message": last.plan.notice})
         if tracker is not None:
             tracker.store.save_notebook()  # or the file would have the changes twice
         return True
