@@ -18,6 +18,7 @@ from vgd_server.routes import templates
 
 from vgd_kernel import Flow
 from vgd_kernel.model import errors, installed
+from vgd_kernel.model.builder.parameters import ANNOTATIONS
 from vgd_kernel.notebook.node_methods import method_names, signature_in
 
 ROOT = Path(__file__).parents[2]
@@ -86,7 +87,11 @@ def test_every_node_entry_has_its_method_and_parameters(pages: Path) -> None:
         assert f"flow.{method}(" in section
         below_help = section.partition("<details>")[0].rpartition("```")[2]
         listed = re.findall(r"^\| `\**(\w+)` \|", below_help, re.M)
-        assert listed == list(signature_in(installed(), type).parameters)
+        parameters = signature_in(installed(), type).parameters
+        assert listed == [name for name, each in parameters.items() if each not in ANNOTATIONS]
+    everything = "\n".join(file.read_text("utf-8") for file in (pages / "reference").rglob("*.md"))
+    common = everything.partition("## Common parameters")[2].partition("\n#")[0]
+    assert all(f"| `{each.name}` |" in common for each in ANNOTATIONS)
 
 
 def test_the_index_of_the_reference_lists_every_page() -> None:
