@@ -131,6 +131,23 @@ export function spliceWire(writer: FlowWriter, wire: WireEnds, node: string): vo
   removeWire(writer, wire);
   addWire(writer, { source: wire.source, port: wire.port, target: node });
   addWire(writer, { source: node, port: 0, target: wire.target });
+  replaceInput(writer, wire.target, wire.source, [node]);
+}
+
+/** Updates the fields that name a node's inputs: their `order`, and the second table of a join. */
+export function replaceInput(
+  writer: FlowWriter,
+  id: string,
+  old: string,
+  inputs: readonly string[]
+): void {
+  const entry = writer.get(id);
+  const order = entry?.['order'];
+  if (Array.isArray(order) && order.includes(old)) {
+    const ids = (order as Json[]).flatMap<Json>(each => (each === old ? inputs : [each]));
+    writer.update(id, { order: [...new Set(ids)] });
+  }
+  if (entry?.['right'] === old && inputs.length === 1) writer.update(id, { right: inputs[0] });
 }
 
 /** Node-RED's `d`: a disabled node is left out of the run. */

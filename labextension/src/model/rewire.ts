@@ -1,6 +1,6 @@
 /** Detaches nodes from their wires, inserts junctions and finds linked nodes. */
 
-import { addWire, removeWire, spliceWire } from './commands.js';
+import { addWire, removeWire, replaceInput, spliceWire } from './commands.js';
 import type { Point } from './geometry.js';
 import { newId, textOf, type Entry, type Json, type WireEnds } from './entry.js';
 import type { FlowWriter } from './flow.js';
@@ -15,13 +15,17 @@ export function detachNodes(writer: FlowWriter, ids: ReadonlySet<string>, tab: s
   const next = new Map<string, string[]>();
   for (const { source, target } of inner) next.set(source, [...(next.get(source) ?? []), target]);
   for (const wire of [...entering, ...leaving]) removeWire(writer, wire);
+  const sources = new Map(leaving.map(exit => [exit, new Set<string>()]));
   for (const { source, port, target } of entering) {
     const reached = new Set([target]);
     for (const id of reached) for (const other of next.get(id) ?? []) reached.add(other);
     for (const exit of leaving) {
-      if (reached.has(exit.source)) addWire(writer, { source, port, target: exit.target });
+      if (!reached.has(exit.source)) continue;
+      addWire(writer, { source, port, target: exit.target });
+      sources.get(exit)?.add(source);
     }
   }
+  for (const [exit, inputs] of sources) replaceInput(writer, exit.target, exit.source, [...inputs]);
 }
 
 /** Whether nodes are a section of a chain: one wire enters them, and each has one output. */

@@ -12,8 +12,10 @@ from notebook_driver import Notebook, essence, receivers
 
 from vgd_kernel import Flow, col, msg
 from vgd_kernel.app import secret_store
+from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.notebook import base_flow
 from vgd_kernel.notebook.cells.code import code_and_entries, code_for
+from vgd_kernel.notebook.cells.comparison import wires_in
 from vgd_kernel.notebook.cells.program import Binding, ChoiceNeeded, EditRefused
 from vgd_kernel.notebook.copies import Copies, Copy
 from vgd_kernel.notebook.drawn import notebook as notebooks
@@ -527,6 +529,50 @@ def test_a_written_order_is_no_problem_and_survives_a_node_that_is_typed_above(n
     flow["all"].set(order=["filter-rows", "feb"])
     [problem] = [problem for problem in flow.check() if problem.field == "order"]
     assert problem.seen == '"filter-rows" is not an input of this node'
+
+
+@pytest.mark.parametrize("order", ["", ', order=["b", "a"]'])
+@pytest.mark.parametrize(("source", "y"), [("a", 900), ("a", -900), ("b", 900), ("b", -900)])
+def test_an_inserted_or_deleted_step_keeps_the_order_of_inputs(notebook, order, source, y):
+    reads = 'a = flow.read_table("a.csv", name="a")\nb = flow.read_table("b.csv", name="b")\n'
+    book = notebook(f'{HEAD}{reads}flow.gather(a, b).append_tables(name="all"{order})')
+
+    def inputs():
+        flow = book.fresh()
+        entries = flow.by_id()
+        senders = [a for a, _, b in wires_in(entries) if b == "all"]
+        return in_input_order(senders, entries, entries["all"].get("order"))
+
+    before = inputs()
+    book.draw(lambda c: c.splice(c.add("unique rows", "new", name="new", y=y), source, "all"))
+    assert inputs() == ["new" if each == source else each for each in before]
+    book.draw(lambda c: c.delete("new"))
+    assert inputs() == before
+
+
+def test_a_step_goes_into_the_wire_of_a_second_table_and_out_again(notebook):
+    source = (
+        'prices = flow.read_table("prices.csv", name="prices")\n'
+        'flow.read_table("a.csv").join_tables(prices, on="product", name="priced")'
+    )
+    book = notebook(HEAD + source)
+
+    def insert(canvas):
+        canvas.splice(canvas.add("unique rows", "new"), "prices", "priced")
+        canvas.set("priced", right=canvas.id("new"))
+
+    def delete(canvas):
+        canvas.delete("new")
+        canvas.set("priced", right="prices")
+
+    book.draw(insert)
+    assert body(book) == source.replace("(prices,", "(prices.unique_rows(),")
+    book.draw(delete)
+    assert body(book) == source
+    step = 'new = prices.unique_rows(name="new")\nflow.read'
+    book = notebook(HEAD + source.replace("(prices,", "(new,").replace("\nflow.read", f"\n{step}"))
+    book.draw(delete)
+    assert body(book) == source
 
 
 # Other entries

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import * as Y from 'yjs';
-import { removeEntries } from '../../../labextension/src/model/commands.js';
+import { removeEntries, spliceWire } from '../../../labextension/src/model/commands.js';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
 import { detachNodes, isChainSection } from '../../../labextension/src/model/rewire.js';
 
@@ -56,5 +56,26 @@ describe('a section of a chain', () => {
     doc.undo();
     expect(doc.getSnapshot().entries).toEqual(FLOW);
     expect(other.getSnapshot().entries).toEqual(FLOW);
+  });
+});
+
+describe('a field that names an input', () => {
+  it.each([
+    [{ right: 'b' }, { right: 'new' }],
+    [{ right: 'a' }, { right: 'a' }],
+    [{ order: ['b', 'a'] }, { order: ['new', 'a'] }],
+    [{ order: 'b' }, { order: 'b' }]
+  ])('%j follows a step that is inserted and deleted', (before, after) => {
+    const doc = new FlowDoc();
+    const nodes = [node('a', ['end']), node('b', ['end']), node('new', [])];
+    doc.load(JSON.stringify([FLOW[0], ...nodes, { ...node('end'), ...before }]));
+    doc.change(writer => {
+      spliceWire(writer, { source: 'b', port: 0, target: 'end' }, 'new');
+    });
+    expect(doc.getSnapshot().byId.get('end')).toEqual({ ...node('end'), ...after });
+    doc.change(writer => {
+      detachNodes(writer, new Set(['new']), 't');
+    });
+    expect(doc.getSnapshot().byId.get('end')).toEqual({ ...node('end'), ...before });
   });
 });

@@ -93,7 +93,7 @@ class Editor:
         self.namespace, self._choices, self._stable_ids = namespace, choices, stable_ids
         self.generated, self.helpers = set(generated), set[str]()
         self.asked: set[str] = set()
-        self._replacements = _replacements(set(_live_wires(replay)), set(wires_in(self.target)))
+        self._replacements = _replacements(set(live_wires(replay)), set(wires_in(self.target)))
         self.todo = self._differences(replay)
 
     @property
@@ -134,7 +134,7 @@ class Editor:
                 todo += [
                     Difference("reference" if k in references else "field", id, k) for k in keys
                 ]
-        old, new = _live_wires(replay), wires_in(self.target)
+        old, new = live_wires(replay), wires_in(self.target)
         before, after = set(old), set(new)
         todo += [
             Difference("unwire", a, b, port) for a, port, b in old if (a, port, b) not in after
@@ -450,7 +450,7 @@ class Editor:
         )
 
 
-def _live_wires(replay: Replay) -> list[Wire]:
+def live_wires(replay: Replay) -> list[Wire]:
     wires = dict.fromkeys(wires_in(replay.flow.by_id()))
     return [(replay.live[source], port, replay.live[target]) for source, port, target in wires]
 

@@ -17,8 +17,8 @@ from vgd_kernel.model.checks import ignored_fields
 from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.notebook.cells import tidy, wires
-from vgd_kernel.notebook.cells.comparison import settings, wires_in
-from vgd_kernel.notebook.cells.editor import Editor, EditRefused
+from vgd_kernel.notebook.cells.comparison import Wire, settings, wires_in
+from vgd_kernel.notebook.cells.editor import Editor, EditRefused, live_wires
 from vgd_kernel.notebook.cells.fields import signature_for, write_fields
 from vgd_kernel.notebook.cells.nodes import NodeWriter
 from vgd_kernel.notebook.cells.recorder import Call
@@ -101,9 +101,7 @@ def order_inputs(editor: Editor, previous: Mapping[str, Mapping[str, Any]]) -> N
         senders = list(dict.fromkeys(a for a, _, b in wires_in(target) if b == id))
         if not replay.entries.keys() >= {*senders}:
             continue
-        older = [each for each in senders if each in previous]
-        is_moved = in_input_order(older, previous) != in_input_order(older, target)
-        wanted = in_input_order(senders, target, () if is_moved else entry.get("order"))
+        wanted = _wanted_order(editor, id, senders, previous)
         placed = replay.placed if len(senders) > 1 else replay.entries
         senders.sort(key=list(replay.entries).index)
         written = replay.to_live(replay.entries[id]).get("order")
@@ -118,6 +116,42 @@ def order_inputs(editor: Editor, previous: Mapping[str, Mapping[str, Any]]) -> N
             new = plain | {"order": wanted}
         changed |= {id: new} if new != entry else {}
     editor.retarget(changed)
+
+
+def _wanted_order(
+    editor: Editor, id: str, senders: Sequence[str], previous: Mapping[str, Mapping[str, Any]]
+) -> list[str]:
+    """Sort a node's senders. One that an inserted or deleted step brings takes the old place."""
+    target, original = editor.target, editor.original.entries
+    old_wires, new_wires = live_wires(editor.original), wires_in(target)
+    older = list(dict.fromkeys(a for a, _, b in old_wires if b == id))
+    staying = [each for each in senders if each in older and each in previous]
+    if in_input_order(staying, previous) != in_input_order(staying, target):
+        return in_input_order(senders, target)
+    order = target[id].get("order")
+    if not (gone := [each for each in older if each not in senders]):
+        return in_input_order(senders, target, order)
+    successors = {
+        old: [
+            new
+            for new in in_input_order(senders, target)
+            if new not in older
+            and (_leads_to(new_wires, old, new) or _leads_to(old_wires, new, old))
+        ]
+        for old in gone
+    }
+    if any(successors.values()):
+        written = editor.original.to_live(original[id]).get("order")
+        ranked = in_input_order(older, editor.original.placed, written)
+        order = [new for old in ranked for new in successors.get(old, [old])]
+    return in_input_order(senders, target, order)
+
+
+def _leads_to(wires: Sequence[Wire], start: str, end: str) -> bool:
+    reached = [start]
+    for id in reached:
+        reached += {b for a, _, b in wires if a == id and b not in reached}
+    return end in reached
 
 
 def normalized(replay: Replay, target: Sequence[Mapping[str, Any]]) -> dict[str, Entry]:
