@@ -181,6 +181,16 @@ def test_the_chart_of_a_node_is_part_of_its_data(flow, browser):
     assert figure["data"][0]["y"] == [1, 2]  # no axis is chosen, so the first column is drawn
 
 
+def test_a_half_applied_edit_is_not_reported_as_a_problem(flow, browser):
+    flow.run()
+    gone = flow["out"].id
+    ports = {e["id"]: [[] for _ in e["wires"]] for e in flow if "wires" in e}
+    kept = [e for e in flow.entries() if e["id"] != gone]
+    flow.replace([e | {"wires": ports[e["id"]]} if "wires" in e else e for e in kept])
+    state = browser.find(lambda frame: frame.get("kind") == "state" and frame["edited"])
+    assert "not in the flow" not in str(state["problems"])
+
+
 def test_an_edit_is_told_to_be_not_in_the_run_until_it_is_started_again(flow, browser):
     def last():
         return [frame["edited"] for frame in browser.frames if frame["kind"] == "state"][-1]

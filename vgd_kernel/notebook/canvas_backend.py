@@ -17,7 +17,7 @@ from vgd_kernel.feature import parts
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.document.cases import cases_of
 from vgd_kernel.model.document.partial_runs import nodes_of, starts_of
-from vgd_kernel.model.errors import FlowInvalidError, VgdError
+from vgd_kernel.model.errors import FlowInvalidError, Problem, VgdError
 from vgd_kernel.model.flow import Change
 from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.model.runtime.notebook_variables import Variables
@@ -94,6 +94,7 @@ class CanvasBackend:
         self.flow = flow
         self.post = post
         self._edited = Modifications(flow)
+        self._problems: Sequence[Problem] = ()
         self._tables: list[dict[str, Any]] = []
         self.freshness = Freshness(flow, post)
         self._continuation = Continuation(flow)
@@ -314,12 +315,20 @@ class CanvasBackend:
     def _changed(self, change: Change) -> None:
         self.freshness.edited()
         if self.flow.live is not None and self._edited.note(change):
-            self._state(running=True)
+            # An edit is several changes, and the flow may be inconsistent between them.
+            self._state(running=True, check=False)
 
     def _state(
-        self, *, running: bool, message: str = "", error: FlowInvalidError | None = None
+        self,
+        *,
+        running: bool,
+        message: str = "",
+        error: FlowInvalidError | None = None,
+        check: bool = True,
     ) -> None:
-        problems = error.problems if error is not None else self.flow.check()
+        if check and error is None:
+            self._problems = self.flow.check()
+        problems = self._problems if error is None else error.problems
         self.post(
             {
                 "kind": "state",
