@@ -550,6 +550,21 @@ def test_an_inserted_or_deleted_step_keeps_the_order_of_inputs(notebook, order, 
     assert inputs() == before
 
 
+def test_a_step_that_is_typed_at_the_end_of_a_branch_keeps_its_written_place(notebook):
+    book = notebook(
+        HEAD + "a = flow.python(\"def handle(msg): return {'payload': [{'n': 1}]}\", name=\"a\")\n"
+        "b = flow.python(\"def handle(msg): return {'payload': [{'n': 2}]}\", name=\"b\")\n"
+        'flow.gather(a, b.sort_rows("n", name="s")).append_tables(order=["b", "a"], name="all")'
+    )
+    assert "order" not in [problem.field for problem in book.flow.check()]
+    with book.fresh().run() as run:
+        run.send("a")
+        run.send("b")
+        run.wait()
+        assert list(run.output("all")["n"]) == [2, 1]
+    assert 'order=["s", "a"]' in book.draw(lambda c: c.add("debug", after="a"))
+
+
 def test_a_step_goes_into_the_wire_of_a_second_table_and_out_again(notebook):
     source = (
         'prices = flow.read_table("prices.csv", name="prices")\n'

@@ -478,5 +478,5 @@ def senders(nodes: Mapping[str, NodePlan], id: str) -> list[tuple[str, str]]:
     """Return id and name of the sender of each wire into a node, in the order of its inputs."""
     ids = [node.id for node in nodes.values() for port in node.wires if id in port]
     order = nodes[id].entry.get("order") if id in nodes else None
-    ids = in_input_order(ids, {each: nodes[each].entry for each in ids}, order)
+    ids = in_input_order(ids, {each: node.entry for each, node in nodes.items()}, order)
     return [(each, nodes[each].name) for each in ids]

@@ -9,7 +9,7 @@ from difflib import get_close_matches
 from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.checks.misspelled_fields import misspelled_fields
 from vgd_kernel.model.checks.view import Entry, View, make_problem
-from vgd_kernel.model.document.wiring import wires_of
+from vgd_kernel.model.document.wiring import listed_places, wires_of
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.field_modes import layout_of, other_modes, rows_of, with_implied_modes
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
@@ -65,8 +65,10 @@ def check_input_orders(view: View) -> Iterator[Problem]:
         if not orders_inputs(type(view.configs[id])):
             continue
         senders = [e["id"] for e in view.document if any(to == id for _, to in wires_of(e))]
-        others = [each for each in order if each not in senders]
-        if others and len(senders) > 1 and any(each not in order for each in senders):
+        places = listed_places(senders, view.document.by_id(), order)
+        used = [order[at] for at in places.values()]
+        others = [each for each in order if each not in used]
+        if others and len(senders) > 1 and any(each not in places for each in senders):
             yield make_problem(
                 entry,
                 "order",

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+import math
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.model.flow import FlowDocument
@@ -34,14 +35,34 @@ def in_input_order(
     senders: Iterable[str], entries: Mapping[str, Mapping[str, Any]], order: Any = None
 ) -> list[str]:
     """Sort the senders of a node as its ``order`` lists them, and the others from the top down."""
-    listed = order if isinstance(order, list) else []
+    senders = list(senders)
+    listed = listed_places(senders, entries, order if isinstance(order, list) else [])
 
     def rank(id: str) -> tuple[float, ...]:
         places = (entries[id].get(axis) for axis in "yx")
         position = [each if isinstance(each, int | float) else 0 for each in places]
-        return listed.index(id) if id in listed else len(listed), *position
+        return listed.get(id, math.inf), *position
 
     return sorted(senders, key=rank)
+
+
+def listed_places(
+    senders: Sequence[str], entries: Mapping[str, Mapping[str, Any]], order: Sequence[Any]
+) -> dict[str, int]:
+    """Return the index in an ``order`` of each sender that it covers.
+
+    A listed node that is no sender stands for the unlisted senders that follow it, so that a step
+    which is added to the end of a branch keeps that branch's place.
+    """
+    places = {id: order.index(id) for id in senders if id in order}
+    for index, start in enumerate(order):
+        reached = [start] if isinstance(start, str) else []
+        for id in reached:
+            if id in senders:
+                places.setdefault(id, index)
+            else:
+                reached += {to for _, to in wires_of(entries.get(id, {})) if to not in reached}
+    return places
 
 
 def links_of(document: FlowDocument) -> dict[str, set[str]]:

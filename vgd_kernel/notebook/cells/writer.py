@@ -122,8 +122,8 @@ def _wanted_order(
     editor: Editor, id: str, senders: Sequence[str], previous: Mapping[str, Mapping[str, Any]]
 ) -> list[str]:
     """Sort a node's senders. One that an inserted or deleted step brings takes the old place."""
-    target, original = editor.target, editor.original.entries
-    old_wires, new_wires = live_wires(editor.original), wires_in(target)
+    target, original = editor.target, editor.original
+    old_wires, new_wires = live_wires(original), wires_in(target)
     older = list(dict.fromkeys(a for a, _, b in old_wires if b == id))
     staying = [each for each in senders if each in older and each in previous]
     if in_input_order(staying, previous) != in_input_order(staying, target):
@@ -141,8 +141,8 @@ def _wanted_order(
         for old in gone
     }
     if any(successors.values()):
-        written = editor.original.to_live(original[id]).get("order")
-        ranked = in_input_order(older, editor.original.placed, written)
+        placed = {key: original.to_live(entry) for key, entry in original.placed.items()}
+        ranked = in_input_order(older, placed, placed[id].get("order"))
         order = [new for old in ranked for new in successors.get(old, [old])]
     return in_input_order(senders, target, order)
 
