@@ -565,6 +565,14 @@ def test_a_step_that_is_typed_at_the_end_of_a_branch_keeps_its_written_place(not
     assert 'order=["s", "a"]' in book.draw(lambda c: c.add("debug", after="a"))
 
 
+def test_a_step_joins_its_chain_although_a_later_call_claims_its_id(notebook):
+    source = 'flow.read_table("a.csv").sort_rows("n").unique_rows(id="unique-rows")'
+    book = notebook(HEAD + source)
+    book.draw(lambda c: c.splice(c.add("unique rows"), "read-table", "sort-rows"))
+    assert "place" not in book.code
+    assert '.unique_rows(id="unique-rows-2").sort_rows' in "".join(book.code.split())
+
+
 def test_a_step_goes_into_the_wire_of_a_second_table_and_out_again(notebook):
     source = (
         'prices = flow.read_table("prices.csv", name="prices")\n'

@@ -122,6 +122,12 @@ class NodeWriter:
             name = partial(editor.name, scope=statement.scope)
             return self._call(statement.text, new, name, is_chained=is_chained)
 
+        if self._insert(wire, link):
+            return True
+        label, taken = entry.get("name") or entry["type"], {*editor.replay.live, *self._placed}
+        if free_id(label, lambda _: False) not in taken:
+            return False
+        new.arguments["id"] = free_id(label, taken.__contains__)  # a later call may claim its own
         return self._insert(wire, link)
 
     def _insert_loose(self, wire: Difference) -> bool:
