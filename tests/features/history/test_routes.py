@@ -186,6 +186,62 @@ async def test_a_resumed_run_does_not_append_its_rows_again(jobs, jp_root_dir):
     assert (jp_root_dir / "all.csv").read_text() == "n\n1\n"
 
 
+DUE = "2025-03-01T06:00"
+
+
+@pytest.fixture
+def appending(jobs, jp_root_dir):
+    """A function that starts a run in which one node may fail; it returns the run and the rows."""
+    (jp_root_dir / "in.csv").write_text("n\n1\n")
+    check = "import os\nassert not os.path.exists('{}.broken')\nreturn msg".format
+    entries = flow(
+        node("read", "read table", "first", path="in.csv"), code("first", check("first"), "save"),
+        node("save", "write table", "last", path="all.csv", append=True),
+        code("last", check("last")),
+    )  # fmt: skip
+    trigger = {"kind": "cron", "cron": "0 6 1 3 *", "timezone": "UTC"}
+
+    async def attempt(broken="", *, retry=None, backfill=None, **body):
+        if not (jp_root_dir / "a.flow.json").exists():
+            await jobs.add("a.flow.json", entries, trigger=trigger)
+        for file in jp_root_dir.glob("*.broken"):
+            file.unlink()
+        (jp_root_dir / f"{broken}.broken").touch()
+        post = partial(jobs.call, "POST", id=jobs.id, expect=202)
+        if backfill is not None:
+            await post("/jobs/{id}/backfills", body={"start": DUE, "end": DUE, **backfill})
+            run = (await jobs.call("GET", "/jobs/{id}/runs", id=jobs.id))["runs"][0]
+        else:
+            run = await (jobs.retry(retry) if retry else post("/jobs/{id}/runs", body=body))
+        run, file = await jobs.end(run), jp_root_dir / "all.csv"
+        return run, file.read_text().split()[1:] if file.exists() else []
+
+    return attempt
+
+
+async def test_a_backfill_appends_again_only_for_a_due_time_that_succeeded(appending):
+    await appending("last", due_time=DUE)
+    await appending("first", due_time=DUE)
+    run, rows = await appending(backfill={})
+    assert (run["state"], rows) == ("succeeded", ["1"])
+    assert (await appending(backfill={"rerun": True}))[1] == ["1", "1"]
+
+
+async def test_a_resume_does_not_append_the_rows_of_a_retry_again(appending):
+    failed, _ = await appending("first")
+    assert (await appending("last", retry=failed))[1] == ["1"]
+    run, rows = await appending(resume=failed["id"])
+    assert (run["state"], rows) == ("succeeded", ["1"])
+
+
+async def test_a_retry_does_not_append_rows_that_a_resume_refused(appending, jp_root_dir):
+    failed, _ = await appending("last")
+    (jp_root_dir / "in.csv").write_text("n\n22\n")
+    resumed, _ = await appending(resume=failed["id"])
+    run, rows = await appending(retry=resumed)
+    assert ("appended different rows" in run["error"], rows) == (True, ["1"])
+
+
 async def test_a_killed_run_names_its_node_and_only_the_newest_histories_stay(jobs):
     crash = edited(DIVIDE, "divide", code="import os\nos._exit(9)")
     await jobs.add("a.flow.json", edited(crash, "tab", vgd={"history": {"runs": 1}}))

@@ -20,12 +20,13 @@ from vgd_kernel.features.jobs.cli import flow_process
 from vgd_kernel.features.jobs.histories import histories_of
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import runner
-from vgd_kernel.features.jobs.running.folder import RETRIED, RETRY_VARIABLE
+from vgd_kernel.features.jobs.running.folder import RETRIED, RETRY_VARIABLE, append_log_of
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.runtime.append_log import Write
 from vgd_kernel.notebook.canvas_backend import CanvasBackend
-from vgd_kernel.services.run_record import HISTORY
+from vgd_kernel.services.run_record import HISTORY, write_record
 from vgd_kernel.system.signals import INTERRUPT
 
 STEP = """
@@ -601,6 +602,23 @@ def test_rows_are_appended_again_only_to_a_replaced_file(folder, appending, suff
     (folder / "last.broken").unlink()
     assert attempt("resume") == ""
     assert (folder / "copy.csv").read_text().split() == ["n", "1", "1"]
+
+
+def test_a_retry_looks_only_for_the_rows_that_its_run_did_not_reach(tmp_path):
+    def start(run, retried=""):
+        (tmp_path / run).mkdir(exist_ok=True)
+        write_record(tmp_path / run, {"run": run, "origins": ["a"], "retried": retried})
+        return append_log_of(tmp_path / run)
+
+    one, two = (Write("save", "all.csv", "", rows, "", "", int(rows)) for rows in "12")
+    log = start("a")
+    log.add(one)
+    log.add(two)
+    assert start("b", retried="a").unmatched == []
+    start("a").reach(one)  # an automatic retry, which fails earlier
+    assert start("c", retried="a").unmatched == [two]
+    assert start("d", retried="c").unmatched == [two]
+    assert start("e").unmatched == [one, two]
 
 
 @pytest.mark.integration

@@ -227,6 +227,9 @@ class Execution:
         # a retry of a flow resumes where the previous attempt failed
         resumes = run.id if run.folder else run.resumes
         folder = run.folder or self._launcher.new_folder(job)
+        fills: list[str] = []
+        if run.backfill:
+            fills = await asyncio.to_thread(self._store[RunTable].failed_for, job.id, run.due_s)
         try:
             run = await asyncio.to_thread(self._launcher.with_due_time, job, run)
         except VgdError as problem:
@@ -235,7 +238,7 @@ class Execution:
             update={"state": "running", "started": now, "error": "", "folder": folder}
         )
         await self.write(partial(self._store[RunTable].save, run))
-        task = asyncio.get_running_loop().create_task(self._launcher.call(job, run, resumes))
+        task = asyncio.get_running_loop().create_task(self._launcher.call(job, run, resumes, fills))
         self._active[run.id] = task
         if self._closing.is_set() or run.id in self._cancelled:
             task.cancel()

@@ -8,7 +8,7 @@ import errno
 import logging
 import shutil
 import tempfile
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -16,7 +16,14 @@ from vgd_kernel.features.jobs.approvals import Approvals
 from vgd_kernel.features.jobs.model import FileTrigger, Job, JobRun, Progress, TimeTrigger
 from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
-from vgd_kernel.features.jobs.running.folder import LOG, RETRY_VARIABLE, RUNS, files_of, new_folder
+from vgd_kernel.features.jobs.running.folder import (
+    FILLS_VARIABLE,
+    LOG,
+    RETRY_VARIABLE,
+    RUNS,
+    files_of,
+    new_folder,
+)
 from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import notebook_results, read_results
@@ -102,11 +109,13 @@ class RunLauncher:
             update={"due_time": due_time, "due_parameter": name, "parameters": parameters}
         )
 
-    async def call(self, job: Job, run: JobRun, resumes: str) -> dict[str, Any]:
+    async def call(
+        self, job: Job, run: JobRun, resumes: str, fills: Sequence[str] = ()
+    ) -> dict[str, Any]:
         """Run a job's target, and return the run's ``output``, ``files`` and ``results``.
 
         Cancellation stops all of its processes. ``resumes`` is the id of the run that a flow
-        resumes, or empty.
+        resumes, or empty. ``fills`` are the ids of the failed runs that a backfill's run replaces.
 
         Raises:
             VgdError: It cannot run, failed, or timed out.
@@ -114,10 +123,10 @@ class RunLauncher:
         async with self._approvals.running(job):
             with contextlib.ExitStack() as stack:
                 source = await asyncio.to_thread(stack.enter_context, self._approved_copy(job))
-                return await self._call(job, run, resumes, source)
+                return await self._call(job, run, resumes, fills, source)
 
     async def _call(
-        self, job: Job, run: JobRun, resumes: str, source: Path | None
+        self, job: Job, run: JobRun, resumes: str, fills: Sequence[str], source: Path | None
     ) -> dict[str, Any]:
         target = await asyncio.to_thread(self._checks.path, job.target)
         is_flow = kind_of(target) == "flow"
@@ -141,6 +150,7 @@ class RunLauncher:
                     variables={
                         **variables,
                         **({RETRY_VARIABLE: run.retry_of} if run.retry_of else {}),
+                        **({FILLS_VARIABLE: " ".join(fills)} if fills and is_flow else {}),
                         DUE_TIME_VARIABLE: run.due_time,
                         DUE_PARAMETER_VARIABLE: run.due_parameter,
                     },

@@ -43,7 +43,7 @@ class AppendLog:
     """
 
     def __init__(self, writes: list[Write], *, is_repeat: bool, file: Path | None = None) -> None:
-        """Add to ``writes``, and in a job also to ``file``."""
+        """Add to ``writes``, and in a job also to ``file``, after a blank line."""
         self.writes, self._file, self.is_job = writes, file, file is not None
         self.unmatched: list[Write] = []
         for write in writes if is_repeat else ():
@@ -51,15 +51,26 @@ class AppendLog:
                 self.unmatched.append(write)
             else:
                 self._forget(write)
+        if file is not None and file.exists():
+            self._store("\n")  # also after a line that was cut off
 
     def add(self, write: Write) -> None:
         """Record a write of this attempt."""
         self.writes.append(write)
         if not write.rows:
             self._forget(write)
+        self._store(json.dumps(asdict(write)))
+
+    def reach(self, write: Write) -> None:
+        """Record that an earlier attempt's write counts as one of this attempt."""
+        if write in self.unmatched:
+            self.unmatched.remove(write)
+            self._store(json.dumps(asdict(write)))
+
+    def _store(self, line: str) -> None:
         if self._file is not None:
             with self._file.open("a", encoding="utf-8", newline="\n") as file:
-                file.write(json.dumps(asdict(write)) + "\n")
+                file.write(line + "\n")
 
     def _forget(self, write: Write) -> None:
         self.unmatched = [
@@ -71,9 +82,17 @@ class AppendLog:
 
 def read_writes(files: Iterable[Path]) -> list[Write]:
     """Return the writes in those of the files that exist, oldest first."""
+    return _parse(b"\n".join(file.read_bytes() for file in files if file.is_file()))
+
+
+def last_attempt(file: Path) -> list[Write]:
+    """Return the writes that the last attempt in a file has made or reached."""
+    return _parse(file.read_bytes().rpartition(b"\n\n")[2]) if file.is_file() else []
+
+
+def _parse(lines: bytes) -> list[Write]:
     writes = []
-    for file in files:
-        for line in file.read_bytes().splitlines() if file.is_file() else ():
-            with contextlib.suppress(ValueError):  # a killed process has cut it off
-                writes.append(Write(**json.loads(line)))
+    for line in dict.fromkeys(lines.splitlines()):  # each attempt lists those that it has reached
+        with contextlib.suppress(ValueError):  # it is blank, or a killed process has cut it off
+            writes.append(Write(**json.loads(line)))
     return sorted(writes, key=lambda write: write.time_s)

@@ -32,14 +32,14 @@ from vgd_kernel.features.jobs.run_history.stored import StoredRun
 from vgd_kernel.features.jobs.run_history.writer import HistoryWriter
 from vgd_kernel.features.jobs.running.child import ParentChannel, serve
 from vgd_kernel.features.jobs.running.flow_parameters import read_flow, with_values
-from vgd_kernel.features.jobs.running.folder import APPENDS, RETRIED, attempts_of
+from vgd_kernel.features.jobs.running.folder import RETRIED, append_log_of
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import add_result, read_results
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.python.environment import PythonEnvironments
-from vgd_kernel.model.runtime.append_log import AppendLog, read_writes
+from vgd_kernel.model.runtime.append_log import AppendLog
 from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.model.telemetry.events import DebugMessage, Event, StatusChanged
 from vgd_kernel.model.values.serialize import to_jsonable
@@ -90,9 +90,7 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
     directory = RunFolder(Path.cwd(), checks_inputs=True)  # the process is in the flow's folder
     services: dict[type, Any] = {Policy: read_settings(Path.cwd()).sandbox.policy("jobs")}
     services[EndsWhenIdle] = EndsWhenIdle()
-    # a retry from a node does not repeat the finished appends, so it would never reach them
-    writes = read_writes(each / APPENDS for each in ([folder] if retry else attempts_of(folder)))
-    services[AppendLog] = AppendLog(writes, is_repeat=True, file=folder / APPENDS)
+    services[AppendLog] = append_log_of(folder)
     if "bundle" in task:
         from vgd_kernel.features.jobs.running.environments import fixed_environment
 

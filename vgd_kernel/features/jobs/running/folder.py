@@ -9,6 +9,7 @@ from pathlib import Path
 
 from vgd_kernel.features.jobs.running.results import RESULTS
 from vgd_kernel.features.jobs.running.written import WRITTEN
+from vgd_kernel.model.runtime.append_log import AppendLog, last_attempt, read_writes
 from vgd_kernel.services.run_record import HISTORY, RECORD, read_record
 from vgd_kernel.system.process import last_lines
 
@@ -28,6 +29,9 @@ RETRIED = "retried"
 
 RETRY_VARIABLE = "VGD_RETRY_OF"
 """Environment variable of a retry from a node: the id of the run that it continues."""
+
+FILLS_VARIABLE = "VGD_FILLS"
+"""Environment variable of a backfill's run: the ids of the failed runs for its due time."""
 
 
 NOTEBOOK_VARIABLE = "VGD_NOTEBOOK"
@@ -64,13 +68,22 @@ def files_of(folder: Path) -> list[Path]:
     return sorted(path for path in paths if path.is_file() and path.name not in own)
 
 
-def attempts_of(folder: Path) -> list[Path]:
-    """Return a run's folder, and those of all runs that resume or retry the same first run."""
+def append_log_of(folder: Path) -> AppendLog:
+    """Start an attempt in the log that a run shares with all runs that complete the same work."""
     record = read_record(folder)
-    if record.get("origin") == record.get("run"):
-        return [folder]
-    siblings = folder.parent.glob("*")
-    return [each for each in siblings if read_record(each).get("origin") == record["origin"]]
+    origins = set(record.get("origins", ()))
+    files, retried = [folder / APPENDS], None
+    is_first = origins <= {record.get("run")} and record.get("since") == record.get("started")
+    for each in () if is_first else folder.parent.glob("*"):
+        other = read_record(each)
+        if origins.intersection(other.get("origins", ())):
+            files.append(each / APPENDS)
+            retried = each / APPENDS if other["run"] == record["retried"] else retried
+    log = AppendLog(read_writes(files), is_repeat=True, file=folder / APPENDS)
+    # a retry from a node does not repeat the finished appends, so it would never reach them
+    for write in last_attempt(retried) if retried else ():
+        log.reach(write)
+    return log
 
 
 def last_line(folder: Path) -> str:

@@ -17,7 +17,7 @@ from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.environments import build_on_worker
-from vgd_kernel.features.jobs.running.folder import RETRY_VARIABLE
+from vgd_kernel.features.jobs.running.folder import FILLS_VARIABLE, RETRY_VARIABLE
 from vgd_kernel.features.jobs.running.node_types import missing_package, text_for_worker
 from vgd_kernel.features.jobs.running.orders import BUNDLE_PATH, Delivery, Order, topic_of
 from vgd_kernel.features.jobs.running.runner import Runner
@@ -93,7 +93,8 @@ async def _run(
     def report(progress: Progress) -> None:
         worker.log_event(key, [progress.done, progress.of, progress.text])
 
-    retry = {key: value for key, value in order.environment.items() if key == RETRY_VARIABLE}
+    names = FILLS_VARIABLE, RETRY_VARIABLE
+    retry = {key: value for key, value in order.environment.items() if key in names}
     worker.log_event(topic_of(order), "started")
     running = asyncio.ensure_future(
         runner.run(

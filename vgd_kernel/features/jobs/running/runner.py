@@ -17,6 +17,7 @@ from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
 from vgd_kernel.features.jobs.running.environments import JobEnvironment
 from vgd_kernel.features.jobs.running.flow_parameters import read_flow
 from vgd_kernel.features.jobs.running.folder import (
+    FILLS_VARIABLE,
     KERNEL_START_VARIABLE,
     NOTEBOOK_VARIABLE,
     RETRIED,
@@ -97,8 +98,9 @@ class Runner:
     ) -> Outcome:
         """See `JobRunner.run`."""
         retried = (variables or {}).get(RETRY_VARIABLE)
+        fills = (variables or {}).get(FILLS_VARIABLE, "").split()
         prepared = await asyncio.to_thread(
-            _prepare, target, parameters, run, folder, resume, kernel, source, retried
+            _prepare, target, parameters, run, folder, resume, kernel, source, retried, fills
         )
         prepared.environment.update(variables or {})
         if RETRY_VARIABLE in (variables or {}):
@@ -206,6 +208,7 @@ def _prepare(
     kernel: str,
     source: Path | None,
     retried: str | None = None,
+    fills: Sequence[str] = (),
 ) -> _Prepared:
     """Check all that can be checked before a process is started.
 
@@ -226,8 +229,8 @@ def _prepare(
         refuse_empty(document := read_flow(source), target.name)
         entries = list(document)
     started = time.time()
-    earlier = _record_of(folder, resume or retried)
-    since = float(earlier["since"]) if resume and earlier else None
+    earlier = _record_of(folder, resume)
+    since = float(earlier["since"]) if earlier else None
     if resume and since is None and resume != run:  # a retry on another server starts over
         raise TargetError(
             f"Cannot resume run {resume!r}: its folder is not in {folder.parent}. It was deleted, "
@@ -238,8 +241,11 @@ def _prepare(
     folder.mkdir(parents=True, exist_ok=True)
     task = {"target": str(target), "folder": str(folder), "parameters": values,
             "output": str(output or ""), "kernel": kernel, "source": str(source)}  # fmt: skip
+    # runs that have a first run in common complete the same work
+    repeated = [earlier, *(_record_of(folder, each) for each in (retried, *fills))]
+    origins = sorted({id for each in repeated for id in each.get("origins", ())}) or [run]
     record = {"run": run, "target": str(target), "parameters": values, "started": started,
-              "since": since or started, "origin": earlier.get("origin", run)}  # fmt: skip
+              "since": since or started, "origins": origins, "retried": retried or ""}  # fmt: skip
     write_record(folder, record)
     return _Prepared(folder, output, task, environment, record, entries)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import sqlite3
 from collections.abc import Callable, Iterable
+from itertools import takewhile
 
 from vgd_kernel.features.jobs.model import JobRun, Keep, Notice
 from vgd_kernel.features.jobs.store.notices import insert_notice
@@ -68,6 +69,17 @@ class RunTable:
             (job, most),
         )
         return [(folder, state) for folder, state in rows if folder]
+
+    def failed_for(self, job: str, due_s: int) -> list[str]:
+        """Return the ids of the failed and canceled runs for a due time since its last success."""
+        rows = self._database.read(
+            "SELECT id, state FROM scheduled_run WHERE job = ? "
+            "AND state IN ('succeeded', 'failed', 'cancelled') "
+            "AND strftime('%s', json_extract(body, '$.due_time')) = ? "
+            "ORDER BY json_extract(body, '$.finished') DESC, rowid DESC",
+            (job, str(due_s)),
+        )
+        return [id for id, _ in takewhile(lambda row: row[1] != "succeeded", rows)]
 
     def of_backfills(self, job: str) -> list[JobRun]:
         """Return the runs of a job that belong to backfills, newest first."""

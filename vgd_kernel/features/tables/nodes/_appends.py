@@ -168,7 +168,7 @@ class _Target:
                 f"An earlier attempt of this run appended different rows to {name}, so nothing was "
                 f"appended. Remove those rows {_START_OVER}"
             )
-        log.unmatched.remove((own or same)[0])
+        log.reach((own or same)[0])
         return True
 
     def _is_intact(self, now: str, write: Write) -> bool:
