@@ -250,6 +250,7 @@ async def test_a_killed_run_names_its_node_and_only_the_newest_histories_stay(jo
     assert (history["state"], history["failed_node"]) == ("interrupted", "divide")
     assert "killed" in history["retry"]["note"]
     assert "expired" in (await jobs.open(first, expect=404))["message"]
+    assert f"--resume {first['id']}" in (await jobs.retry(first, expect=409))["message"]
 
 
 async def test_a_run_that_is_stopped_in_blocking_code_keeps_the_input(jobs, jp_root_dir):

@@ -175,7 +175,8 @@ class JobHistories:
             try:
                 retry = await self.plan_retry(job_id, run_id, LATEST, node)
             except HistoryError as error:
-                raise RetryError(f"{error} Run the job again instead.") from None
+                advice = f"Resume the run instead: vgd job run JOB --resume {run_id}."
+                raise RetryError(f"{error} {advice}") from None
             job, run = await self._schedule.get(job_id), await self._schedule.run(job_id, run_id)
             _, folder = await self._folder(run, LATEST)
             queued = await self._schedule.retry(job, run, folder, cause=cause)

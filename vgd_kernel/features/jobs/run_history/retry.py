@@ -31,7 +31,8 @@ from vgd_kernel.model.values.deferred import NOT_STORED
 
 Json = dict[str, Any]
 
-_AGAIN = "Run the job again instead."
+_AGAIN = "Resume the run instead: vgd job run JOB --resume RUN."
+"""The advice when a retry is impossible; a new run would append the same rows again."""
 
 
 class RetryError(FlowError):
