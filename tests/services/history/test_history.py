@@ -284,6 +284,26 @@ async def test_a_corrected_file_reaches_every_branch_of_a_retry(run, tmp_path, s
     assert "not read again: sales.csv" in note
 
 
+async def test_a_file_that_the_run_wrote_before_reading_it_has_not_changed(run, tmp_path):
+    (tmp_path / "sales.csv").write_text(sales(5))
+    entries = flow(
+        node("source", "read table", "stage", path="sales.csv"),
+        node("stage", "write table", "read", path="stage.csv"),
+        node("read", "read table", "fail", path="stage.csv"), code("fail", FAIL),
+    )  # fmt: skip
+    stored = await run(entries)
+    assert "not read again" not in run.plan(stored, entries).plan.note
+    (tmp_path / "stage.csv").write_text(sales(7))
+    assert "not read again: stage.csv" in run.plan(stored, entries).plan.note
+
+
+async def test_a_rejected_retry_advises_resuming_the_run(run):
+    entries = flow(node("go", "inject", "bill"), effect("bill", "fail"), code("fail", FAIL))
+    stored = await run(entries)
+    with pytest.raises(RetryError, match=r"side effects\. Resume the run instead: .* --resume"):
+        run.plan(stored, edited(entries, "go", payload="1", payloadType="num"))
+
+
 async def test_a_retry_runs_edited_and_added_nodes_of_other_branches(run, tmp_path):
     (tmp_path / "sales.csv").write_text(sales(5, bad_row=3))
     stored = await run(two_branches())

@@ -163,7 +163,8 @@ class _Entry:
         self.thread.start()
 
     def _note_input(self, id: str, number: int) -> None:
-        if id in self._notebooks:  # earlier steps of this run may have written its input files
+        # earlier steps of this run may have written its input files
+        if number <= 1 or id in self._notebooks:
             self._files[id] = self._graph.file_stamps(id, self._directory)
         if number > 1:
             return
