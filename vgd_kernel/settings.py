@@ -46,6 +46,7 @@ PROCESS_VARIABLES = {
     SERVER_FOLDER_VARIABLE: "Folder whose `vgd.toml` a job's run inherits. Set by the job.",
     "VGD_WRITTEN": "File that lists the files that a job's run writes. Set by file-triggered jobs.",
     "VGD_RETRY_OF": "ID of the run that a retry from a node continues. Set by the job.",
+    "VGD_FILLS": "IDs of the failed runs that a run of a backfill replaces. Set by the job.",
     "VGD_RUN_FOLDER": "Folder of a job's run, for its notebook's output files. Set by the job.",
     "VGD_NOTEBOOK": "Absolute path of the notebook that a job executes. Set by the job.",
     "VGD_DUE_TIME": "Due time of a job's run, in ISO 8601 in the job's time zone. Set by the job.",
