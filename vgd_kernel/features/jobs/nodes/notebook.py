@@ -22,7 +22,6 @@ from vgd_kernel.features.jobs.nodes._steps import (
     handler,
     memory_of,
 )
-from vgd_kernel.features.jobs.running.parameters import NotebookError
 from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text
@@ -123,6 +122,8 @@ class Notebook(Node):
         return replace(super().reach(), write=[self.output] if self.output else [])
 
     def start(self, ctx: Context) -> Receive:
+        from vgd_kernel.features.jobs.running.parameters import NotebookError
+
         runner = ctx.service(NotebookRunner)  # type: ignore[type-abstract]  # asked for by protocol
         values = compile_values(ctx, self.parameters)
         locate = folder_of(ctx.service).locate
