@@ -52,7 +52,7 @@ def test_the_payload_of_a_job_reaches_read_table(flow):
 
     async def job():
         run = await start_run(flow, flow.registry, RunOptions(observer=events.append))
-        _trigger_injects(run, flow, "k,v\na,1\n", None)
+        _trigger_injects(run, flow, "first", "k,v\na,1\n", None)
         await run.idle(60)
         await run.stop()
 

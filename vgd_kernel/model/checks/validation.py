@@ -134,6 +134,7 @@ def check(
             except NodeConfigError as error:
                 problems += error.problems
         problems += _check_wires(entry, document)
+        problems += _missing_outputs(entry, document, registry)
     problems += _check_tabs(document)
     view = View(document, registry, configs)
     for look in (*CHECKS, *(part.check for part in parts("flow_checks"))):
@@ -182,7 +183,6 @@ def _check_node(
         yield unknown_type(entry, registry)
         return
     yield from ignored_fields(cls, entry)
-    yield from _missing_outputs(cls, entry)
     config = cls.parse(entry)
     if service is not None:
         need_libraries(cls.spec, entry["id"])
@@ -193,12 +193,15 @@ def _check_node(
         yield field_problem(entry["id"], entry["type"], *pair)
 
 
-def _missing_outputs(cls: type[Node], entry: Mapping[str, Any]) -> Iterator[Problem]:
+def _missing_outputs(
+    entry: Mapping[str, Any], document: FlowDocument, registry: Registry
+) -> Iterator[Problem]:
     """Yield a warning for each wire from an output that the node's type does not have."""
-    if cls.follows_node_red() or not isinstance(count := cls.spec.outputs, int):
+    cls = None if is_structural(entry["type"]) else registry.get(entry["type"])
+    if cls is None or cls.follows_node_red() or not isinstance(count := cls.spec.outputs, int):
         return
     for port, target in wires_of(entry):
-        if port >= count:
+        if port >= count and target in document:
             yield make_problem(
                 entry,
                 f"wires.{port}",
