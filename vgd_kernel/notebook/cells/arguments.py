@@ -157,9 +157,9 @@ class Arguments:
         keyword, value = getattr(slot.code, "arg", None), value_of(slot.code)
         is_unpacked = slot.text.startswith("*") or piece.source.startswith("*")
         if keyword != piece.keyword or is_unpacked:
-            kept = self._merged(value, piece, piece.value)
+            merged = self._merged(value, piece, piece.value)
             start, end = piece.text.span(piece.value)
-            return piece.text.source[2:start] + kept + piece.text.source[end:-1]
+            return piece.text.source[2:start] + merged + piece.text.source[end:-1]
         old, new = self._text.code(value), self._merged(value, piece, piece.value)
         before, _, after = slot.text.rpartition(old)
         return before + new + after
@@ -179,13 +179,13 @@ class Arguments:
             return _spliced(self._text, old, edits)
         if isinstance(value, str) and (code := self._formatted(old, value)):
             return code
-        kept = list(self._kept(old, piece, new))
-        names = [name for part, _ in kept for name in self._variables(part)]
+        pieces = list(self._kept(old, piece, new))
+        names = [name for part, _ in pieces for name in self._variables(part)]
         if set(self._variables(old)) - set(names):
             self._lose(old, value)
         edits = [
             piece.text.replacing(place, _bracketed(self._text.code(part), part, place))
-            for part, place in kept
+            for part, place in pieces
         ]
         return _spliced(piece.text, new, edits)
 
@@ -219,12 +219,14 @@ class Arguments:
             if not isinstance(value, str) or not value:
                 return ""
             if isinstance(part, ast.FormattedValue):
-                found = list(re.finditer(rf"(?<![^\W_]){re.escape(value)}(?![^\W_]|\.\d)", text))
-                start = found[0].start() if len(found) == 1 else -1
+                occurrences = list(
+                    re.finditer(rf"(?<![^\W_]){re.escape(value)}(?![^\W_]|\.\d)", text)
+                )
+                start = occurrences[0].start() if len(occurrences) == 1 else -1
                 if start < at or _last_word(text[:start]) != _last_word(seen):
                     return ""
                 pieces += [ast.Constant(text[at:start]), part]
-                at = found[0].end()
+                at = occurrences[0].end()
             seen += value
         try:
             code = ast.unparse(ast.JoinedStr([*pieces, ast.Constant(text[at:])]))

@@ -26,6 +26,6 @@ def code_and_entries(
 ) -> tuple[str, list[Entry]]:
     """Return the result of `code_for`, and the entries that it builds, with their appearance."""
     text, replay = new_cell(Flow, entries, name, registry)
-    given = {entry["id"]: entry for entry in entries}
+    originals = {entry["id"]: entry for entry in entries}
     built = replay.placed.items()
-    return text.written, [with_appearance(entry, given.get(id, entry)) for id, entry in built]
+    return text.written, [with_appearance(entry, originals.get(id, entry)) for id, entry in built]

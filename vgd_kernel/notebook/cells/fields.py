@@ -164,9 +164,9 @@ def written_arguments(replay: Replay, step: Step) -> dict[str, list[Argument]]:
         value: Any = ""
         with suppress(*EVALUATION_ERRORS):
             value = values.of(keyword.value)
-        given = {keyword.arg: "" if value is None else value} if keyword.arg else value or {}
-        names = list(signature.bind((), given))
-        is_own = len(names) == 1 and (keyword.arg or names[0] not in given)
+        passed = {keyword.arg: "" if value is None else value} if keyword.arg else value or {}
+        names = list(signature.bind((), passed))
+        is_own = len(names) == 1 and (keyword.arg or names[0] not in passed)
         written.setdefault(names[0] if is_own else "", []).append(keyword)
     return written
 
@@ -322,18 +322,20 @@ class _Node:
     def _fields(self, step: Step, keys: Collection[str]) -> Changes | None:
         """Return the changes of a call whose keywords are fields, or of a tab's parameters."""
         written = written_arguments(self._editor.replay, step)
-        wanted = written_fields(self._editor.replay.to_fresh(self._wanted(step, keys)))
+        target_fields = written_fields(self._editor.replay.to_fresh(self._wanted(step, keys)))
         before = step.before or {}
         if step.call.method == "configure":
-            rows = [row for row in wanted["env"] if row not in (before.get("env") or ())]
+            rows = [row for row in target_fields["env"] if row not in (before.get("env") or ())]
             values = {row["name"]: python_value(row["value"], row["type"]) for row in rows}
             code = self._editor.qualified(f"parameters={literal(values)}")
             return [(written["parameters"], [code] * bool(values))]
         changes: Changes = []
         for key in keys:
-            is_needed = key in wanted and not same(wanted[key], before.get(key, MISSING))
+            is_needed = key in target_fields and not same(
+                target_fields[key], before.get(key, MISSING)
+            )
             changes.append(
-                (written.get(key, []), keyword_code({key: wanted[key]} if is_needed else {}))
+                (written.get(key, []), keyword_code({key: target_fields[key]} if is_needed else {}))
             )
         return changes
 
@@ -421,9 +423,9 @@ class _Node:
                 prefix = "*" if isinstance(old[0], ast.Starred) else _keyword(old[0])
                 changes.append((old, [editor.qualified(prefix + literal(value))]))
                 continue
-            given = {} if value is MISSING else {each: value}
+            override = {} if value is MISSING else {each: value}
             pieces = [
-                code for _, code in code_of(editor, signature, given, name, by_position=False)
+                code for _, code in code_of(editor, signature, override, name, by_position=False)
             ]
             is_next = not old and pieces and signature.positional[len(by_position) :][:1] == (each,)
             by_position += [each] if is_next and value is not None else []
@@ -455,13 +457,15 @@ class _Node:
         if count == len(names):
             return []
         rules = [*zip(old.get("rules") or (), names, strict=False)]
-        kept = [next((n for r, n in rules if r == rule), "") for rule in new.get("rules") or ()]
-        if len(kept) != count or len({*kept} - {""}) < len([each for each in kept if each]):
-            kept = [*names, *[""] * count][:count]
-        spare = [name for name in names if name not in kept and editor.reads(name)]
-        for index, name in enumerate(kept):
-            kept[index] = name or (spare.pop(0) if spare else editor.new_variable(self._id, kept))
-        code = ", ".join(kept) if count > 1 else "".join(kept)
+        labels = [next((n for r, n in rules if r == rule), "") for rule in new.get("rules") or ()]
+        if len(labels) != count or len({*labels} - {""}) < len([each for each in labels if each]):
+            labels = [*names, *[""] * count][:count]
+        spare = [name for name in names if name not in labels and editor.reads(name)]
+        for index, name in enumerate(labels):
+            labels[index] = name or (
+                spare.pop(0) if spare else editor.new_variable(self._id, labels)
+            )
+        code = ", ".join(labels) if count > 1 else "".join(labels)
         return [step.statement.text.replacing(all, code)]
 
     def _edit_operand(self, step: Step, keys: Collection[str]) -> bool:

@@ -101,19 +101,23 @@ def order_inputs(editor: Editor, previous: Mapping[str, Mapping[str, Any]]) -> N
         senders = list(dict.fromkeys(a for a, _, b in wires_in(target) if b == id))
         if not replay.entries.keys() >= {*senders}:
             continue
-        wanted = _wanted_order(editor, id, senders, previous)
+        target_order = _wanted_order(editor, id, senders, previous)
         placed = replay.placed if len(senders) > 1 else replay.entries
         senders.sort(key=list(replay.entries).index)
         written = replay.to_live(replay.entries[id]).get("order")
         plain = {key: value for key, value in entry.items() if key != "order"}
         is_stale = written is not None and sorted(written) != sorted(senders)
-        is_on_canvas = wanted == in_input_order(senders, target, written)
-        if wanted == in_input_order(senders, placed, written) and is_on_canvas and not is_stale:
+        is_on_canvas = target_order == in_input_order(senders, target, written)
+        if (
+            target_order == in_input_order(senders, placed, written)
+            and is_on_canvas
+            and not is_stale
+        ):
             new = plain if written is None else plain | {"order": written}
-        elif wanted == in_input_order(senders, placed) == in_input_order(senders, target):
+        elif target_order == in_input_order(senders, placed) == in_input_order(senders, target):
             new = plain
         else:
-            new = plain | {"order": wanted}
+            new = plain | {"order": target_order}
         changed |= {id: new} if new != entry else {}
     editor.retarget(changed)
 

@@ -106,9 +106,9 @@ class Rewiring:
 
     def edits(self) -> Edits:
         """Return the edits with the adapted wires. Those that need no change stay as they are."""
-        wanted = (self._now - self._cut) | self._drawn
-        cut = (self._real - wanted) | (self._cut - self._now)
-        drawn = (wanted - self._real) | self._drawn
+        target_wires = (self._now - self._cut) | self._drawn
+        cut = (self._real - target_wires) | (self._cut - self._now)
+        drawn = (target_wires - self._real) | self._drawn
         edits = {id: edit for id, edit in self._edits.items() if id not in self._discarded}
         changed = {wire.source for wire in (cut ^ self._stored[0]) | (drawn ^ self._stored[1])}
         for id in changed - self._deleted - self._discarded:
