@@ -1,6 +1,7 @@
 """Jobs and their runs over REST; the answers fit the description (`call` checks them)."""
 
 import json
+import time
 from itertools import pairwise
 
 import pytest
@@ -96,10 +97,11 @@ async def test_a_calendar_is_told_what_comes(call, report):
     span = {"from": str(due), "to": str(due + 86_400)}
     told = await call("GET", "/runs/coming", query=span)
     assert told["coming"] == [{"job": job["id"], "due": due}]
-    # each day has its number, however many there are
-    often = {"target": report, "trigger": {"kind": "cron", "cron": "* * * * *", "timezone": "UTC"}}
+    # each day has its number, however many there are; in a later month, so that none runs now
+    month = time.gmtime(due + 60 * 86_400).tm_mon
+    often = {"target": report, "trigger": {"kind": "cron", "cron": f"* * * {month} *"}}
     every = await call("POST", "/jobs", body=often, expect=201)
-    at = ",".join(str(due + day * 86_400) for day in range(4))
+    at = ",".join(str(every["next_run"] + day * 86_400) for day in range(4))
     days = (await call("GET", "/runs/days", query={"at": at}))["days"]
     assert days == [{"coming": 1441}] * 3
     await call("GET", "/runs/days", query={"at": "today"}, expect=400)
