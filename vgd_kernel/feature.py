@@ -2,7 +2,8 @@
 
 A feature is a folder of `vgd_kernel.features` whose ``__init__.py`` holds a docstring and
 ``FEATURE = Feature(...)``, and nothing else. Its other *parts* are optional. They are found by
-file name, and imported only by the process that needs them; CONTRIBUTING.md lists them.
+file name, and imported only by the process that needs them.
+``notebooks/reference/writing-features.md`` lists them.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 # Every change is tested (`make test`, `make check` and `make test-integration`) and built.
 # A tag vVERSION also publishes what was built;
-# CONTRIBUTING.md says what the repository needs for that. Every night `make test-long` runs too.
+# notebooks/reference/writing-features.md lists the settings that this needs.
+# Every night `make test-long` runs too.
 name: CI
 
 on:
@@ -224,7 +225,7 @@ jobs:
           REGISTRY_USER: ${{ vars.IMAGE_USER || github.actor }}
           REGISTRY_TOKEN: ${{ secrets.IMAGE_TOKEN || github.token }}
         run: |
-          : "${REPOSITORY:?Set the variable IMAGE_REPOSITORY to HOST/PATH, see CONTRIBUTING.md}"
+          : "${REPOSITORY:?Set the variable IMAGE_REPOSITORY to HOST/PATH}"
           buildah login --username "$REGISTRY_USER" --password-stdin "${REPOSITORY%%/*}" <<<"$REGISTRY_TOKEN"
           server_ext/deploy/push.sh "docker://$REPOSITORY"
 

@@ -58,7 +58,7 @@ def test_pip_install_gives_extensions_kernelspec_widget_and_guide(
 def test_once_installed_the_bare_name_adds_an_extra_without_being_on_an_index(
     installed: Path, tmp_path: Path
 ) -> None:
-    """The README says so, and error messages give this command."""
+    """The installation page says so, and error messages give this command."""
     pip = (sys.executable, "-m", "pip", "--python", installed / "python", "install", "--no-index")
     printed = call(*pip, "--dry-run", "visualgriddev[notify]", cwd=tmp_path, check=False)
     assert "Requirement already satisfied: visualgriddev[notify]" in printed

@@ -1,4 +1,4 @@
-"""The README's example works as written, and its tables are complete."""
+"""The README's example works as written, and the table of extras is complete."""
 
 from __future__ import annotations
 
@@ -43,5 +43,6 @@ def test_the_example_writes_a_report_and_answers_a_webhook(
 
 def test_every_extra_for_users_is_listed() -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
-    listed = re.findall(r"^\| `(\w+)` \|", README, re.M)
+    page = (ROOT / "notebooks/reference/installation.md").read_text("utf-8")
+    listed = re.findall(r"^\| `(\w+)` \|", page, re.M)
     assert set(listed) == project["optional-dependencies"].keys() - {"dev", "docs"}

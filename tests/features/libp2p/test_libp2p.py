@@ -186,7 +186,7 @@ def test_the_lock_names_no_host_and_no_install_script():
 def test_the_example_in_the_guide_doubles_a_number(settings, tmp_path, monkeypatch):
     js_libp2p(settings).install(service.JS_LIBP2P.shared)
     monkeypatch.chdir(tmp_path)
-    page = Path(__file__).parents[3] / "notebooks" / "reference" / "libp2p.md"
+    page = Path(__file__).parents[3] / "notebooks" / "reference" / "device-networks.md"
     (example,) = re.findall(r"```py\n(.*?)```", page.read_text("utf-8"), re.S)
     names = {}
     exec(example, names)
