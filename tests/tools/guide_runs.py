@@ -11,6 +11,7 @@ from pathlib import Path
 from shutil import ignore_patterns
 from typing import Any
 
+import nbformat
 from mail_server import mail_server
 from patience import server_variables
 from ports import free_port
@@ -62,6 +63,20 @@ LIMIT_S = 400
 """For one notebook that hangs."""
 
 
+def add_checks(folder: Path) -> None:
+    """Add the cells that record the values for the tests to a copy of the guide."""
+    text = Path(__file__).with_name("guide_checks.txt").read_text("utf-8")
+    for section in text.split("\n# %% ")[1:]:
+        name, _, code = section.partition("\n")
+        file = folder / f"{name}.ipynb"
+        notebook = nbformat.read(file, as_version=4)
+        tags = [cell.metadata.get("tags", ()) for cell in notebook.cells]
+        position = next((n for n, each in enumerate(tags) if "cleanup" in each), len(tags))
+        imports = "import vgd_kernel as vgd\nfrom vgd_kernel import result\n"
+        notebook.cells.insert(position, nbformat.v4.new_code_cell(imports + code))
+        nbformat.write(notebook, file)
+
+
 class Guide:
     """Runs each notebook once, two side by side; one that fails takes no other with it.
 
@@ -75,6 +90,7 @@ class Guide:
         self._work = work
         self.folder = work / "notebooks"
         shutil.copytree(NOTEBOOKS, self.folder, ignore=ignore_patterns("runs"))
+        add_checks(self.folder)
         variables = whole_environment() | server_variables() | {"VGD_WORKERS": "2"}
         self.mailbox = until_the_end.enter_context(mail_server())
         variables["VGD_MAIL_SERVER"] = self.mailbox.url
