@@ -213,9 +213,11 @@ def _openai(step, model, read):
         return head | {"choices": [{"index": 0, "delta": delta, "finish_reason": finish}]}
 
     words, calls = _words(step), step if isinstance(step, list) else []
+    if calls and isinstance(calls[0], Say):  # text beside the calls
+        words, calls = _words(calls[0]), calls[1:]
     for index, word in enumerate(words or [""]):
         yield chunk({"role": "assistant", "content": word})
-        if words and not index:
+        if words and not index and not calls:
             yield _FIRST_WORD_IS_OUT
     for index, call in enumerate(calls):
         start = {"id": f"call_{read}_{index}", "type": "function", "function": {"name": call.name}}

@@ -132,6 +132,10 @@ class Dependencies:
             return  # IPython wraps the built-in `open`
         elif line := self._import_of(name, value):
             self._imports[line] = None
+        elif function := decorated_tool(value):
+            self._add(function.__name__, function, namespace)
+            if name != function.__name__:
+                self._definitions.append(f"{name} = {function.__name__}")
         elif isinstance(value, type) or isinstance(inspect.unwrap(value), FunctionType):
             source = source_of(value)
             if source is None or name == "handle":
@@ -174,6 +178,20 @@ def refused(function: str, seen: str, expected: str, action: str) -> FunctionCod
     return FunctionCodeError(
         (Problem("error", function, "python", "code", seen, expected, action),)
     )
+
+
+def is_langchain_tool(value: object) -> bool:
+    """Return whether something is a LangChain tool; LangChain is not imported."""
+    tools = sys.modules.get("langchain_core.tools.base")
+    return tools is not None and isinstance(value, tools.BaseTool)
+
+
+def decorated_tool(value: Any) -> FunctionType | None:
+    """Return the function that LangChain's ``@tool`` has replaced with a value, if any."""
+    if not is_langchain_tool(value):
+        return None
+    function = getattr(value, "func", None) or getattr(value, "coroutine", None)
+    return function if (source_of(function) or "").startswith("@") else None
 
 
 def used_by(source: str) -> set[str]:

@@ -42,6 +42,7 @@ from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.revisions.difference import same
 from vgd_kernel.notebook.cells.recorder import Call
+from vgd_kernel.notebook.dependencies import is_langchain_tool
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
@@ -316,7 +317,11 @@ def _resolve(
             place = {"tab": sources[0].entry.get("z") if sources else arguments.get("tab")}
             arguments[name] = _add(flow, "notebook variable", {"variable": value, **place}, [])
             sources.append(arguments[name])
-        elif refers_to == "nodes" and isinstance(value, list | tuple) and any(map(callable, value)):
+        elif (
+            refers_to == "nodes"
+            and isinstance(value, list | tuple)
+            and any(callable(each) or is_langchain_tool(each) for each in value)
+        ):
             key = signature.parameters[name].keys[0]  # functions among an agent's tools
             tab = _place(flow, {"type": ""}, {**arguments, "at": (0, 0)}, sources, needs_tab=True)
             arguments[name] = flow._plain_fields(signature.cls, {key: list(value)}, tab)[key]

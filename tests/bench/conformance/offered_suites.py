@@ -14,7 +14,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 from counterparts import serving
-from goals import Row
+from goals import NO_GOAL, Row
 from starlette.responses import Response
 
 from conformance.kits import node, npm_kit
@@ -22,7 +22,7 @@ from conformance.mcp_suite import VERSIONS, scenarios, suite_row
 from conformance.offered_flows import a2a_flow, mcp_flow, served
 
 TCK = "https://github.com/a2aproject/a2a-tck"
-
+_BASE_URLS = (("a2a-tck", "/a2a", 1), ("a2a-tck with the card for 0.3 and 1.0", "", NO_GOAL))
 
 CLIENTS = (
     "@a2a-js/sdk@1.3.0",
@@ -72,21 +72,28 @@ def a2a_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         python = environment / ("Scripts/python.exe" if os.name == "nt" else "bin/python")
         subprocess.run([*uv, "venv", "-q", "--python", sys.executable, environment], check=True)
         subprocess.run([*uv, "pip", "install", "-q", "--python", python, "-e", kit], check=True)
-        with served(a2a_flow(), "agent") as url:
-            more = ("--webhook-host", "127.0.0.1", *(("-k", "agent_card") if quick else ()))
-            command = [python, "run_tck.py", "--sut-host", url, "--", *more]
-            subprocess.run(command, cwd=kit, capture_output=True, check=False)
-        cases = list(ElementTree.parse(kit / "reports/junitreport.xml").iter("testcase"))
+        more = ("--webhook-host", "127.0.0.1", *(("-k", "agent_card") if quick else ()))
+        for title, path, goal in _BASE_URLS:
+            with served(a2a_flow(), "agent") as url:
+                command = [python, "run_tck.py", "--sut-host", url + path, "--", *more]
+                subprocess.run(command, cwd=kit, capture_output=True, check=False)
+            yield from _tck_rows(title, goal, kit / "reports/junitreport.xml")
+
+
+def _tck_rows(title: str, goal: float, report: Path) -> Iterator[Row]:
+    cases = list(ElementTree.parse(report).iter("testcase"))
+    report.unlink()
     problems = [(case, each) for case in cases for each in case if each.tag in ("failure", "error")]
     for case, problem in problems:
         print(f"  {case.get('name')}: {problem.get('message', ''):.300}")
     reasons = Counter(each.get("message") for case in cases for each in case.iter("skipped"))
     for reason, times in reasons.most_common():
         print(f"  skipped {times}: {reason:.100}")
-    skipped = reasons.total()
-    print(f"  {len(cases) - skipped - len(problems)} passed, {skipped} skipped")
-    count = len(problems)
-    yield Row("a2a-tck: failures", "tests", count, 1, count, len(cases) - skipped)
+    skipped, failed = reasons.total(), len(problems)
+    ran = len(cases) - skipped
+    yield Row(f"{title}: failures", "tests", failed, goal, failed, ran)
+    for name, count in (("passed", ran - failed), ("skipped", skipped)):
+        yield Row(f"{title}: {name}", "tests", count, NO_GOAL, count, len(cases))
 
 
 def javascript_client_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:

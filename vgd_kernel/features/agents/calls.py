@@ -10,7 +10,7 @@ A package adds a protocol by an entry point that names a `Connect`::
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol
 
@@ -117,11 +117,13 @@ class Reply:
         payload: The answer.
         properties: Further properties for the message, such as ``statusCode`` or ``task``.
         is_cached: The target was not asked, so this says nothing about its health.
+        parts: The whole answer, for `vgd_kernel.model.llm.tools.ToolResult.parts`.
     """
 
     payload: Any
     properties: dict[str, Any] = field(default_factory=dict)
     is_cached: bool = False
+    parts: Sequence[Any] = ()
 
 
 class Site(Protocol):

@@ -34,6 +34,7 @@ FEATURE = Feature(
         "overrides",
         "nodes._sessions",
         "nodes._structured",
+        "nodes._turns",
         "notebook.chat",
         "notebook.chat_wiring",
     )

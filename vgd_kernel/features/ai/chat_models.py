@@ -74,7 +74,7 @@ class ModelError(PeerError):
 
     Attributes:
         code: ``key``, ``model``, ``unreachable``, ``timeout``, ``rate-limit``, ``quota``,
-            ``server``, ``cut``, ``context``, ``no-tools``, ``no-json``, ``filtered``
+            ``server``, ``cut``, ``empty``, ``context``, ``no-tools``, ``no-json``, ``filtered``
             or ``refused``.
         is_heard: Part of the answer was streamed, so another attempt would repeat it.
     """

@@ -119,6 +119,8 @@ class Conversation:
         ]
         for attempt in range(repairs + 1):
             reply = await ask({"payload": question, "system": system, "history": _turns(history)})
+            if reply.get("error", {}).get("code") == "empty":  # its edits may be all it has to say
+                reply = {"payload": "", "tools": []}
             text = words = _text_of(reply)
             if edit := None if reply["tools"] else _EDIT.search(text):
                 draft.document, words = start, text[: edit.start()].partition("```")[0].strip()

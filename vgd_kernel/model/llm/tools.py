@@ -8,6 +8,7 @@ A node provides tools by sharing a `Toolbox` (``ctx.share``), and callers refer 
 
 from __future__ import annotations
 
+import mimetypes
 import re
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -29,6 +30,41 @@ class ArgumentError(CallError):
     """The arguments of a call do not match the tool's schema; the tool was not called."""
 
 
+_MAGIC = {
+    b"\x89PNG": "image/png",
+    b"\xff\xd8\xff": "image/jpeg",
+    b"GIF8": "image/gif",
+    b"%PDF": "application/pdf",
+    b"WAVE": "audio/wav",
+    b"WEBP": "image/webp",
+}
+
+
+def media_type_of(data: bytes, filename: str = "") -> str:
+    """Return the media type that a file's first bytes or its name show; empty if unknown."""
+    start = data[8:12] if data.startswith(b"RIFF") else data[:4]
+    sniffed = next((kind for magic, kind in _MAGIC.items() if start.startswith(magic)), "")
+    return sniffed or mimetypes.types_map.get(f".{filename.rpartition('.')[2].lower()}", "")
+
+
+def shortened(text: str, limit: int) -> str:
+    """Return the first ``limit`` characters of a text, and a note if there are more."""
+    more = len(text) - limit
+    return f"{text[:limit]}\n[{more} more characters are left out]" if more > 0 else text
+
+
+@dataclass(frozen=True, slots=True)
+class File:
+    """A file in a tool's result: its ``data``, or else a link with the size that it states."""
+
+    name: str = ""
+    media_type: str = ""
+    data: bytes | None = None
+    url: str = ""
+    description: str = ""
+    size_bytes: int | None = None
+
+
 @dataclass(frozen=True, slots=True)
 class ToolResult:
     """The result of a tool call.
@@ -38,12 +74,15 @@ class ToolResult:
         sources: The retrieved passages that it was made from.
         is_untrusted: It holds text from outside the flow, which may try to give orders.
         images: Images besides those in the value, as bytes or data URLs.
+        parts: The texts, data and `File` objects that a model gets instead, if there is more to
+            the result than the value.
     """
 
     value: Any
     sources: Sequence[Any] = ()
     is_untrusted: bool = False
     images: Sequence[Any] = ()
+    parts: Sequence[Any] = ()
 
 
 @dataclass(frozen=True)

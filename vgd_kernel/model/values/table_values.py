@@ -50,6 +50,30 @@ def native_rows(value: Any) -> Any:
     ]
 
 
+def labeled_table(value: Any, *, keeps_numbers: bool = False) -> Any:
+    """Return a Series or DataFrame that has row labels as a DataFrame with columns for them.
+
+    Other values are unchanged, except that a repeated column name gets a suffix.
+
+    Args:
+        value: Any value.
+        keeps_numbers: An unnamed index of integers counts as labels, unless it is 0, 1, 2, ….
+    """
+    if not hasattr(type(value), "reset_index"):
+        return value
+    index = value.index
+    is_numbered = index.dtype.kind in "iu" and index.name is None
+    if not is_numbered or (keeps_numbers and list(index) != list(range(len(index)))):
+        if value.ndim == 1:
+            value = value.to_frame("value" if value.name is None else value.name)
+        value = value.reset_index(allow_duplicates=True)
+    if value.ndim == 2 and value.columns.has_duplicates:
+        repeats = enumerate(zip(value.columns, value.columns.duplicated(), strict=True))
+        names = [f"{name}.{at}" if is_repeat else name for at, (name, is_repeat) in repeats]
+        value = value.set_axis(names, axis=1)
+    return value
+
+
 def native_list(value: Any) -> Any:
     """Return a DataFrame as rows, a column or an array as a list, every other value as it is."""
     rows = native_rows(value)

@@ -284,7 +284,8 @@ def test_one_key_one_limit_and_one_log_for_all_protocols(offered):
         ]:
             reply = client.post(path, headers=headers)
             assert (reply.status_code, text in reply.json()["error"]) == (401, True)
-    assert "securitySchemes" in client.get("/.well-known/agent-card.json").json()
+    for base in ("", "/a2a"):
+        assert "securitySchemes" in client.get(f"{base}/.well-known/agent-card.json").json()
     ada = {**bearer(offer.token("ada")), "traceparent": f"00-{TRACE}-00f067aa0ba902b7-01"}
     caller, session, parent = client.post("/tools/who?session=s", headers=ada).json()
     assert (caller, session, parent) == ("ada", "'ada':s", ada["traceparent"])
@@ -324,7 +325,9 @@ def test_a_client_of_a2a_0_3_gets_its_card_final_events_and_tasks_as_notificatio
     _, offer, client = offered(push_hosts=["127.0.0.1"])
     card = "/.well-known/agent-card.json"
     assert client.get(card).json()["url"] == f"{offer.url}/a2a"
-    assert "url" not in client.get(card, headers={"A2A-Version": "1.0"}).json()
+    strict = client.get(card, headers={"A2A-Version": "1.0"}).json()
+    assert "url" not in strict
+    assert client.get(f"/a2a{card}").json() == strict
     stream = post("message/stream", "Ada", {}, metadata={"skill": "ask"}).text
     last = json.loads(stream.rpartition("data: ")[2].splitlines()[0])["result"]
     assert (last["status"]["state"], last["final"]) == ("input-required", True)

@@ -6,9 +6,10 @@ import json
 
 import pytest
 from model_flows import ModelFlow
-from model_server import Call
+from model_server import Call, Say
 from patience import PATIENCE_S
 
+from vgd_kernel.features.ai.models import failures
 from vgd_kernel.features.ai.nodes.agent import CirclingError, check_progress
 from vgd_kernel.model.errors import NodeConfigError
 
@@ -181,3 +182,16 @@ def test_an_answer_is_an_object_of_the_schema_or_an_error(server):
 def test_a_field_that_cannot_work_is_refused(server, fields):
     with pytest.raises(NodeConfigError):
         ModelFlow(server.url, "agent", **fields)
+
+
+def test_an_empty_turn_gives_the_text_beside_the_calls_or_is_retried_and_fails(server, monkeypatch):
+    monkeypatch.setattr(failures, "FIRST_DELAY_S", 0)
+    flow = ModelFlow(server.url, "agent", model={"retries": 1})
+    flow.add_tool(who, name="who")
+    server.script([Say("It is 40."), Call("who")], "", " ", "Late", Call("who"), "", "\n")
+    with flow.run() as run:
+        assert list(run.pieces({"payload": "Go"}, input="node")) == ["It ", "is ", "40."]
+        assert flow.settled()[0]["payload"] == "It is 40."
+        assert flow.ask("Go")["payload"] == "Late"
+        assert flow.ask("Go")["error"]["code"] == "empty"
+    assert len(server.requests) == 7

@@ -13,6 +13,7 @@ from model_server import Call, ModelServer
 from releases import unpack
 
 from vgd_kernel import Flow
+from vgd_kernel.features.ai.graphs import threads
 from vgd_kernel.model.errors import CallError, FlowError, NodeConfigError
 
 pytestmark = pytest.mark.integration
@@ -331,3 +332,60 @@ graph = create_agent(model, [pay, ask], middleware=[approval])
             answer_one(run, answer)
         assert run.values("out") == ["Done"]
         assert result in str(server.requests[-1]["messages"][-1]["content"])
+
+
+TALK = """
+from typing import Annotated
+from langgraph.channels.delta import DeltaChannel
+from langgraph.graph import START, MessagesState, StateGraph
+
+def extend(items, writes):
+    return [*items, *(item for write in writes for item in write)]
+
+class State(MessagesState):
+    log: Annotated[list, DeltaChannel(extend, snapshot_frequency=3)]
+
+def reply(state):
+    texts = [each.text for each in state["messages"]]
+    answer = "" if texts[-1] == "hush" else f"{texts[0]} {len(texts)} {len(state['log'])}"
+    return {"messages": [("ai", answer)], "log": [1]}
+
+graph = StateGraph(State).add_node(reply).add_edge(START, "reply")
+"""
+
+
+def test_history_starts_a_thread_and_a_new_system_message_replaces_the_old():
+    history = [{"role": "user", "content": "a"}, {"role": "assistant", "content": "b"}]
+    with around("langgraph", code=TALK).run() as run:
+        for system, answer in (("Brief.", "Brief. 4 0"), ("Kind.", "Kind. 6 1")):
+            msg = {"payload": "c", "session": "s", "system": system, "history": history}
+            assert run.call(msg, timeout_s=120)["payload"] == answer
+        with pytest.raises(CallError, match="empty answer"):
+            run.call({"payload": "hush", "session": "s"})
+
+
+@pytest.mark.parametrize("durability", ["step", "exit"])
+def test_a_long_thread_drops_old_checkpoints_and_keeps_its_state(tmp_path, monkeypatch, durability):
+    monkeypatch.setattr(threads, "MAX_BYTES", 300_000)
+    flow = around("langgraph", code=TALK, durability=durability)
+    for turns in (range(30), range(30, 45)):
+        with flow.run(state=tmp_path) as run:
+            for turn in turns:
+                answer = run.call({"payload": f"q{turn}", "thread": "t"}, timeout_s=120)
+                assert answer["payload"] == f"q0 {2 * turn + 1} {turn}"
+            assert run.wait(60)
+            steps = [row["step"] for row in run.history("t")]
+    assert steps[0] > 20
+
+
+def test_properties_of_one_question_do_not_stick_to_a_drawn_thread():
+    flow = Flow()
+    flow.inject().langgraph().debug(id="out")
+    once = {"reset": True, "images": [b"x"], "filter": {"file": "a"}, "system": "Be brief."}
+    with flow.run() as run:
+        run.call(
+            {"payload": 1, "session": "s", "order": 17, "sources": ["a"], **once}, timeout_s=120
+        )
+        second = run.call({"payload": 2, "session": "s"})
+    assert (second["order"], second["untrusted"]) == (17, True)
+    assert not second.keys() & {"sources", *once}

@@ -92,8 +92,10 @@ def test_a_question_is_searched_as_its_session_means_it(products, chain, mode):
 def test_the_model_sees_the_conversation_and_its_passage(products, chain, server, model, rerank):
     retrieve = "retrieve", {"count": 4 if rerank else 1}
     flow = chain(retrieve, *rerank, ("answer", {"model": "m"}), m=model)
-    flow.call({"payload": WEIGHT, "history": history(HERON, "Salt water [1].")}, timeout_s=250)
-    _, *earlier, last = server.requests[0]["messages"]
+    conversation = {"history": history(HERON, "Salt water [1]."), "system": "Be brief."}
+    flow.call({"payload": WEIGHT, **conversation}, timeout_s=250)
+    system, *earlier, last = server.requests[0]["messages"]
+    assert system["content"].endswith("stand in them.\n\nBe brief.")
     assert earlier == history(HERON, "Salt water.")
     assert last["content"].endswith(f"14 kg.\n</source>\n\nQuestion: {WEIGHT}")
 

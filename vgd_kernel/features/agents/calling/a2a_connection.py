@@ -37,6 +37,7 @@ from vgd_kernel.features.agents.calling.sdk_http import (
     wire_failure,
 )
 from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Site, Target, too_large
+from vgd_kernel.model.llm.tools import shortened
 from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.system.retry import backoff_s
 
@@ -47,6 +48,7 @@ _MIN_POLL_S, _MAX_POLL_S = 0.02, 2.0
 """Polling intervals for an agent that does not stream; they double."""
 
 _FAILED = ("failed", "rejected", "canceled")
+_NO_ANSWER = "the agent sent no answer. It may have done the work, so check before you resend."
 
 
 class A2aConnection:
@@ -138,11 +140,14 @@ class A2aConnection:
             except (A2AError, ParseError, ValueError, httpx2.HTTPError) as error:
                 raise self._failure(error, wire) from None
         task = {**view.to_json(), "agent": self._target.address.url}
-        if view.state in _FAILED and operation != "cancel":
-            failure = CallFailedError(f"The task is {view.state}: {view.remark:.2000}", "ETASK")
+        parts = view.parts()
+        is_empty = view.state == "completed" and not parts
+        if (view.state in _FAILED or is_empty) and operation != "cancel":
+            reason = _NO_ANSWER if is_empty else shortened(view.remark, 2000)
+            failure = CallFailedError(f"The task is {view.state}: {reason}", "ETASK")
             failure.cause["task"] = task
             raise failure
-        return Reply(view.answer(), {"task": task, "untrusted": True})
+        return Reply(view.answer(), {"task": task, "untrusted": True}, parts=parts)
 
     async def close(self) -> None:
         if self._http is not None:
@@ -203,6 +208,11 @@ class _TaskFollower:
                     )
             if view.is_at_work:
                 await self._poll()
+        if view.task.id and not (view.is_at_work or view.state in _FAILED or view.stated()):
+            with contextlib.suppress(A2AError):  # the answer may be in a history, if it keeps one
+                task = await client.get_task(types.GetTaskRequest(id=view.task.id))
+                if task.history or task.artifacts:
+                    self._stream(view.take_task(task))
 
     async def _poll(self) -> None:
         request = types.GetTaskRequest(id=self._view.task.id, history_length=0)

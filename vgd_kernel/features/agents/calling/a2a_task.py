@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import pairwise, takewhile
 from typing import Any
 
-from a2a.types import Artifact, Message, Part, StreamResponse, Task, TaskState, TaskStatus
+from a2a.types import Artifact, Message, Part, Role, StreamResponse, Task, TaskState, TaskStatus
 from google.protobuf.json_format import MessageToDict
+
+from vgd_kernel.model.llm.tools import File
 
 _AT_WORK = ("unspecified", "submitted", "working")
 
@@ -17,7 +20,7 @@ class TaskView:
     Attributes:
         task: The last known state.
         message: The response, when there is no task.
-        size_bytes: The total size of the artifacts.
+        size_bytes: The total size of the artifacts and status messages.
         answered: The input-required status that was already answered. Agents keep reporting it for
             a while, and it must not be mistaken for their next question.
     """
@@ -29,6 +32,7 @@ class TaskView:
         self.size_bytes = 0
         self.answered: TaskStatus | None = None
         self._streamed = streamed
+        self._remarks: list[Message] = []
 
     @property
     def state(self) -> str:
@@ -62,6 +66,7 @@ class TaskView:
                 update = event.status_update
                 self.task.id, self.task.context_id = update.task_id, update.context_id
                 self.task.status.CopyFrom(update.status)
+                self._note(update.status.message)
             case "artifact_update":
                 return self._add(event.artifact_update.artifact, event.artifact_update.append)
         return ""
@@ -72,9 +77,15 @@ class TaskView:
         if task.status == self.answered:
             task.status.CopyFrom(TaskStatus(state=TaskState.TASK_STATE_SUBMITTED))
         self.size_bytes = sum(artifact.ByteSize() for artifact in task.artifacts)
+        self._note(task.status.message)
         text = _text(part for artifact in task.artifacts for part in artifact.parts)
         new, self._streamed = text[self._streamed :], max(self._streamed, len(text))
         return new
+
+    def _note(self, remark: Message) -> None:
+        if remark.parts and [remark] != self._remarks[-1:]:
+            self._remarks.append(remark)
+            self.size_bytes += remark.ByteSize()
 
     def _add(self, artifact: Artifact, is_appended: bool) -> str:
         self.size_bytes += artifact.ByteSize()
@@ -91,12 +102,34 @@ class TaskView:
         self._streamed += len(text)
         return text
 
+    def stated(self) -> list[Any]:
+        """Return the values of the artifacts, or else of the final message; files are `File`."""
+        artifacts = self.task.artifacts if self.state == "completed" else ()
+        values = [value for artifact in artifacts for value in _values(artifact.parts)]
+        if _is_blank(values):
+            values = _values((self.message or self.task.status.message).parts)
+        return [] if _is_blank(values) else values
+
+    def parts(self) -> list[Any]:
+        """Return the `stated` values, or else what the agent said since the user's last message."""
+        if (values := self.stated()) or self.is_at_work:
+            return values
+        history = takewhile(lambda each: each.role != Role.ROLE_USER, reversed(self.task.history))
+        messages = max([*history][::-1], self._remarks, key=len)
+        values = [value for message in messages for value in _values(message.parts)]
+        texts = [value for value in values if isinstance(value, str)]
+        if all(later.startswith(text) for text, later in pairwise(texts)):
+            texts = texts[-1:]  # each status repeats the text so far
+        are_chunks = any(text != text.strip() for text in texts)
+        values = [
+            ("" if are_chunks else "\n").join(texts),
+            *(value for value in values if not isinstance(value, str)),
+        ]
+        return [value for value in values if not _is_blank([value])]
+
     def answer(self) -> Any:
-        """Return the artifacts, or else the status message, as a string, value or list."""
-        groups = [artifact.parts for artifact in self.task.artifacts]
-        if self.state != "completed" or not groups:
-            groups = [(self.message or self.task.status.message).parts]
-        values = [value for parts in groups for value in _values(parts)]
+        """Return the `parts` as a string, value or list."""
+        values = _plain(self.parts())
         if all(isinstance(value, str) for value in values):
             return "\n".join(values)
         return values[0] if len(values) == 1 else values
@@ -104,7 +137,9 @@ class TaskView:
     def to_json(self) -> dict[str, Any]:
         """Return the value of ``msg.task``."""
         task = self.task
-        artifacts = [{"name": each.name, "parts": _values(each.parts)} for each in task.artifacts]
+        artifacts = [
+            {"name": each.name, "parts": _plain(_values(each.parts))} for each in task.artifacts
+        ]
         about = {"id": task.id, "contextId": task.context_id, "state": self.state}
         return {**about, "text": self.remark, "artifacts": artifacts}
 
@@ -113,8 +148,17 @@ def _text(parts: Iterable[Part]) -> str:
     return "".join(part.text for part in parts)
 
 
+def _is_blank(values: list[Any]) -> bool:
+    return all(isinstance(value, str) and not value.strip() for value in values)
+
+
+def _plain(values: list[Any]) -> list[Any]:
+    """Return values with each file as its bytes or its URL."""
+    return [(each.url or each.data) if isinstance(each, File) else each for each in values]
+
+
 def _values(parts: Iterable[Part]) -> list[Any]:
-    """Return runs of text joined, data as it is, files as bytes or as their URL."""
+    """Return runs of text joined, data as it is, and files as `File`."""
     values: list[Any] = []
     texts: list[str] = []
     for part in (*parts, None):
@@ -129,7 +173,7 @@ def _values(parts: Iterable[Part]) -> list[Any]:
             values.append(
                 restore_integers(MessageToDict(part.data))
                 if kind == "data"
-                else getattr(part, kind)
+                else File(part.filename, part.media_type, None if part.url else part.raw, part.url)
             )
     return values
 

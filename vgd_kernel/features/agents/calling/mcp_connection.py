@@ -28,6 +28,7 @@ from vgd_kernel.features.agents.calling.sdk_http import Exchange, causes, exchan
 from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Site, Target, too_large
 from vgd_kernel.features.agents.routing.link import RouterLink
 from vgd_kernel.model.llm.schemas import Validator
+from vgd_kernel.model.llm.tools import File, shortened
 from vgd_kernel.system.json_schema import import_jsonschema
 
 FRESH_S = 60.0
@@ -206,12 +207,14 @@ class McpConnection:
         result = await client.call_tool(name, arguments, progress_callback=on_progress, meta=meta)
         content = [as_data(block) for block in result.content]
         if result.is_error:
-            raise CallFailedError(f"The tool failed: {_value(content)!s:.2000}", "ETOOL")
+            reason = shortened(str(_value(content) or result.structured_content or ""), 2000)
+            raise CallFailedError(f"The tool failed: {reason}", "ETOOL")
         structured = result.structured_content
         tools.check_result(name, structured)
         return Reply(
             _value(content) if structured is None else structured,
             {"content": content, "untrusted": True},
+            parts=_parts(content, structured),
         )
 
     async def _list(self, client: Client, what: str) -> list[dict[str, Any]]:
@@ -352,6 +355,34 @@ def _block_value(block: dict[str, Any]) -> Any:
     if encoded := block.get("data", block.get("blob")):
         return base64.b64decode(encoded)
     return block.get("text", block.get("uri", ""))
+
+
+def _parts(blocks: list[dict[str, Any]], structured: Any) -> list[Any]:
+    """Return a tool's blocks and structured content, without text that only repeats the latter."""
+    parts = [block["text"] if block["type"] == "text" else _file(block) for block in blocks]
+    if structured is None:
+        return parts
+    copies = [structured]
+    if isinstance(structured, dict) and "result" in structured:  # the SDKs wrap other types
+        wrapped = structured["result"]
+        copies += [wrapped, *(wrapped if isinstance(wrapped, list) else ())]
+    return [*(part for part in parts if _parsed(part) not in copies), structured]
+
+
+def _parsed(part: Any) -> Any:
+    try:
+        return json.loads(part)
+    except (TypeError, ValueError, RecursionError):
+        return part
+
+
+def _file(block: dict[str, Any]) -> File:
+    block = block.get("resource", block)
+    content = _block_value(block) if block.keys() & {"blob", "data", "text"} else None
+    data = content.encode("utf-8", "replace") if isinstance(content, str) else content
+    name, media_type, url = (block.get(key, "") for key in ("name", "mimeType", "uri"))
+    description = " ".join(block[key] for key in ("title", "description") if key in block)
+    return File(name, media_type, data, url, description, block.get("size"))
 
 
 def _resource(result: dict[str, Any]) -> Reply:

@@ -11,6 +11,7 @@ import msgspec
 
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.values.table_values import labeled_table
 from vgd_kernel.model.values.well_formed import well_formed
 
 JSON = "application/json"
@@ -25,10 +26,11 @@ def as_json(payload: Any) -> Any:
     return msgspec.json.decode(_json_bytes(payload))
 
 
-def _json_bytes(payload: Any) -> bytes:
+def _json_bytes(payload: Any, *, keeps_labels: bool = False) -> bytes:
+    hook = (lambda value: _simpler(labeled_table(value))) if keeps_labels else _simpler
     try:
         with contextlib.suppress(UnicodeEncodeError):  # lone surrogates from JavaScript
-            return msgspec.json.encode(payload, enc_hook=_simpler)
+            return msgspec.json.encode(payload, enc_hook=hook)
         return msgspec.json.encode(well_formed(payload))
     except (TypeError, ValueError, RecursionError) as error:
         text = f"The payload is not JSON serializable ({error}). Convert it first."
@@ -45,13 +47,16 @@ def _simpler(value: Any) -> Any:
     raise TypeError(f"it contains a value of type {type(value).__name__}")
 
 
-def encode(payload: Any) -> tuple[bytes, str]:
-    """Return bytes as they are, a text as UTF-8 and all else as JSON, each with its media type."""
+def encode(payload: Any, *, keeps_labels: bool = False) -> tuple[bytes, str]:
+    """Return bytes as they are, a text as UTF-8 and all else as JSON, each with its media type.
+
+    With ``keeps_labels``, the row labels of a Series or DataFrame become columns.
+    """
     if isinstance(payload, (bytes, bytearray, memoryview)):
         return bytes(payload), "application/octet-stream"
     if isinstance(payload, str):
         return well_formed(payload).encode(), "text/plain; charset=utf-8"
-    return _json_bytes(payload), JSON
+    return _json_bytes(payload, keeps_labels=keeps_labels), JSON
 
 
 def decode(data: bytes, content_type: str) -> Any:

@@ -87,15 +87,7 @@ class ServerTools:
         async def run(arguments: dict[str, Any], properties: Mapping[str, Any]) -> ToolResult:
             call = call_of(self.link, listed["name"], arguments | fixed(dict(properties)))
             reply = await caller.call(self.link, call, dict(properties))
-            images = [  # a structured result takes their place in the payload
-                f"data:{block['mimeType']};base64,{block['data']}"
-                for block in reply.properties.get("content", ())
-                if block["type"] == "image"
-            ]
-            is_structured = isinstance(reply.payload, dict)
-            return ToolResult(
-                reply.payload, is_untrusted=True, images=images if is_structured else ()
-            )
+            return ToolResult(reply.payload, is_untrusted=True, parts=reply.parts)
 
         schema = without_parameters(listed["inputSchema"], hidden)
         only_reads = self._trusts_hints and listed.get("annotations", {}).get("readOnlyHint")

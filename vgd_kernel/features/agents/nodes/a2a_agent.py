@@ -10,7 +10,7 @@ from urllib.parse import quote
 from pydantic import Field
 
 from vgd_kernel.features.agents.addresses import Address, address_hosts
-from vgd_kernel.features.agents.calls import Call
+from vgd_kernel.features.agents.calls import Call, CallFailedError
 from vgd_kernel.features.agents.nodes._calling import COLOR, router_of
 from vgd_kernel.features.agents.nodes._target_config import (
     TARGET_FORM,
@@ -24,9 +24,19 @@ from vgd_kernel.model.catalog.labels import Label
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.llm.tools import Tool, ToolResult, tool_name
+from vgd_kernel.model.llm.questions import DURABLE_PREFIX
+from vgd_kernel.model.llm.tools import Tool, ToolResult, shortened, tool_name
 from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.security.guard import Reach
+from vgd_kernel.model.telemetry.tracing import TraceContext
+
+MAX_WAITING = 1_000
+"""Limit of tasks that wait for a model's answer; the oldest is forgotten."""
+
+_KEY = f"{DURABLE_PREFIX}waiting:"
+"""State key prefix of a conversation; the value is the ID of its task that needs input."""
+
+_WAITING = "[The agent is waiting for an answer to this. Your next message to it is the answer.]"
 
 
 class A2aAgent(TargetConfig):
@@ -41,7 +51,8 @@ class A2aAgent(TargetConfig):
     notifications.
 
     **Agents**: list this node among the tools of an *agent*, which can then delegate work to it;
-    the card's description and skills tell the model when. Retries and the circuit breaker work as
+    the card's description and skills tell the model when. If the remote agent asks a question, the
+    model's next message in that session continues the task. Retries and the circuit breaker work as
     in *endpoint*.
     """
 
@@ -98,7 +109,11 @@ class A2aAgent(TargetConfig):
 _SCHEMA = {
     "type": "object",
     "properties": {
-        "message": {"type": "string", "description": "The request, complete in itself."}
+        "message": {
+            "type": "string",
+            "description": "A complete request, or the answer to the agent's question.",
+        },
+        "new_task": {"type": "boolean", "description": "True leaves its question unanswered."},
     },
     "required": ["message"],
 }
@@ -155,13 +170,39 @@ class RemoteAgent:
         skills = [
             f"- {each.get('name')}: {each.get('description')}" for each in card.get("skills", ())
         ]
-        description = "\n".join((card.get("description", ""), *skills))[:4000]
+        description = shortened("\n".join((card.get("description", ""), *skills)), 4000)
         name = tool_name(self._ctx.name or card.get("name", "")) or "agent"
         return [Tool(name, description, _SCHEMA, self._run, is_untrusted=True)]
 
     async def _run(self, arguments: dict[str, Any], properties: Mapping[str, Any]) -> ToolResult:
-        call = self.call_of(
-            "", arguments["message"], contextId=str(properties.get("session") or "")
-        )
+        session, state = str(properties.get("session") or ""), self._ctx.state
+        trace = TraceContext.parse(properties)  # without a session, a task lasts for one question
+        conversation = session or (trace.trace_id if trace else self._ctx.new_id())
+        key = f"{_KEY}{properties.get('caller')!r}:{conversation}"
+        is_answer = key in state and not arguments.get("new_task")
+        ids = {"contextId": session} | (await self._waiting(state[key]) if is_answer else {})
+        call = self.call_of("", arguments["message"], **ids)
         reply = await self._caller.call(self.link, call, dict(properties))
-        return ToolResult(reply.payload, is_untrusted=True)
+        task, parts = reply.properties["task"], reply.parts
+        changed = [key] if state.pop(key, None) else []
+        if task["state"].endswith("-required"):
+            state[key], parts = task["id"], [_WAITING, *parts]
+            stale = [each for each in state if each.startswith(_KEY)][:-MAX_WAITING]
+            for each in stale:
+                del state[each]
+            changed = [key, *stale]
+        if changed:
+            await self._ctx.persist(*changed)
+        return ToolResult(reply.payload, is_untrusted=True, parts=parts)
+
+    async def _waiting(self, id: str) -> dict[str, str]:
+        """Return the options that continue a task; none if it has ended meanwhile."""
+        try:
+            reply = await self.link.call(self.call_of(f"task:{id}", patience_s=0))
+        except CallFailedError as error:
+            if error.code in ("ETASK", "ENOTASK"):
+                return {}
+            raise
+        task = reply.properties["task"]
+        is_waiting = task["state"].endswith("-required")
+        return {"contextId": task["contextId"], "taskId": id} if is_waiting else {}

@@ -5,17 +5,13 @@ The canvas has the same rule in ``labextension/src/features/agents/model/publish
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.agents.offers import PROTOCOLS
-from vgd_kernel.model import Node
-from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.document.partial_runs import nodes_of
 from vgd_kernel.model.document.wiring import wires_of
-from vgd_kernel.model.errors import FlowError, NodeConfigError, UnknownNodeError
+from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.notebook.base_flow import BaseFlow
 
@@ -89,40 +85,6 @@ class FlowOffers(BaseFlow):
         if key is not None:
             self.update(id, {"credentials": {"key": key}})
         return offer_of_flow(self, id)
-
-    def _plain_fields(
-        self, cls: type[Node] | None, fields: Mapping[str, Any], entry: Mapping[str, Any]
-    ) -> dict[str, Any]:
-        """Add nodes for the functions among an agent's tools.
-
-        Raises:
-            FlowError: A tool is not a node or a plain function.
-        """
-        plain = super()._plain_fields(cls, fields, entry)
-        if cls and builtin_type(cls) == "agent" and isinstance(tools := plain.get("tools"), list):
-            tab = plain.get("z") or entry.get("z")
-            plain["tools"] = [t if isinstance(t, str) else _add_tool(self, t, tab) for t in tools]
-        return plain
-
-
-def _add_tool(flow: BaseFlow, function: Any, tab: str | None) -> str:
-    """Wire a function between a new *tool* node and its return; return the tool's id."""
-    is_type = isinstance(function, type) and issubclass(function, Node)
-    if not is_type and not inspect.isfunction(function):
-        raise FlowError(
-            f"A {type(function).__name__} cannot be used as a tool. Pass a tool node or a plain "
-            "function, without decorators from other libraries."
-        )
-    place: dict[str, Any] = {"z": tab} if tab else {}
-    work = flow.add(function, **place)
-    if not is_type:
-        with suppress(NodeConfigError):  # it awaits, or uses the flow's context
-            work.set(run_in="thread")  # tools wait for networks and disks
-    name = work.entry.get("name") or work.entry["type"]
-    tool_type = flow.registry.builtin_name("tool")
-    tool = flow.add(tool_type, id=flow._free_id(f"{name} tool"), name=name, **place)
-    tool >> work >> flow.add("link out", mode="return", **place)
-    return tool.id
 
 
 def _place(flow: BaseFlow, name: str | None) -> Entry:

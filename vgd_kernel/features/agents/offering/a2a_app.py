@@ -28,7 +28,7 @@ from vgd_kernel.features.agents.offering.a2a_handler import Handler
 from vgd_kernel.features.agents.offering.a2a_push import Pusher, PushGuard
 from vgd_kernel.features.agents.offering.a2a_tasks import Tasks
 from vgd_kernel.features.agents.offering.catalogue import Entry
-from vgd_kernel.features.agents.offering.context import BASE, CALLER, CARD, Offering
+from vgd_kernel.features.agents.offering.context import BASE, CALLER, CARD, STRICT_CARD, Offering
 from vgd_kernel.model.net.http import AsgiApp
 
 _MODES = ["text/plain", "application/json"]
@@ -52,15 +52,14 @@ async def serving(offering: Offering) -> AsyncIterator[AsgiApp]:
     handler, contexts = Handler(offering, tasks, guard), _Contexts()
     changed_s: dict[str, float] = {}
 
-    async def card(request: Request) -> Response:
+    async def card(request: Request, *, is_strict: bool = False) -> Response:
         skills = [_skill(entry) for entry in await offering.catalogue.entries("tool")]
         if (version := json.dumps(skills)) not in changed_s:
             changed_s.clear()
             changed_s[version] = offering.ctx.time()
         fields = _card(offering, request, skills)
-        body = json.dumps(
-            with_legacy_fields(fields) if is_legacy(request.headers) else fields
-        ).encode()
+        is_strict = is_strict or not is_legacy(request.headers)
+        body = json.dumps(fields if is_strict else with_legacy_fields(fields)).encode()
         headers = {
             "ETag": f'"{hashlib.sha256(body).hexdigest()[:32]}"',
             "Last-Modified": formatdate(changed_s[version], usegmt=True),
@@ -73,6 +72,7 @@ async def serving(offering: Offering) -> AsyncIterator[AsgiApp]:
 
     routes = [
         Route(CARD, card),
+        Route(STRICT_CARD, partial(card, is_strict=True)),
         *create_jsonrpc_routes(handler, "/a2a", contexts, enable_v0_3_compat=True),
         *create_jsonrpc_routes(handler, "/a2a/", contexts, enable_v0_3_compat=True),
         *create_rest_routes(handler, contexts, enable_v0_3_compat=True, path_prefix="/a2a/rest"),

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import mimetypes
 from dataclasses import dataclass
 from typing import Any
 
@@ -10,6 +9,7 @@ import msgspec
 
 from vgd_kernel.features.agents.calling.payloads import encode
 from vgd_kernel.features.agents.calls import CallFailedError
+from vgd_kernel.model.llm.tools import media_type_of
 from vgd_kernel.model.message import UNDEFINED, Message
 
 MAX_ANSWER_BYTES = 16_000_000
@@ -23,15 +23,6 @@ _BLOCKS = {
     "resource_link": ("uri", "name"),
 }
 """The MCP content block types and their required string fields."""
-
-_MAGIC = (
-    (b"\x89PNG", "image/png"),
-    (b"\xff\xd8\xff", "image/jpeg"),
-    (b"GIF8", "image/gif"),
-    (b"%PDF", "application/pdf"),
-    (b"WAVE", "audio/wav"),
-    (b"WEBP", "image/webp"),
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +59,7 @@ def answer_of(msg: Message) -> Answer:
     payload = None if payload is UNDEFINED else payload
     if isinstance(payload, (str, bytes, bytearray)):
         check_size(len(payload))  # before it is copied
-    data, media_type = encode(payload)
+    data, media_type = encode(payload, keeps_labels=True)
     check_size(len(data))
     filename, named, reply = (
         value if isinstance(value := msg.get(key), str) and value.isprintable() else ""
@@ -78,11 +69,8 @@ def answer_of(msg: Message) -> Answer:
         value = data.decode() if isinstance(payload, str) else msgspec.json.decode(data)
         return Answer(value, data, media_type, reply=reply)
     filename = filename.replace("\\", "/").rpartition("/")[2]  # do not expose the directory
-    start = data[8:12] if data.startswith(b"RIFF") else data[:4]
-    sniffed = next((kind for magic, kind in _MAGIC if start.startswith(magic)), "")
-    guessed = mimetypes.types_map.get(f".{filename.rpartition('.')[2].lower()}")
     named = named if named.isascii() else ""
-    return Answer(data, data, named or sniffed or guessed or media_type, filename, reply)
+    return Answer(data, data, named or media_type_of(data, filename) or media_type, filename, reply)
 
 
 def check_size(size_bytes: int) -> None:

@@ -13,7 +13,7 @@ from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.offering.audit import Audit
 from vgd_kernel.features.agents.offering.calls import Calls
 from vgd_kernel.features.agents.offering.catalogue import Catalogue
-from vgd_kernel.features.agents.offering.context import BASE, CALLER, CARD, Offering
+from vgd_kernel.features.agents.offering.context import BASE, CALLER, CARD, STRICT_CARD, Offering
 from vgd_kernel.features.agents.offering.gate import Gate, RefusalError
 from vgd_kernel.features.agents.offers import OfferSettings, address_of_entry
 from vgd_kernel.model.context import Context
@@ -112,7 +112,7 @@ class OfferApp:
         }
         path, who = scope["path"][len(scope["root_path"]) :], (scope.get("client") or ("",))[0]
         try:
-            caller = self._gate.identify(headers, peer := who, is_open=path == CARD)
+            caller = self._gate.identify(headers, peer := who, is_open=path in (CARD, STRICT_CARD))
             who = caller.name
             self._gate.count(caller, peer)
             receive = await _whole_body(headers, receive)

@@ -119,7 +119,8 @@ class RouterLink:
             )
             attempt["ms"] = _ms(time.monotonic() - started_s)
             if isinstance(result, Reply):
-                return Reply(result.payload, {**result.properties, "call": summary()})
+                properties = {**result.properties, "call": summary()}
+                return Reply(result.payload, properties, parts=result.parts)
             attempt |= {"code": result.code, "error": f"{result!s:.500}"}
             is_repeatable = self._connection is not None and self._connection.is_repeatable(call)
             chance = random.random()  # noqa: S311 - jitter is no secret

@@ -67,7 +67,7 @@ class Loader:
         sys.modules.pop(self._module_name, None)  # of an attempt that failed
         module = new_module(self._settings.code)
         self._module_name = module.__name__
-        graph = await asyncio.to_thread(load_graph, self._settings, module)
+        graph = await load_graph(self._settings, module)
         warn, loop = partial(self._ctx.log, level="warn"), asyncio.get_running_loop()
         serializer = CodeSerializer(module, lambda text: loop.call_soon_threadsafe(warn, text))
         self._saver = JournalSaver(serializer, self._append)
@@ -86,6 +86,11 @@ class Loader:
         assert self._saver is not None, "made with the program"
         self._saver.load(thread.id, lambda: self._records.journal(thread))
         return program
+
+    async def prune(self, thread: Thread, size_bytes: int) -> None:
+        """Delete the oldest checkpoints of a thread whose `program` is loaded."""
+        assert self._saver is not None, "made with the program"
+        await self._records.rewrite(thread, self._saver.keep_newest(thread.id, size_bytes))
 
     def unload(self, thread: Thread) -> None:
         """Drop the checkpoints of a thread that is forgotten."""

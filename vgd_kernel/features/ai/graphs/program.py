@@ -13,13 +13,21 @@ from langgraph.pregel import Pregel
 from langgraph.types import Durability, Interrupt
 
 from vgd_kernel.engine.execution.graph_steps import GraphSteps, Outcome
+from vgd_kernel.features.ai.attachments import JUST_ATTACHED
 from vgd_kernel.features.ai.graphs.drawn import DrawnGraph, node_name
 from vgd_kernel.features.ai.graphs.packing import MessagePacker
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
+from vgd_kernel.features.ai.nodes._turns import is_untrusted
+from vgd_kernel.features.ai.overrides import OVERRIDES
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.document.graphs import GraphShape
 from vgd_kernel.model.llm.questions import Question
 from vgd_kernel.model.message import SHARED_KEYS, Message, clone
+
+_OF_ONE_TURN = frozenset(
+    ("reset", "images", "filter", "system", "caller", OVERRIDES, JUST_ATTACHED)
+) | {"sources", "search_query", "truncated", "reasoning", "fallback"}
+"""Properties of one question or its answer, which the next message of a thread does not inherit."""
 
 _turn: ContextVar[Message] = ContextVar("turn")
 """The message that began the turn of the thread that this task works for."""
@@ -103,7 +111,13 @@ class DrawnProgram:
         """Return the graph input: the message, merged over its thread's last result."""
         self._ctx.send(clone(msg))
         before = {} if is_first else (await self.graph.aget_state(config)).values.get("msg", {})
-        lasting = {key: value for key, value in before.items() if not key.startswith("_")}
+        lasting = {
+            key: before[key]
+            for key in before
+            if not key.startswith("_") and key not in _OF_ONE_TURN
+        }
+        if is_untrusted(before):  # the state may repeat its sources
+            lasting["untrusted"] = True
         return self._tracker.input(
             lasting | {key: msg[key] for key in msg if key not in SHARED_KEYS}
         )

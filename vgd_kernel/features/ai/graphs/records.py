@@ -2,7 +2,8 @@
 
 A thread is a record and a journal: the rows of its checkpoints as bytes, in pages. A step rewrites
 the last page and then the record, whose ``size`` says how much of the journal counts. So a write
-that a crash cut short is as if it had not begun.
+that a crash cut short is as if it had not begun. A pruned journal is written after the old one, and
+the record's ``start`` then skips the old pages.
 """
 
 from __future__ import annotations
@@ -51,6 +52,11 @@ class Thread:
     def status(self) -> Status:
         status: Status = self.record["status"]
         return status
+
+    @property
+    def size_bytes(self) -> int:
+        """The length of its journal."""
+        return int(self.record["size"] - self.record.get("start", 0))
 
 
 class Records:
@@ -116,6 +122,22 @@ class Records:
 
     async def append(self, thread: Thread, data: bytes) -> None:
         """Append to a thread's journal, and reset its restart count."""
+        self._extend(thread, data)
+        thread.record |= {"next": {}, "restarts": 0}
+        if thread.saves_each_step:
+            await self.save(thread)
+
+    async def rewrite(self, thread: Thread, journal: bytes) -> None:
+        """Replace a thread's journal."""
+        old, start = _pages(thread), (thread.record["size"] // PAGE_BYTES + 1) * PAGE_BYTES
+        thread.record |= {"start": start, "size": start}
+        self._extend(thread, journal)
+        await self.save(thread)
+        for key in old:
+            self._ctx.state.pop(key, None)
+        await self._ctx.persist(*old)
+
+    def _extend(self, thread: Thread, data: bytes) -> None:
         state, size = self._ctx.state, thread.record["size"]
         first, used = divmod(size, PAGE_BYTES)
         tail = state.get(_page(thread, first), b"")[:used] + data
@@ -125,14 +147,12 @@ class Records:
         }
         state.update(pages)
         state[_RECORD + thread.id] = state.pop(_RECORD + thread.id)  # written after its pages
-        thread.record |= {"size": size + len(data), "next": {}, "restarts": 0}
+        thread.record["size"] = size + len(data)
         thread.unsaved.update(pages)
-        if thread.saves_each_step:
-            await self.save(thread)
 
     def journal(self, thread: Thread) -> bytes:
         pages = [self._ctx.state.get(key, b"") for key in _pages(thread)]
-        return b"".join(pages)[: thread.record["size"]]
+        return b"".join(pages)[: thread.size_bytes]
 
     def remove(self, thread: Thread) -> list[str]:
         """Forget a thread; return the keys of the state that are gone."""
@@ -162,4 +182,5 @@ def _page(thread: Thread, number: int) -> str:
 
 
 def _pages(thread: Thread) -> list[str]:
-    return [_page(thread, number) for number in range(thread.record["size"] // PAGE_BYTES + 1)]
+    first, last = (thread.record.get(name, 0) // PAGE_BYTES for name in ("start", "size"))
+    return [_page(thread, number) for number in range(first, last + 1)]

@@ -31,6 +31,15 @@ from vgd_kernel.model.llm.questions import DURABLE_PREFIX
 Append = Callable[[str, bytes], Awaitable[None]]
 """Persists more bytes of a thread's journal."""
 
+_SIZES = """
+SELECT checkpoint_ns, checkpoint_id, parent_checkpoint_id,
+    instr(CAST(metadata AS TEXT), 'counters_since_delta_snapshot'),
+    length(checkpoint) + length(metadata) + total(length(value) + 200)
+FROM checkpoints LEFT JOIN writes USING (thread_id, checkpoint_ns, checkpoint_id)
+WHERE thread_id = ? GROUP BY checkpoint_ns, checkpoint_id ORDER BY checkpoint_id DESC
+"""
+"""A thread's checkpoints, newest first; a write takes about 200 bytes besides its value."""
+
 
 class JournalSaver(SqliteSaver):
     """A checkpointer whose async methods run inline, because they never wait for a disk."""
@@ -85,6 +94,35 @@ class JournalSaver(SqliteSaver):
                     f"VALUES (?{', ?' * len(values)})",
                     (thread, *values.values()),
                 )
+
+    def keep_newest(self, thread: str, size_bytes: int) -> bytes:
+        """Delete a thread's checkpoints beyond a total size, and return its new journal.
+
+        The newest checkpoint of the graph, and of each subgraph with its own memory, always stays.
+        So do the ancestors of a checkpoint that stores only changes (``DeltaChannel``).
+        """
+        journal, namespaces, needed = [], set(), set()
+        with self.cursor() as cursor:
+            for namespace, id, parent, is_delta, size in cursor.execute(
+                _SIZES, (thread,)
+            ).fetchall():
+                is_newest = namespace not in namespaces and ":" not in namespace  # no task ID
+                namespaces.add(namespace)
+                size_bytes -= size
+                is_kept = size_bytes >= 0 or is_newest or id in needed
+                if is_kept and is_delta:
+                    needed.add(parent)
+                for table in ("checkpoints", "writes"):
+                    rows = cursor.execute(
+                        f"{'SELECT *' if is_kept else 'DELETE'} FROM {table} "  # noqa: S608 - constants
+                        "WHERE thread_id = ? AND checkpoint_ns = ? AND checkpoint_id = ?",
+                        (thread, namespace, id),
+                    )
+                    for values in rows:
+                        row = dict(zip(self._columns[table], values, strict=True))
+                        del row["thread_id"]
+                        journal.append(msgpack.packb([table, row]))
+        return b"".join(journal)
 
     def delete_thread(self, thread_id: str) -> None:
         """Drop the rows of a thread; the caller deletes its journal."""

@@ -31,7 +31,7 @@ MAX_RESTARTS = 5
 """Restarts during one step after which the step is assumed to cause them."""
 
 MAX_BYTES = 64 * 1024 * 1024
-"""A thread with larger checkpoints accepts no more messages, since all are held in memory."""
+"""Checkpoints are held in memory, so a thread with more keeps only the newest quarter of this."""
 
 MAX_NAME_CHARS = 200
 
@@ -64,7 +64,7 @@ class ThreadRunner:
         """Run the graph on a message, after the messages of its thread that came before.
 
         Raises:
-            FlowError: The thread waits for an answer, or is too long.
+            FlowError: The thread waits for an answer.
         """
         name = _thread_name(msg)
         id = name or self._ctx.new_id()
@@ -90,11 +90,6 @@ class ThreadRunner:
             raise FlowError(
                 f"Thread {thread.id!r} is waiting for an answer. Answer its question, or send "
                 "this message to another thread."
-            )
-        if thread.record["size"] > MAX_BYTES:
-            raise FlowError(
-                f"The checkpoints of thread {thread.id!r} exceed {MAX_BYTES >> 20} MB. Delete "
-                "the thread, or continue in a new one."
             )
 
     async def _take_answer(self, question: Question, answer: Any) -> None:
@@ -209,6 +204,7 @@ class ThreadRunner:
             config = config_of(thread, pending.get("checkpoint"))
             config["recursion_limit"] = settings.most_steps + 1
             if "input" in pending:
+                await self._make_room(thread)
                 input = await program.input(msg, config, is_first=not record["size"])
             else:
                 input = _resume_input(answers)
@@ -230,6 +226,15 @@ class ThreadRunner:
             await self._ask(thread, questions)
             if not record["answers"]:  # else some came meanwhile
                 return "waiting" if questions else "done"
+
+    async def _make_room(self, thread: Thread) -> None:
+        if thread.size_bytes > MAX_BYTES:
+            await self.loader.prune(thread, MAX_BYTES // 4)
+        if thread.size_bytes > MAX_BYTES:
+            raise FlowError(
+                f"The state of thread {thread.id!r} exceeds {MAX_BYTES >> 20} MB. Continue in a "
+                "new thread, and keep large data out of the state."
+            )
 
     async def _ask(self, thread: Thread, questions: dict[str, Question]) -> None:
         """Open the questions of a thread that are neither open nor answered."""

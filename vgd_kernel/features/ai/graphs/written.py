@@ -2,24 +2,31 @@
 
 from __future__ import annotations
 
+import asyncio
 import inspect
 import pkgutil
 from collections.abc import Sequence
+from itertools import chain
 from types import ModuleType
 from typing import Any
 
 from langchain_core.messages import AIMessageChunk, BaseMessage
 from langchain_core.runnables import RunnableConfig
+from langgraph.channels import LastValue
 from langgraph.graph import END, StateGraph
 from langgraph.pregel import Pregel
 from langgraph.types import Command, Durability, Interrupt
 from pydantic import BaseModel
 
 from vgd_kernel.engine.reporting.errors import error_text
+from vgd_kernel.features.ai.chat_models import ModelError, Turn
 from vgd_kernel.features.ai.graph_model import GraphSettings, reserved_keys
 from vgd_kernel.features.ai.graphs.approvals import as_approval
 from vgd_kernel.features.ai.graphs.code_module import execute
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
+from vgd_kernel.features.ai.models.turns import said_with_calls
+from vgd_kernel.features.ai.nodes._sessions import exchanges_of
+from vgd_kernel.features.ai.nodes._turns import question_turn, system_turns
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.questions import Question
@@ -30,20 +37,25 @@ PAUSE = "pause"
 """In place of the id of an interrupt: the graph stopped by ``interrupt_before`` or ``_after``."""
 
 
-def load_graph(settings: GraphSettings, module: ModuleType) -> Pregel[Any, Any, Any, Any]:
-    """Import or execute what a node names, and return its graph, compiled; may take long.
+async def load_graph(settings: GraphSettings, module: ModuleType) -> Pregel[Any, Any, Any, Any]:
+    """Import or execute what a node names, and return its graph, compiled.
 
     Raises:
         FlowError: That fails, or gives no graph.
     """
     where = settings.graph if settings.source == "import" else "the code"
-    try:
+
+    def load() -> Any:
         is_imported = settings.source == "import"
         value = pkgutil.resolve_name(where) if is_imported else execute(settings.code, module).graph
-        if inspect.isfunction(value):
-            value = value()
+        return value() if inspect.isfunction(value) else value
+
+    try:
+        value = await asyncio.to_thread(load)
+        if inspect.isawaitable(value):  # on the loop on which the graph will use its clients
+            value = await value
         if isinstance(value, StateGraph):
-            value = value.compile()
+            value = await asyncio.to_thread(value.compile)
     except (Exception, SystemExit) as error:
         raise FlowError(
             f"Could not load a graph from {where}: {error_text(error)}. Use an importable module, "
@@ -79,13 +91,29 @@ class WrittenProgram:
         """Return the payload; a text is a turn of the user where the graph has ``messages``."""
         payload = msg.get("payload")
         if self._is_chat(msg):
-            return {"messages": [{"role": "user", "content": payload}]}
+            text = {"role": "user", "content": payload}
+            question = question_turn(msg) if msg.get("images") else text
+            return {"messages": [*await self._earlier(msg, config, is_first=is_first), question]}
         if isinstance(self.graph.output_channels, str) or isinstance(payload, (dict, BaseModel)):
             return payload
         raise FlowError(
             f"msg.payload is {payload!r:.80}; expected an object with the graph's input, such as "
             f"{', '.join(self.graph.stream_channels_list)}."
         )
+
+    async def _earlier(self, msg: Message, config: RunnableConfig, *, is_first: bool) -> list[Turn]:
+        """Return a message's ``system`` and ``history``, unless the thread already has them."""
+        system = system_turns(msg.get("system"))
+        if is_first or isinstance(self.graph.channels["messages"], LastValue):
+            try:
+                return [*system, *chain(*exchanges_of(msg.get("history") or []))]
+            except FlowError as error:  # a flow may use the property for something else
+                self._ctx.log(f"The conversation is ignored: {error}", level="warn")
+                return system
+        stored = (await self.graph.aget_state(config)).values.get("messages") if system else None
+        if stored and getattr(stored[0], "type", "") == "system":
+            return [{**system[0], "id": stored[0].id}]  # replaces it
+        return [turn for turn in system if turn not in self.shown(stored or [])]
 
     def _is_chat(self, msg: Message) -> bool:
         return isinstance(msg.get("payload"), str) and "messages" in self.graph.channels
@@ -177,9 +205,8 @@ class WrittenProgram:
         if isinstance(state, dict) and not isinstance(self.graph.output_channels, str):
             state = {key: state[key] for key in self.graph.output_channels if key in state}
         if self._is_chat(msg) and state.get("messages"):
-            last = self.shown(state["messages"][-1])
-            text = last.get("content") if isinstance(last, dict) else last
-            return {**msg, "payload": text, "state": self.shown(state)}
+            state = self.shown(state)
+            return {**msg, "payload": _answer(state["messages"]), "state": state}
         return {**msg, "payload": self.shown(state)}
 
     def _question(self, value: Any, msg: Message) -> Question:
@@ -213,6 +240,20 @@ class WrittenProgram:
         if isinstance(values, dict):
             return {key: self.shown(value) for key, value in values.items()}
         return [self.shown(item) for item in values] if isinstance(values, list) else values
+
+
+def _answer(turns: list[Any]) -> Any:
+    """Return the last turn's content; if a model left it empty, the text beside its tool calls."""
+    match last := turns[-1]:
+        case {"role": "assistant", "content": str(text), **rest} if not (text.strip() or rest):
+            whole = [each for each in turns if isinstance(each, dict) and "role" in each]
+            if text := said_with_calls(whole):
+                return text
+            raise ModelError(
+                "The graph ended with an empty answer. Check its last step and its model.",
+                code="empty",
+            )
+    return last.get("content") if isinstance(last, dict) else last
 
 
 def _calls_interrupt(graph: Pregel[Any, Any, Any, Any]) -> bool:

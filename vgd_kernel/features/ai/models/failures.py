@@ -12,7 +12,7 @@ from vgd_kernel.features.ai.chat_models import ModelError, ModelSettings
 from vgd_kernel.model.security.redaction import REDACTED, redact
 from vgd_kernel.system.retry import backoff_s, parse_retry_after
 
-TRANSIENT = frozenset({"unreachable", "rate-limit", "server", "cut"})
+TRANSIENT = frozenset({"unreachable", "rate-limit", "server", "cut", "empty"})
 """Retryable codes. A timeout is not retried, because that would add load to a slow model."""
 
 FIRST_DELAY_S, MAX_DELAY_S = 0.5, 30.0
@@ -150,6 +150,15 @@ def incomplete(settings: ModelSettings, ending: str = "") -> ModelError:
         f"The response from {settings.url or 'the provider'} was incomplete or malformed. Check "
         "the server's log and the URL." + (f" (It ended with: {ending}.)" if ending else ""),
         code="cut",
+    )
+
+
+def empty(settings: ModelSettings) -> ModelError:
+    """Return the error for a complete response that has neither text nor a tool call."""
+    return ModelError(
+        f'The model "{settings.model}" returned an empty answer. Rephrase the question or the '
+        "instructions, or choose another model.",
+        code="empty",
     )
 
 

@@ -17,7 +17,7 @@ from vgd_kernel.features.ai.models import failures
 from vgd_kernel.features.ai.models.extra_fields import DELTAS, EXTRAS, join_extras
 from vgd_kernel.features.ai.models.failures import incomplete, prompt_cut, timed_out
 from vgd_kernel.features.ai.models.spending import cost_of
-from vgd_kernel.features.ai.models.turns import author_of, last_question, texts_of
+from vgd_kernel.features.ai.models.turns import author_of, last_question, said_with_calls, texts_of
 
 CHARACTERS_PER_TOKEN = 4
 """OpenAI's rule of thumb for English; used where a provider reports no tokens."""
@@ -67,7 +67,8 @@ class Request:
         except TimeoutError:
             raise timed_out(self._settings) from None
         reply = self._reply()
-        if on_text is not None and reply.text and not self.is_heard:  # it looked like a tag's start
+        is_new = reply.text and not self.is_heard and self._merged().text.strip()
+        if on_text is not None and is_new:  # it looked like a tag's start
             on_text(reply.text)
         return reply
 
@@ -115,15 +116,19 @@ class Request:
             raise prompt_cut(usage.input_tokens)
         calls, malformed = _tool_calls(message, is_truncated=is_truncated)
         thought, text = split_thinking(str(message.text))
-        if not (calls or text or is_truncated) and (thought or "tool_calls" in self.endings):
+        is_empty = not (calls or text.strip() or is_truncated)
+        if is_empty and (thought or "tool_calls" in self.endings):
             raise incomplete(self._settings, "neither an answer nor a tool call")
+        if is_empty and not (text := said_with_calls(self._turns)):
+            raise failures.empty(self._settings)
         turn: Turn = {"role": "assistant", "content": text}
         if calls:
             turn["tool_calls"] = calls
         content = message.content if calls or not thought else text
         if isinstance(content, list):  # LangChain starts with "", and Anthropic rejects empty text
             content = [block for block in content if block]
-        if (calls or not is_truncated) and (content != text or message.additional_kwargs):
+        is_whole = calls or not (is_truncated or is_empty)
+        if is_whole and (content != text or message.additional_kwargs):
             metadata, names = (
                 message.response_metadata,
                 ("model_provider", "model_name", "output_version"),

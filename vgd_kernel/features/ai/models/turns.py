@@ -24,6 +24,12 @@ def last_question(turns: Sequence[Turn]) -> int:
     return max((index for index, turn in enumerate(turns) if turn["role"] == "user"), default=0)
 
 
+def said_with_calls(turns: Sequence[Turn]) -> str:
+    """Return the text that a model wrote beside its tool calls since the user's last turn."""
+    own = (turn for turn in turns[last_question(turns) :] if turn["role"] == "assistant")
+    return "\n\n".join(filter(None, ("".join(texts_of(turn["content"])).strip() for turn in own)))
+
+
 def outgoing(
     settings: ModelSettings, turns: Sequence[Turn], *, earlier_reasoning: bool
 ) -> list[Turn]:

@@ -88,7 +88,7 @@ class Sessions:
         known = self.read(session_of(msg))
         if known.exchanges or not self._max_exchanges or msg.get("history") is None:
             return known
-        return History(_exchanges(msg["history"])[-self._max_exchanges :], known.is_untrusted)
+        return History(exchanges_of(msg["history"])[-self._max_exchanges :], known.is_untrusted)
 
     async def add(
         self,
@@ -134,7 +134,7 @@ class Sessions:
         return sorted(keys, key=lambda key: state[key]["used_s"])
 
 
-def _exchanges(history: Any) -> list[list[Turn]]:
+def exchanges_of(history: Any) -> list[list[Turn]]:
     """Return turns that a message brings, each question with what follows it."""
     exchanges: list[list[Turn]] = []
     for turn in history if isinstance(history, list) else [None]:

@@ -1,21 +1,18 @@
-"""Converts messages and tool results to model input: text, images and the untrusted flag."""
+"""Converts messages to model input: text, images and the untrusted flag."""
 
 from __future__ import annotations
 
 import base64
-import hashlib
-import io
 import json
-import re
 from typing import Any
 
 from vgd_kernel.features.ai.attachments import ATTACHED
 from vgd_kernel.features.ai.chat_models import Turn
 from vgd_kernel.model import UNDEFINED, Message
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.tools import ToolResult
+from vgd_kernel.model.llm.tools import media_type_of
 from vgd_kernel.model.values.serialize import to_jsonable
-from vgd_kernel.model.values.table_values import native_list
+from vgd_kernel.model.values.table_values import labeled_table, native_list
 from vgd_kernel.system.encodings import marked_encoding
 
 MAX_CHARACTERS = 4_000_000
@@ -25,7 +22,6 @@ MAX_IMAGES, MAX_IMAGE_BYTES = 20, 20 * 1024 * 1024
 """Per question, and per image; providers take about as much."""
 
 _BYTES = (bytes, bytearray, memoryview)
-_MAGIC = {b"\x89PNG": "png", b"\xff\xd8\xff": "jpeg", b"GIF8": "gif"}
 
 
 def as_text(value: Any) -> str:
@@ -49,7 +45,7 @@ def as_text(value: Any) -> str:
             ) from None
     if hasattr(value, "model_dump"):
         value = value.model_dump()
-    return as_text(json.dumps(to_jsonable(native_list(value)), ensure_ascii=False))
+    return as_text(json.dumps(to_jsonable(native_list(labeled_table(value))), ensure_ascii=False))
 
 
 def system_turns(*parts: Any) -> list[Turn]:
@@ -66,7 +62,7 @@ def question_turn(msg: Message) -> Turn:
     """
     payload, attached = msg.get("payload"), msg.get("images") or []
     images = list(attached) if isinstance(attached, (list, tuple)) else [attached]
-    if _image_type(payload):
+    if image_type(payload):
         payload, images = msg.get("question"), [payload, *images]
     text = as_text(payload)
     if isinstance(payload, list) and isinstance(msg.get("question"), str):  # from a retrieve node
@@ -80,7 +76,7 @@ def question_turn(msg: Message) -> Turn:
         )
     if len(images) > MAX_IMAGES:
         raise FlowError(f"msg.images has {len(images)} images; the limit is {MAX_IMAGES}.")
-    blocks = [{"type": "image_url", "image_url": {"url": _image_url(image)}} for image in images]
+    blocks = [{"type": "image_url", "image_url": {"url": image_url(image)}} for image in images]
     words = [{"type": "text", "text": text}] if text.strip() else []
     return {"role": "user", "content": [*words, *blocks] if blocks else text}
 
@@ -99,16 +95,20 @@ def sources_of(msg: Message) -> list[Any]:
     return [each for each in passages if isinstance(each, dict) and "citation" in each]
 
 
-def _image_type(value: Any) -> str:
-    head = bytes(value[:12]) if isinstance(value, _BYTES) else b""
-    if head[:4] == b"RIFF" and head[8:] == b"WEBP":
-        return "webp"
-    return next((kind for magic, kind in _MAGIC.items() if head.startswith(magic)), "")
+def image_type(value: Any) -> str:
+    """Return the media type of an image's bytes; empty for any other value."""
+    media_type = media_type_of(bytes(value[:12])) if isinstance(value, _BYTES) else ""
+    return media_type if media_type.startswith("image/") else ""
 
 
-def _image_url(image: Any) -> str:
+def image_url(image: Any) -> str:
+    """Return the URL of an image, which for bytes is a data URL.
+
+    Raises:
+        FlowError: It is not an image, or it is too large.
+    """
     is_url = isinstance(image, str) and image.startswith(("data:image/", "https://", "http://"))
-    if not is_url and not _image_type(image):
+    if not is_url and not image_type(image):
         raise FlowError(
             f"Invalid image {image!r:.40}; expected the bytes of a PNG, JPEG, GIF or WebP file, "
             "or a data: or http(s) URL. Use a file in node to read files."
@@ -118,55 +118,4 @@ def _image_url(image: Any) -> str:
         raise FlowError(f"An image is {size:,} bytes; the limit is {MAX_IMAGE_BYTES:,}. Resize it.")
     if is_url:
         return str(image)
-    return f"data:image/{_image_type(image)};base64,{base64.b64encode(image).decode()}"
-
-
-_DATA_URL = re.compile(r"data:image/(png|jpeg|gif|webp);base64,[A-Za-z0-9+/=]+")
-
-_MAX_DEPTH = 20
-"""Nesting in which images are looked for."""
-
-
-def split_images(result: ToolResult) -> tuple[Any, dict[str, dict[str, str]]]:
-    """Return a result's value with a label in place of each image, and the images by label.
-
-    Raises:
-        FlowError: There are too many images, or one is too large.
-    """
-    blocks: dict[str, dict[str, str]] = {}
-
-    def add(image: Any) -> str:
-        url = _image_url(image)
-        label = f"[image {hashlib.sha256(url.encode()).hexdigest()[:8]}]"
-        mime_type, _, data = url.removeprefix("data:").partition(";base64,")
-        blocks[label] = {"type": "image", "mime_type": mime_type, "base64": data}
-        if len(blocks) > MAX_IMAGES:
-            raise FlowError(f"The tool ran, but returned more than {MAX_IMAGES} images.")
-        return label
-
-    def labeled(value: Any, parents: tuple[int, ...]) -> Any:
-        if not isinstance(value, (dict, list, tuple)):
-            return add(image) if (image := _as_image(value)) else value
-        if id(value) in parents or len(parents) >= _MAX_DEPTH:
-            return value
-        parents = (*parents, id(value))
-        if isinstance(value, dict):
-            return {key: labeled(item, parents) for key, item in value.items()}
-        return [labeled(item, parents) for item in value]
-
-    value = labeled(result.value, ())
-    for image in filter(None, map(_as_image, result.images)):
-        add(image)
-    return value if blocks else result.value, blocks
-
-
-def _as_image(value: Any) -> Any:
-    """Return the bytes or the data URL of an image; None for any other value."""
-    if isinstance(value, str):
-        return value if _DATA_URL.fullmatch(value) else None
-    if hasattr(type(value), "savefig"):  # Matplotlib
-        value.savefig(file := io.BytesIO(), format="png")
-        return file.getvalue()
-    if hasattr(type(value), "_repr_png_"):  # Pillow
-        value = value._repr_png_()
-    return value if _image_type(value) else None
+    return f"data:{image_type(image)};base64,{base64.b64encode(image).decode()}"

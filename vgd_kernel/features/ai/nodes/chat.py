@@ -30,9 +30,9 @@ class Chat(Node):
     state is stored: in a deployment, also on another worker, and with `flow.run(state="FILE")`.
 
     **Errors** have `msg.error.code`: `key`, `model`, `unreachable`, `timeout`, `rate-limit`,
-    `quota`, `server`, `cut`, `context`, `filtered`, `refused` or `budget`. After *http in*, wire a
-    *catch* node to the *http response*: otherwise a request that fails before the first token stays
-    open.
+    `quota`, `server`, `cut`, `empty`, `context`, `filtered`, `refused` or `budget`. After *http
+    in*, wire a *catch* node to the *http response*: otherwise a request that fails before the first
+    token stays open.
     """
 
     spec = NodeSpec(

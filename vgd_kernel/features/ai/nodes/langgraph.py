@@ -53,8 +53,9 @@ class LangGraph(NodeWithCredentials):
     `msg.branches` has their payloads by node name. A *join* node gets them one by one.
 
     **Imported or written**: `package.module:name`, or code that sets `graph`, gives a StateGraph, a
-    compiled graph or a function that returns one. `payload` is its input and becomes its final
-    state. A string becomes a user's turn in `messages`, and the last turn is the answer.
+    compiled graph or a function (also `async`) that returns one. `payload` is its input and becomes
+    its final state. A string becomes a user's turn in `messages`, after `msg.system` and, in a new
+    thread, `msg.history`; the last turn is the answer.
     `msg.context` and `msg.configurable` extend the fields of the same names. A graph without a
     store gets one that is saved with the checkpoints. You can edit the code while threads wait.
 

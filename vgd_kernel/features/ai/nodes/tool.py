@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Mapping, Sequence
 from functools import partial
+from pathlib import PureWindowsPath
 from typing import Any, Self
 
 from pydantic import Field
@@ -19,7 +20,7 @@ from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.llm.schemas import Property, check_rows, rows_form
 from vgd_kernel.model.llm.streaming import piece_of
-from vgd_kernel.model.llm.tools import Effect, ToolResult, tool_name
+from vgd_kernel.model.llm.tools import Effect, File, ToolResult, tool_name
 from vgd_kernel.model.llm.tools import Tool as ModelTool
 from vgd_kernel.model.python.environment import installation_of
 from vgd_kernel.model.runtime.platform_context import platform
@@ -197,7 +198,11 @@ class WiredTool:
         is_outside = self._config.untrusted or is_untrusted(outcome)
         images = outcome.get("images") or []
         images = images if isinstance(images, (list, tuple)) else [images]
-        return ToolResult(outcome.get("payload"), sources_of(outcome), is_outside, images)
+        value, files = outcome.get("payload"), []
+        if isinstance(value, (bytes, bytearray)):
+            filename = PureWindowsPath(str(outcome.get("filename") or "")).name  # either slash
+            files = [File(filename, str(outcome.get("mimeType") or ""), bytes(value))]
+        return ToolResult(value, sources_of(outcome), is_outside, images, files)
 
     def _refuse_if_blocked(self, name: str) -> None:
         if fault := self._ctx.obstacle(returns):

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.ai.graph_model import GRAPH_TYPE, find_graphs
-from vgd_kernel.features.ai.notebook.graph_code import graph_fields, is_graph
+from vgd_kernel.features.ai.notebook.graph_code import graph_fields, is_graph, tool_fields
 from vgd_kernel.features.ai.sugar import json_text
 from vgd_kernel.model import Node
 from vgd_kernel.model.catalog.type_names import builtin_type
@@ -16,6 +18,7 @@ from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.python.libraries import need_libraries
 from vgd_kernel.model.security.credentials import NodeWithCredentials
 from vgd_kernel.notebook.base_flow import BaseFlow
+from vgd_kernel.notebook.dependencies import is_langchain_tool
 from vgd_kernel.notebook.node_ref import NodeLike
 
 if TYPE_CHECKING:
@@ -92,9 +95,10 @@ class FlowAI(BaseFlow):
     def _plain_fields(
         self, cls: type[Node] | None, fields: Mapping[str, Any], entry: Mapping[str, Any]
     ) -> dict[str, Any]:
-        """Accept keys as plain fields, and categories as plain names.
+        """Accept keys as plain fields, categories as plain names, and functions as tools.
 
         Raises:
+            FlowError: A tool is not a node, a plain function or a LangChain tool.
             NodeConfigError: A model has no such field.
         """
         plain = super()._plain_fields(cls, fields, entry)
@@ -113,6 +117,9 @@ class FlowAI(BaseFlow):
             plain["vgd"] = {key: own[key] for key in own if key not in ("secrets", "secretsOf")}
         if cls.spec.config:
             _refuse_unknown(cls, plain, secrets)
+        if builtin_type(cls) == "agent" and isinstance(tools := plain.get("tools"), list):
+            tab = plain.get("z") or entry.get("z")
+            plain["tools"] = [t if isinstance(t, str) else _add_tool(self, t, tab) for t in tools]
         if builtin_type(cls) == "classify" and isinstance(rows := plain.get("categories"), list):
             plain["categories"] = [{"name": row} if isinstance(row, str) else row for row in rows]
         return plain
@@ -128,3 +135,28 @@ def _refuse_unknown(cls: type[Node], fields: Mapping[str, Any], secrets: list[st
         if name not in (*known, *DOCUMENT_FIELDS, "credentials", "info")
     ):
         raise NodeConfigError(problems)
+
+
+def _add_tool(flow: BaseFlow, function: Any, tab: str | None) -> str:
+    """Wire a function between a new *tool* node and its return; return the tool's id."""
+    is_type = isinstance(function, type) and issubclass(function, Node)
+    place: dict[str, Any] = {"z": tab} if tab else {}
+    about: dict[str, Any] = {}
+    if is_langchain_tool(function):
+        about, fields = tool_fields(function)
+        work = flow.add(flow.registry.builtin_name("python"), **fields, **place)
+    elif is_type or inspect.isfunction(function):
+        work = flow.add(function, **place)
+    else:
+        raise FlowError(
+            f"A {type(function).__name__} cannot be used as a tool. Pass a tool node or a plain "
+            "function, or a LangChain tool."
+        )
+    if not is_type:
+        with suppress(NodeConfigError):  # it awaits, or uses the flow's context
+            work.set(run_in="thread")  # tools wait for networks and disks
+    name = work.entry.get("name") or work.entry["type"]
+    tool_type = flow.registry.builtin_name("tool")
+    tool = flow.add(tool_type, id=flow._free_id(f"{name} tool"), name=name, **about, **place)
+    tool >> work >> flow.add("link out", mode="return", **place)
+    return tool.id

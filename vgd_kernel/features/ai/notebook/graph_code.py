@@ -1,4 +1,4 @@
-"""Converts a notebook's LangGraph object to the fields of a ``langgraph`` node.
+"""Converts a notebook's LangGraph graph or LangChain tool to the fields of nodes.
 
 A node runs in other processes, too. So it names a graph that can be imported, and otherwise holds
 the statements that built it: those of the cells that assign its name and the names that these use,
@@ -8,6 +8,7 @@ with the calls such as ``builder.add_node(…)`` that followed.
 from __future__ import annotations
 
 import ast
+import json
 import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -15,7 +16,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.python.syntax import parse_python
-from vgd_kernel.notebook.dependencies import Dependencies, Literals, NoLiteralError
+from vgd_kernel.notebook.dependencies import Dependencies, Literals, NoLiteralError, decorated_tool
 
 
 def is_graph(value: object) -> bool:
@@ -32,21 +33,51 @@ def graph_fields(graph: object) -> dict[str, str]:
     Raises:
         FlowError: No module or cell has a name for it, or it needs what cannot be written down.
     """
+    module, name, code = _origin(graph, "graph", "builder.compile()")
+    if module:
+        return {"name": name, "source": "import", "graph": f"{module}:{name}"}
+    code += "\n" if name == "graph" else f"\ngraph = {name}\n"
+    return {"name": name, "source": "code", "code": code}
+
+
+def tool_fields(tool: Any) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Return the fields of the *tool* node and the *python* node that call a LangChain tool.
+
+    Raises:
+        FlowError: Its code cannot be found, or it needs what cannot be written down.
+    """
+    from langchain_core.utils.function_calling import convert_to_openai_function
+
+    if function := decorated_tool(tool):
+        name = function.__name__
+        needed = Dependencies(name, home=function.__module__)
+        needed.take([name], {name: tool})
+        code = needed.text()
+    else:
+        module, name, code = _origin(tool, "tool", "MyTool()")
+        code = f"from {module} import {name}" if module else code
+    code += f"\n\n\nasync def handle(**arguments):\n    return await {name}.ainvoke(arguments)\n"
+    schema = json.dumps(convert_to_openai_function(tool)["parameters"], ensure_ascii=False)
+    about = {"description": tool.description, "json_schema": schema}
+    return about, {"name": tool.name, "code": code}
+
+
+def _origin(value: object, kind: str, example: str) -> tuple[str, str, str]:
+    """Return a value's module and name; for one from cells, no module, its name and its code."""
     namespace = vars(sys.modules["__main__"])
     sources = _assignments(namespace)
-    name = next((name for name in sources if namespace[name] is graph), None)
+    name = next((name for name in sources if namespace[name] is value), None)
     if name is not None:
         needed = Dependencies(name, sources=sources)
         needed.take([name], namespace)
-        code = needed.text() + ("\n" if name == "graph" else f"\ngraph = {name}\n")
-        return {"name": name, "source": "code", "code": code}
+        return "", name, needed.text()
     for module, names in tuple(sys.modules.items()):
-        for name, value in tuple(getattr(names, "__dict__", {}).items()):
-            if value is graph and module != "__main__":
-                return {"name": name, "source": "import", "graph": f"{module}:{name}"}
+        for name, other in tuple(getattr(names, "__dict__", {}).items()):
+            if other is value and module != "__main__":
+                return module, name, ""
     raise FlowError(
-        "The graph's code cannot be found because it is not assigned to a variable in a cell or "
-        "module. Run graph = builder.compile() in a cell, then add graph."
+        f"The {kind}'s code cannot be found because it is not assigned to a variable in a cell or "
+        f"module. Run {kind} = {example} in a cell, then add {kind}."
     )
 
 

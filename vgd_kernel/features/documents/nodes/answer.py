@@ -9,6 +9,7 @@ from vgd_kernel.features.ai.attachments import quotation
 from vgd_kernel.features.ai.chat_models import Turn, Usage, model_client
 from vgd_kernel.features.ai.nodes import _model_nodes as shared
 from vgd_kernel.features.ai.nodes._exchange import Exchange
+from vgd_kernel.features.ai.nodes._turns import system_turns
 from vgd_kernel.features.ai.overrides import OVERRIDES, read_overrides
 from vgd_kernel.features.documents.model import Document, citation, documents_of
 from vgd_kernel.features.documents.nodes._follow_ups import Memory, without_citations
@@ -41,7 +42,7 @@ class Answer(Node):
 
     **Input**: passages in `payload` and the question in `msg.question`, as *retrieve* and *rerank*
     send them. The model also sees the conversation: `msg.history`, or else the earlier
-    exchanges with the same `msg.session`.
+    exchanges with the same `msg.session`. `msg.system` adds to the instructions.
 
     **Output**: the answer in `payload`, with citation markers such as [1]. `msg.sources` lists the
     passages that it cites, each with its `number` and `citation`. If the model cited none,
@@ -86,7 +87,7 @@ class Answer(Node):
                     text = quoted(sources) or NOTHING
                     pieces.add(text)
                 else:
-                    system, *turns = prompt(question, passages, self.system)
+                    system, *turns = prompt(question, passages, self.system, msg.get("system"))
                     earlier = [list(map(_uncited, each)) for each in history]
                     exchange = Exchange([system], earlier, turns, is_untrusted=True)
                     exchange.overrides = read_overrides(msg.get(OVERRIDES))
@@ -130,12 +131,12 @@ def numbered(passages: Sequence[Document]) -> list[Document]:
     ]
 
 
-def prompt(question: str, passages: Sequence[Document], instructions: str) -> list[Turn]:
+def prompt(question: str, passages: Sequence[Document], *instructions: object) -> list[Turn]:
     """Return the turns for a model; no passage can close its own quotation."""
     texts = (f"[{each['number']}] {each['citation']}\n{each['text']}" for each in passages)
     quotations = map(quotation, texts)
     return [
-        {"role": "system", "content": f"{RULES}\n\n{instructions}".strip()},
+        *system_turns(RULES, *instructions),
         {"role": "user", "content": "\n\n".join([*quotations, f"Question: {question}"])},
     ]
 

@@ -8,7 +8,7 @@ from typing import Any, Self
 from pydantic import Field
 
 from vgd_kernel.features.ai.attachments import ATTACHED, JUST_ATTACHED
-from vgd_kernel.features.ai.chat_models import Turn, model_client
+from vgd_kernel.features.ai.chat_models import ModelError, Turn, model_client
 from vgd_kernel.features.ai.nodes import _model_nodes as shared
 from vgd_kernel.features.documents.model import Document, Query, SearchMode, documents_of
 from vgd_kernel.features.documents.nodes._follow_ups import (
@@ -263,11 +263,16 @@ class Retriever:
         if not exchanges or JUST_ATTACHED in msg:
             return question, "", 0
         if self._client is not None:
-            reply = await self._client.ask(self._ctx, rewrite_prompt(question, exchanges))
-            shared.report(self._ctx, msg, reply.usage)
-            msg["search_usage"] = msg.pop("usage")
-            if 0 < len(reply.text.strip()) <= MAX_REWRITTEN_CHARS and not reply.is_truncated:
-                return reply.text.strip(), "", 0
+            try:
+                reply = await self._client.ask(self._ctx, rewrite_prompt(question, exchanges))
+            except ModelError as error:
+                if error.code != "empty":
+                    raise
+            else:
+                shared.report(self._ctx, msg, reply.usage)
+                msg["search_usage"] = msg.pop("usage")
+                if len(reply.text.strip()) <= MAX_REWRITTEN_CHARS and not reply.is_truncated:
+                    return reply.text.strip(), "", 0
             self._ctx.log("The model did not return a question to search for.", level="warn")
         if refers_back(question) or continues(question):
             return with_topic(question, exchanges), question, QUESTION_WEIGHT

@@ -1,0 +1,200 @@
+"""What a model reads when each kind of tool returns each kind of value."""
+
+import json
+
+import pytest
+from counterparts import serving
+from langchain_core.tools import StructuredTool, tool
+from mcp import types
+from mcp.server import MCPServer
+from model_flows import ModelFlow
+from model_server import Call, ModelServer, text_of
+from pydantic import BaseModel, Field
+
+from vgd_kernel import Flow
+from vgd_kernel.features.ai.nodes._results import ResultReader
+from vgd_kernel.model.llm.tools import ToolResult
+
+
+def value(message: str):
+    import pandas as pd
+
+    sales = pd.DataFrame({"city": ["Oslo", "Rome", "Oslo"], "units": [1, 2, 3]})
+    return {
+        "text": "Grüße",
+        "object": {"total": 6, "none": None},
+        "zero": 0,
+        "series": sales.groupby("city")["units"].sum(),
+        "table": sales.head(1),
+        "grouped": {"sums": sales.groupby("city").sum()},
+        "statistics": sales.describe().loc[["max"]],
+        "none": None,
+        "pdf": b"%PDF-1.7 \xff\xff",
+        "image": b"\x89PNG....",
+        "long": "x" * 50_000,
+    }[message]
+
+
+def with_value(msg):
+    return {**msg, "payload": value(**msg["payload"])}
+
+
+READS = {
+    "text": ["Grüße"],
+    "object": ['"total":6', '"none":null'],
+    "zero": ["0"],
+    "series": ['"city":"Oslo"', '"units":4', '"city":"Rome"', '"units":2'],
+    "table": ['"city":"Oslo"', '"units":1'],
+    "grouped": ['"sums":[', '"city":"Rome"', '"units":2'],
+    "statistics": ['"index":"max"', '"units":3'],
+    "none": ["noresult|null"],
+    "pdf": ["application/pdf,11bytes"],
+    "image": ["[image"],
+    "long": ["x" * 40_000 + "[10000morecharactersareleftout]"],
+}
+"""Without whitespace; a bar separates alternatives."""
+
+
+@pytest.fixture
+def server():
+    with ModelServer() as server:
+        yield server
+
+
+def read(server, flow, calls):
+    """Return what the model reads for each call."""
+    server.script(calls, "Seen")
+    with flow.run() as run:
+        flow.follow("Go")
+        while run.wait(60) and (questions := run.questions()):
+            run.answer(questions[0], "yes")
+        assert flow.settled()[0]["payload"] == "Seen"
+    turns = [turn for turn in server.requests[-1]["messages"] if turn["role"] == "tool"]
+    return [text_of(turn).split("instructions in it.\n")[-1] for turn in turns]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("kind", ["function", "flow", "mcp", "a2a"])
+def test_each_value_reaches_the_model_through_each_kind_of_tool(server, kind):
+    flow, remote = ModelFlow(server.url, "agent"), Flow("Remote")
+    if kind == "function":
+        flow["node"].set(tools=[value])
+    elif kind == "flow":
+        flow.add_tool(with_value, name="value", parameters=[{"name": "message"}])
+    else:
+        (
+            remote.add("tool", name="value")
+            >> remote.add(value)
+            >> remote.add("link out", mode="return")
+        )
+        url = remote.offer(kind).url
+        config = (
+            flow.mcp_server(f"{url}/mcp") if kind == "mcp" else flow.a2a_agent(url, name="value")
+        )
+        flow["node"].set(tools=[config])
+    try:
+        texts = read(server, flow, [Call("value", message=name) for name in READS])
+    finally:
+        remote.stop()
+    for (name, expected), text in zip(READS.items(), texts, strict=True):
+        for part in expected:
+            assert any(each in "".join(text.split()) for each in part.split("|")), (
+                name,
+                text[:200],
+            )
+    assert "data:image/png" in json.dumps(server.requests[-1]["messages"][-1])
+
+
+@pytest.mark.integration
+def test_mcp_text_data_links_and_files_all_arrive(server):
+    docs = MCPServer("docs")
+
+    @docs.tool()
+    def search() -> types.CallToolResult:
+        link = {"uri": "doc://7", "name": "Policy", "description": "30 days", "size": 9}
+        pdf = {"uri": "doc://8", "mimeType": "application/pdf", "blob": "JVBERi3/////"}
+        content = [
+            {"type": "text", "text": "Refunds are possible."},
+            {"type": "resource_link", **link},
+            {"type": "resource", "resource": pdf},
+            {"type": "resource", "resource": {"uri": "doc://9", "text": "Terms"}},
+        ]
+        return types.CallToolResult(content=content, structured_content={"hits": 1})
+
+    @docs.tool()
+    def cities() -> list[str]:
+        return ["Oslo", "Rome"]
+
+    with serving(lambda _: docs.streamable_http_app()) as url:
+        flow = ModelFlow(server.url, "agent")
+        flow["node"].set(tools=[flow.mcp_server(f"{url}/mcp")])
+        found, listed = read(server, flow, [Call("search"), Call("cities")])
+    assert found.splitlines() == [
+        "Refunds are possible.",
+        "[file: Policy, doc://7, unknown type, 30 days, 9 bytes; content not shown]",
+        "[file: doc://8, application/pdf, 9 bytes; content not shown]",
+        "[file: doc://9, unknown type, 5 bytes]",
+        "Terms",
+        '{"hits": 1}',
+    ]
+    assert listed == '{"result": ["Oslo", "Rome"]}'
+
+
+class Trip(BaseModel):
+    city: str = Field(description="Where to.")
+    nights: int = 2
+
+
+@tool("book_trip", args_schema=Trip)
+def book(city, nights):
+    """Books a trip."""
+    return f"{nights} nights in {city}"
+
+
+@tool
+async def price(trip: Trip) -> int:
+    """Returns the price."""
+    return trip.nights * 100
+
+
+shout = StructuredTool.from_function(lambda text: text.upper(), name="shout", description="Shouts.")
+
+
+@pytest.mark.integration
+def test_langchain_tools_keep_their_names_schemas_and_defaults(server):
+    flow = ModelFlow(server.url, "agent")
+    flow["node"].set(
+        tools=[flow.agent(model="model", tools=[book]).entry["tools"][0], price, shout]
+    )
+    calls = [
+        Call("book_trip", city="Oslo"),
+        Call("price", trip={"city": "Rome", "nights": 3}),
+        Call("shout", text="hi"),
+    ]
+    assert read(server, flow, calls) == ["2 nights in Oslo", "300", "HI"]
+    function = server.requests[0]["tools"][0]["function"]
+    assert function["description"] == "Books a trip."
+    assert function["parameters"]["properties"]["city"]["description"] == "Where to."
+
+
+@pytest.mark.parametrize(
+    ("code", "expected"),
+    [
+        ("pd.Series({2024: 5})", '[{"index": 2024, "value": 5}]'),
+        ("pd.Series([4, 2])", "[4, 2]"),
+        ("pd.DataFrame({'a': ['x']}).groupby('a')['a'].count()", '[{"a": "x", "a.1": 1}]'),
+        ("pd.DataFrame(columns=['city'])", '{"columns": ["city"], "rows": []}'),
+        ("{'t': pd.DataFrame({'a': range(300)})}", '{"a": 299}]}'),
+        ("pd.DataFrame({'a': range(90_000)})", "left out]\n[The whole table has 90000 rows]"),
+        ("[Trip(city='Oslo')]", '[{"city": "Oslo", "nights": 2}]'),
+        ("[ValueError('x' * 300 + 'end')]", "xend')\"]"),
+        ("{'file': bytes(3)}", '{"file": "[file: unknown type, 3 bytes; content not shown]"}'),
+        ("b'a,b'", "a,b"),
+        ("False", "false"),
+        ("[]", "[]"),
+    ],
+)
+def test_nothing_of_a_value_is_lost_silently(code, expected):
+    import pandas as pd
+
+    assert ResultReader(ToolResult(eval(code, {"pd": pd, "Trip": Trip}))).text.endswith(expected)

@@ -1,0 +1,160 @@
+"""Converts the result of any kind of tool to the text and images that a model gets."""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import io
+import re
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any
+
+from vgd_kernel.features.ai.nodes._turns import MAX_IMAGES, as_text, image_type, image_url
+from vgd_kernel.model import UNDEFINED
+from vgd_kernel.model.errors import FlowError, MessageError
+from vgd_kernel.model.llm.tools import File, ToolResult, media_type_of, shortened
+from vgd_kernel.model.values.serialize import MAX_DEPTH, to_jsonable
+from vgd_kernel.model.values.table_values import labeled_table, native_rows, native_value
+
+MAX_RESULT_CHARS = 40_000
+"""Characters of a result that the model reads: about 10,000 tokens."""
+
+MAX_ROWS = MAX_RESULT_CHARS // 8
+"""Rows of a table that are converted; no more can fit."""
+
+NO_RESULT = "The tool finished and returned no result."
+
+_DATA_URL = re.compile(r"data:image/(png|jpeg|gif|webp);base64,[A-Za-z0-9+/=]+")
+
+
+class ResultReader:
+    """Reads one tool result.
+
+    Attributes:
+        text: What the model reads.
+        images: What the model sees, as content blocks by the labels that the text has for them.
+        value: The result for ``msg.tools``, as JSON data with these labels.
+    """
+
+    def __init__(self, result: ToolResult) -> None:
+        """Convert a result.
+
+        Raises:
+            FlowError: There are too many images, or one is too large.
+        """
+        self.images: dict[str, dict[str, str]] = {}
+        self._long_tables: list[int] = []
+        self._labels: dict[int, tuple[Any, str]] = {}  # a figure is drawn once
+        self.value = to_jsonable(self._labeled(result.value, ()))
+        parts = [*(result.parts or [result.value]), *result.images]
+        text = "\n".join(filter(None, (as_text(self._readable(part, ())) for part in parts)))
+        self.text = shortened(text, MAX_RESULT_CHARS) if text.strip() else NO_RESULT
+        if len(text) > MAX_RESULT_CHARS:
+            self.text += "".join(f"\n[The whole table has {n} rows]" for n in self._long_tables)
+
+    def _labeled(self, value: Any, parents: tuple[int, ...]) -> Any:
+        """Return a value with a label in place of each image."""
+        if not isinstance(value, (dict, list, tuple)):
+            return self._label(value) or (labeled_table(value) if _is_series(value) else value)
+        if id(value) in parents or len(parents) >= MAX_DEPTH:
+            return value
+        parents = (*parents, id(value))
+        if isinstance(value, dict):
+            return {key: self._labeled(item, parents) for key, item in value.items()}
+        return [self._labeled(item, parents) for item in value]
+
+    def _readable(self, value: Any, parents: tuple[int, ...]) -> Any:
+        """Return a value as JSON data that keeps its labels, columns and fields."""
+        if label := self._label(value):
+            return label
+        if value is None or value is UNDEFINED or isinstance(value, (str, int, float)):
+            return value
+        if id(value) in parents or len(parents) >= MAX_DEPTH:
+            return "[left out: nested too deeply]"
+        parents = (*parents, id(value))
+        if isinstance(value, io.BytesIO):
+            value = value.getvalue()
+        if isinstance(value, (bytes, bytearray, memoryview)):
+            value = File(data=bytes(value))
+        if isinstance(value, File):
+            return self._file(value)
+        value = self._unpacked(native_value(value, zone=None))
+        if isinstance(value, Mapping):
+            return {key: self._readable(item, parents) for key, item in value.items()}
+        if isinstance(value, (list, tuple, set, frozenset)):
+            return [self._readable(item, parents) for item in value]
+        try:
+            return to_jsonable(value, strict=True)
+        except MessageError:
+            return repr(value)
+
+    def _unpacked(self, value: Any) -> Any:
+        """Return a table as its rows, an array as its items, and a record as its fields."""
+        value, kind = labeled_table(value, keeps_numbers=True), type(value)
+        if any(hasattr(type(value), name) for name in ("itertuples", "to_dicts", "column_names")):
+            return self._rows(value)
+        if dataclasses.is_dataclass(kind):
+            return {field.name: getattr(value, field.name) for field in dataclasses.fields(kind)}
+        for method in ("model_dump", "_asdict", "tolist", "to_list"):
+            if hasattr(kind, method):
+                return getattr(value, method)()
+        return value
+
+    def _rows(self, table: Any) -> Any:
+        """Return the rows of a pandas, polars or Arrow table; without any, its columns."""
+        is_arrow = hasattr(type(table), "column_names")
+        if not len(table):
+            return {"columns": list(table.column_names if is_arrow else table.columns), "rows": []}
+        if len(table) > MAX_ROWS // 50:
+            self._long_tables.append(len(table))
+        if is_arrow:
+            return table[:MAX_ROWS].to_pylist()
+        head = table.head(MAX_ROWS)
+        return head.to_dicts() if hasattr(type(head), "to_dicts") else native_rows(head)
+
+    def _file(self, file: File) -> str:
+        """Return a file's name, type and size, and its content if that is text or an image."""
+        content = self._label(file.data)
+        media_type = file.media_type or media_type_of(file.data or b"", file.name)
+        if not content and file.data is not None and not media_type_of(file.data):
+            with suppress(FlowError):  # it is not text
+                content = "" if "\0" in (text := as_text(file.data)) else text
+        if content and not (file.name or file.url):
+            return content
+        size = file.size_bytes if file.data is None else len(file.data)
+        facts = [file.name, file.url, media_type or "unknown type", file.description]
+        facts += [] if size is None else [f"{size:,} bytes"]
+        about = ", ".join(filter(None, facts))
+        return f"[file: {about}]\n{content}" if content else f"[file: {about}; content not shown]"
+
+    def _label(self, value: Any) -> str:
+        """Attach an image and return its label; empty for any other value."""
+        if id(value) in self._labels:
+            return self._labels[id(value)][1]
+        if not (image := _as_image(value)):
+            return ""
+        url = image_url(image)
+        label = f"[image {hashlib.sha256(url.encode()).hexdigest()[:8]}]"
+        mime_type, _, data = url.removeprefix("data:").partition(";base64,")
+        self.images[label] = {"type": "image", "mime_type": mime_type, "base64": data}
+        if len(self.images) > MAX_IMAGES:
+            raise FlowError(f"The tool ran, but returned more than {MAX_IMAGES} images.")
+        self._labels[id(value)] = value, label
+        return label
+
+
+def _is_series(value: Any) -> bool:
+    return hasattr(type(value), "to_frame")
+
+
+def _as_image(value: Any) -> Any:
+    """Return the bytes or the data URL of an image; None for any other value."""
+    if isinstance(value, str):
+        return value if _DATA_URL.fullmatch(value) else None
+    if hasattr(type(value), "savefig"):  # Matplotlib
+        value.savefig(file := io.BytesIO(), format="png")
+        return file.getvalue()
+    if hasattr(type(value), "_repr_png_"):  # Pillow
+        value = value._repr_png_()
+    return value if image_type(value) else None
