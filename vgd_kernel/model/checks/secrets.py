@@ -1,8 +1,8 @@
 """Checks for plain-text secrets, because flow files are shared and put under version control.
 
 It finds literal values under a name such as ``password`` or ``apiKey`` in fields, rules, headers,
-environments and code. It also finds private keys, tokens of well-known services and URLs with a
-password by their format. A problem never includes the secret. Placeholders (``${NAME}``,
+environments and code. It also finds URLs with a password, and the tokens and random strings of
+`security.recognition`. A problem never includes the secret. Placeholders (``${NAME}``,
 ``{{name}}``, ``<your token>``) are ignored.
 """
 
@@ -17,34 +17,22 @@ from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.security.literal_secrets import (
     LITERAL_TYPES,
-    is_secret_name,
     is_typed_as_text,
     looks_secret,
 )
 from vgd_kernel.model.security.literal_secrets import (
     SHORTEST as SHORTEST,
 )
+from vgd_kernel.model.security.recognition import (
+    is_named_secret,
+    is_secret_name,
+    secret_values,
+    secrets_by_value,
+)
 from vgd_kernel.model.security.redaction import REDACTED
 
-_FORMS = (
-    ("a private key", re.compile(r"-----BEGIN (?:[A-Z0-9]+ )*PRIVATE KEY-----")),
-    ("an AWS access key", re.compile(r"\b(?:AKIA|ASIA)[0-9A-Z]{16}\b")),
-    ("a GitHub token", re.compile(r"\b(?:gh[pousr]_[A-Za-z0-9]{30,}|github_pat_\w{40,})")),
-    ("a Slack token", re.compile(r"\bxox[abprs]-[A-Za-z0-9-]{10,}")),
-    ("a Google API key", re.compile(r"\bAIza[0-9A-Za-z_-]{35}\b")),
-    ("a Stripe key", re.compile(r"\b[sr]k_live_[0-9A-Za-z]{16,}")),
-    ("an AI provider's API key", re.compile(r"\bsk-(?:ant-|proj-)?[A-Za-z0-9_-]{32,}")),
-    ("a Telegram bot token", re.compile(r"\b[0-9]{8,10}:[A-Za-z0-9_-]{35}\b")),
-    ("a JSON Web Token", re.compile(r"\beyJ[\w-]{10,}\.eyJ[\w-]{10,}\.[\w-]{10,}")),
-)
 _URL = re.compile(r"\b[a-z][a-z0-9+.-]*://[^\s/:@\"'`<>{}$]+:([^\s/@\"'`]+)@[^\s/]", re.IGNORECASE)
 _HEADER = re.compile(r"\b(?:Bearer|Basic)\s+([A-Za-z0-9+/_=.-]{12,})")
-_ASSIGNED = re.compile(
-    r"""(?<![\w.\[\]"'-])([\w.\[\]"'-]*(?:passw(?:or)?d|passphrase|secret|api_?key|token)["'\]]*)"""
-    r"""\s*[:=]\s*(?:"([^"\n]+)"|'([^'\n]+)'|`([^`\n]+)`)""",
-    re.IGNORECASE,
-)
-_KEY_BLOCK = re.compile(r"-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----.*?(?:-----END[^-]*-----|\Z)", re.S)
 _QUOTED = re.compile(
     r"""(?<![\w-])(?P<name>[\w-]+)(?=["'\]]*(?:: str)?\s*[:=]\s*[rb]?(["'`])(?P<value>.+?)\2)"""
 )
@@ -70,7 +58,7 @@ _LOGINS = (
     re.compile(r"\b(?:PASSWORD|IDENTIFIED BY) '([^'\s]+)'", re.IGNORECASE),
     re.compile(r"[?&](?:sig=|(?:x-\w+-)?signature=|key=(?=[\w-]{20}))([\w%+/=-]+)", re.IGNORECASE),
 )
-_KEY_NAME = re.compile(r"(?:(?:secret|access|account)_?key|password|cookie)$", re.IGNORECASE)
+_KEY_NAME = re.compile(r"(?:(?:secret|access|account)_?key|cookie)$", re.IGNORECASE)
 
 
 def check_secrets(view: View) -> Iterator[Problem]:
@@ -124,10 +112,12 @@ def _value(
         for index, item in enumerate(value):
             yield from _value(item, f"{field}.{index}", "", beside)
     elif isinstance(value, str) and value:
-        if is_secret_name(name) and is_typed_as_text(name, beside) and looks_secret(value):
+        is_header = field.startswith("headers.") and is_named_secret(name, value)
+        is_named = is_header or is_secret_name(name)
+        if is_named and is_typed_as_text(name, beside) and looks_secret(value):
             yield field, f"{_article(name)} of {len(value)} characters"
         else:
-            yield from ((field, what) for what in _by_form(value))
+            yield from ((field, what) for what in _by_form(value, name))
 
 
 _PAIRS = (
@@ -144,31 +134,26 @@ def _named_pair(item: Mapping[str, Any], field: str) -> Iterator[tuple[str, str]
         name, value = item.get(name_key), item.get(value_key)
         if not isinstance(name, str) or not isinstance(value, str):
             continue
-        if item.get(type_key) in LITERAL_TYPES and is_secret_name(name) and looks_secret(value):
+        is_text = item.get(type_key) in LITERAL_TYPES
+        if is_text and is_named_secret(name, value) and looks_secret(value):
             yield f"{field}.{value_key}", f"{_article(name)} of {len(value)} characters"
 
 
-def _by_form(text: str) -> Iterator[str]:
+def _by_form(text: str, name: str) -> Iterator[str]:
     if REDACTED in text:
         yield REDACTED
         return
-    for what, form in _FORMS:
-        if form.search(text):
-            yield what
-            return
+    yield from (what for what, _ in secrets_by_value(text, name))
     for match in _URL.finditer(text):
         if looks_secret(match[1]):
             yield "a URL that contains a password"
-            return
     for match in _HEADER.finditer(text):
         if looks_secret(match[1]) and any(letter.isdigit() for letter in match[1]):
             yield "the value of an Authorization header"
-            return
-    for match in _ASSIGNED.finditer(text):
-        value = match[2] or match[3] or match[4]
-        if looks_secret(value) and " " not in value:
-            yield f"{_article(match[1])} of {len(value)} characters"
-            return
+    for match in (*_QUOTED.finditer(text), *_PARAMETER.finditer(text)):
+        value = match["value"]
+        if is_named_secret(match["name"], value) and looks_secret(value) and " " not in value:
+            yield f"{_article(match['name'])} of {len(value)} characters"
 
 
 def secrets_in_text(text: str) -> Iterator[str]:
@@ -177,14 +162,13 @@ def secrets_in_text(text: str) -> Iterator[str]:
     >>> list(secrets_in_text("login(password='open sesame'); get('/a?api_key=k3y5&page=2')"))
     ['open sesame', 'k3y5']
     """
-    for form in (_KEY_BLOCK, *(form for _, form in _FORMS)):
-        yield from (match[0] for match in form.finditer(text))
+    yield from secret_values(text)
     values = [match[1] for form in (_URL, _HEADER, *_LOGINS) for match in form.finditer(text)]
     values += [
         match["value"]
         for form in _NAMED
         for match in form.finditer(text)
-        if is_secret_name(match["name"]) or _KEY_NAME.search(match["name"])
+        if is_named_secret(match["name"], match["value"]) or _KEY_NAME.search(match["name"])
     ]
     yield from filter(looks_secret, values)
 

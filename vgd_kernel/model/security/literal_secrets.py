@@ -1,8 +1,9 @@
 """Finds and replaces the literal secrets in a flow entry, and resolves secret references.
 
 A literal secret is a credential, the value of a ``cred`` environment variable, a field, header,
-variable or message property that is named like a password, or the password or key in a field that
-holds a URL. Code and other free text is never changed; `checks.secrets` warns about that.
+variable or message property that is named like a password, a value that is a well-known token, or
+the password, key or token in a field that holds a URL. Code and other free text is never changed;
+`checks.secrets` warns about that.
 
 ``${secret:NAME}`` refers to a value in the secret store. It may be part of a string, as in
 ``mqtt://ada:${secret:broker-0a1b}@plant``.
@@ -13,12 +14,13 @@ from __future__ import annotations
 import operator
 import re
 from collections.abc import Callable, Mapping
-from functools import lru_cache
 from typing import Any
 
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
 from vgd_kernel.model.security.credentials import NodeWithCredentials
+from vgd_kernel.model.security.recognition import TOKEN, is_named_secret
+from vgd_kernel.model.security.recognition import is_secret_name as is_secret_name
 from vgd_kernel.model.security.redaction import REDACTED, conceal
 
 UNCHANGED = "__PWRD__"
@@ -32,13 +34,6 @@ Replace = Callable[[str, str], str]
 
 _REFERENCE = re.compile(r"\$\{secret:([\w.-]+)\}")
 _VARIABLE = re.compile(r"\s*(?:\$\{[^}]*\}|\$\([^)]*\))\s*")
-_NAME = re.compile(
-    r"(?:^|[_\-.\s\[\"'])(?:pass(?:word|wd|phrase)|pwd|secret|api[_-]?key|apikey|"
-    r"(?:access|auth|bearer|refresh|api|bot)[_-]?token|token|private[_-]?key|client[_-]?secret|"
-    r"authorization)[\]\"']*$",
-    re.IGNORECASE,
-)
-_CAMEL = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
 _PLACEHOLDER = re.compile(
     r"\[secret\]|\$\{|\$\(|\{\{|<[^>]*>|\*{3}|^x+$|\.\.\.|…|your[\s_-]|example|change[\s_-]?me|placeholder|"
     r"^(?:password|passwd|secret|token|api[_-]?key|apikey|test|none|null|true|false|undefined|user|"
@@ -65,12 +60,6 @@ _ROWS = {
 
 LITERAL_TYPES = ("str", "other", "", None)
 """Types of a typed input whose value is the text itself."""
-
-
-@lru_cache(maxsize=4096)
-def is_secret_name(name: str) -> bool:
-    """Return whether a name suggests a secret: ``apiKey``, ``headers.authorization``."""
-    return bool(_NAME.search(_CAMEL.sub("_", name)))
 
 
 def looks_secret(text: str) -> bool:
@@ -166,6 +155,8 @@ def _in_credentials(name: str, value: Any, replace: Replace) -> Any:
 
 def _in_field(field: str, value: Any, replace: Replace) -> Any:
     if isinstance(value, str):
+        if TOKEN.fullmatch(token := _SCHEME.sub("", value, count=1).strip()):
+            return value.replace(token, replace(field, token))
         return _in_url(field, value, replace) if "://" in value else value
     if not value or not isinstance(value, dict | list):
         return value
@@ -174,14 +165,13 @@ def _in_field(field: str, value: Any, replace: Replace) -> Any:
     def in_item(key: str, item: Any) -> Any:
         if key == "value" and field == "env" and row.get("type") == "cred":
             return _in_credentials(str(row.get("name")), item, replace)
-        if field in _NAMED_VALUES and isinstance(item, str) and key:
+        name = ""
+        if field in _NAMED_VALUES:
             name = _header_name(row) if key == "valueValue" else key
-            if is_secret_name(name) or _COOKIE.fullmatch(name):
-                return _in_named_value(name, item, replace)
-        if field in _ROWS and key == _ROWS[field][1] and isinstance(item, str):
+        elif field in _ROWS and key == _ROWS[field][1]:
             name = _row_name(field, row)
-            if is_secret_name(name) or _COOKIE.fullmatch(name):
-                return _in_named_value(name, item, replace)
+        if isinstance(item, str) and (is_named_secret(name, item) or _COOKIE.fullmatch(name)):
+            return _in_named_value(name, item, replace)
         return _in_field(field, item, replace)
 
     return _map(value, in_item)
@@ -218,10 +208,11 @@ def _in_url(field: str, text: str, replace: Replace) -> str:
     def parameter(match: re.Match[str]) -> str:
         name, value = match[2], match[3]
         is_key = name.lower() == "key" and len(value) >= _SHORTEST_KEY
-        is_named = is_key or is_secret_name(name) or _SIGNATURE.fullmatch(name)
+        is_named = is_key or is_named_secret(name, value) or _SIGNATURE.fullmatch(name)
         return match[1] + replace(name, value) if is_named and looks_secret(value) else match[0]
 
     replaced = _PARAMETER.sub(parameter, _USER_INFO.sub(password, text))
+    replaced = TOKEN.sub(lambda match: replace(field, match[0]), replaced)
     return text if replaced == text else replaced
 
 
