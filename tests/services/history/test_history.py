@@ -297,6 +297,17 @@ async def test_a_file_that_the_run_wrote_before_reading_it_has_not_changed(run, 
     assert "not read again: stage.csv" in run.plan(stored, entries).plan.note
 
 
+async def test_a_retry_does_not_mix_two_versions_of_a_file(run, tmp_path):
+    (tmp_path / "sales.csv").write_text(sales(5))
+    entries = flow(
+        node("first", "read table", "fail", path="sales.csv"), code("fail", FAIL, "again"),
+        node("again", "read table", path="sales.csv"),
+    )  # fmt: skip
+    stored = await run(entries)
+    (tmp_path / "sales.csv").write_text(sales(7))
+    assert run.plan(stored, entries).plan.starts == ["first"]
+
+
 async def test_a_rejected_retry_advises_resuming_the_run(run):
     entries = flow(node("go", "inject", "bill"), effect("bill", "fail"), code("fail", FAIL))
     stored = await run(entries)

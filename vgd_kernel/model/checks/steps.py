@@ -23,8 +23,9 @@ def check_steps(view: View) -> Iterator[Problem]:
             yield make_problem(
                 entry,
                 "wires",
-                f"This node runs once for each of the {counts[entry['id']]} steps before it",
+                f"This node runs once for each of the {counts[entry['id']]} steps before it, "
+                "with that step's results as its table",
                 "",
-                "To run it once, after all of them, put a join node in between.",
+                "To make one table of all their results, put an append tables node in between.",
                 code="config",
             )

@@ -69,7 +69,7 @@ def is_step(node: UpstreamNode) -> bool:
 def _strands(upstream: Upstream, last: str, seen: set[str]) -> Iterator[tuple[str, str]]:
     """Yield the last and first node of each unbranched chain whose messages a node passes on."""
     first, chain = last, set[str]()
-    while not _combines(upstream[first]) and first not in chain:
+    while not _combines(upstream, first) and first not in chain:
         chain.add(first)
         senders = upstream[first].senders
         if len(senders) == 1:
@@ -118,9 +118,13 @@ def leading_to(upstream: Upstream, id: str) -> frozenset[str]:
     return frozenset(reached)
 
 
-def _combines(node: UpstreamNode) -> bool:
+def _combines(upstream: Upstream, id: str) -> bool:
     """Return whether a node sends one message for those of all its wires."""
-    config = node.config
+    config = upstream[id].config
+    if builtin_type(config) == "read table":  # see `BranchJoiner`
+        before = [upstream[each] for each in leading_to(upstream, id)]
+        has_branches = any(len(node.senders) > 1 for node in before)
+        return bool(getattr(config, "path", "")) and has_branches and any(map(is_step, before))
     return getattr(config, "knows_senders", False) or builtin_type(config) in ("join", "batch")
 
 

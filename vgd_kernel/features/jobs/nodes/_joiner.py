@@ -12,12 +12,12 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from typing import Any
 
 from vgd_kernel.features.jobs.nodes._branches import Branch, Upstream, branches_of, is_step
-from vgd_kernel.model import Context, Message
+from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.message import RUN_IDS, SENDER
 from vgd_kernel.model.runtime.platform_context import platform
 
@@ -184,6 +184,21 @@ class InputJoiner:
     def _differ(self, first: Message, second: Message) -> bool:
         one, other = self._request(first), self._request(second)
         return any(repr(one[name]) != repr(other[name]) for name in one.keys() & other.keys())
+
+
+def joining(ctx: Context, receive: Callable[[Message], Awaitable[None]]) -> Receive:
+    """The `BranchJoiner` of the platform."""
+    if not any(map(is_step, platform(ctx).upstream().values())):
+        return receive
+    joiner, last_id = InputJoiner(ctx, lambda msg: {}), None
+
+    async def receive_joined(msg: Message) -> None:
+        nonlocal last_id
+        for joined in await joiner.take(msg, is_repeat=msg.get("_msgid") == last_id):
+            last_id = joined.get("_msgid")
+            await receive(joined)
+
+    return receive_joined
 
 
 def _carrying(branches: list[Branch], msg: Message) -> list[Branch]:

@@ -90,6 +90,10 @@ class Graph:
         kind = self.kind(id)
         return kind is not None and kind.spec.step
 
+    def has_step(self, ids: Iterable[str]) -> bool:
+        """Return whether one of some nodes is a workflow step."""
+        return any(map(self.is_step, ids))
+
     def runs_notebook(self, id: str) -> bool:
         """Return whether a node's file is a notebook that it runs."""
         kind = self.kind(id)
@@ -108,7 +112,10 @@ class Graph:
             return kind.spec.type != "split"
         if "collector" in kind.spec.roles:
             return self.nodes[id].get("mode") == "collect"
-        if kind.spec.step and len(self.incoming[id]) == 1:
+        is_reader = kind.spec.type == "read table"  # see `BranchJoiner`
+        if is_reader and not (self.nodes[id].get("path") and self.has_step(self.upstream([id]))):
+            return False
+        if (kind.spec.step or is_reader) and len(self.incoming[id]) == 1:
             return self._merges(self.incoming[id][0][0])
         return (kind.spec.step or self.knows_senders(id)) and len(self.incoming[id]) > 1
 

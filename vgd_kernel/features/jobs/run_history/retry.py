@@ -197,8 +197,8 @@ class Retry:
                 changes[id] = f"a later run may have overwritten the files of {self._name(id)}"
             elif name := self._overwritten_file(id, later):
                 changes[id] = f"{name} has changed since {self._name(id)} wrote it"
-        # A new file matters only where the stored input is certain to fail again. Otherwise it
-        # may be the file of a later day, and the user wants to finish the work on the stored one.
+        # A new file matters where the stored input is certain to fail again, or would be mixed
+        # with it. Otherwise it may be a later day's, and the user wants to finish the stored one.
         hopeless = [
             id
             for id in self._broken
@@ -211,10 +211,22 @@ class Retry:
         files = {id: self._changed_files(id) for id in self._new.nodes if id not in later}
         readers = (*self._new.upstream(hopeless), *self._new.downstream(changes))
         read_again = {name for id in readers for name in files.get(id, ())}
+        read_again |= self._mixed_files(files, later)
         for id, names in files.items():  # all readers of a file must see the same content
             if names & read_again:
                 changes.setdefault(id, f"{min(names & read_again)} has changed")
         return self._queries(changes, later) | changes
+
+    def _mixed_files(self, changed: Mapping[str, set[str]], later: set[str]) -> set[str]:
+        """Return the changed files that a step, which may read any, or a later node could read."""
+        new, mixed = self._new, set[str]()
+        read = {name for id in later for name in new.file_stamps(id, self._folder)}
+        for id, names in changed.items():
+            configs = [new.config(each) for each in new.downstream([id]) if self._has_run(each)]
+            files = (file for config in configs if config for file in config.input_files())
+            foreign = names - {file.name for file in files if file.access != "read"}
+            mixed |= foreign if new.has_step(new.nodes) else foreign & read
+        return mixed
 
     def _is_superseded(self, id: str) -> bool:
         """Return whether a finished notebook has since been part of another run of any flow."""
@@ -270,11 +282,19 @@ class Retry:
         if plan.is_partial:
             raise RetryError(f"{cause} Starting there would repeat finished messages. {_AGAIN}")
         others = (id for id in sorted(plan.repeated) if not self._new.runs_notebook(id))
-        if risky := [id for id in others if not self._new.is_repeatable(id)]:
+        if risky := [id for id in others if not self._may_repeat(id)]:
             raise RetryError(
                 f"{cause} Starting there would run {self._names(risky)} again, which may have "
                 f"side effects. {_AGAIN}"
             )
+
+    def _may_repeat(self, id: str) -> bool:
+        """Return whether a node has no side effects, except to replace a table that it wrote."""
+        is_writer = self._new.nodes[id]["type"] == "write table"
+        now = self._new.written_stamps(id, self._folder) if is_writer else {}
+        return self._new.is_repeatable(id) or (
+            bool(now) and now == self._stored.nodes[id].get("written")
+        )
 
     def _restarts_whole(self, id: str) -> bool:
         """Return whether a failed node has finished none of its messages, so it gets them all."""

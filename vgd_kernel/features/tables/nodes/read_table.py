@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import threading
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
@@ -33,16 +34,17 @@ from vgd_kernel.features.tables.nodes._table_files import (
 )
 from vgd_kernel.features.tables.preview import PREVIEW_ROWS, Arrival, Preview
 from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, text_field
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.fields import Item, NumberText, Text, has_environment
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.message import READ_FROM
+from vgd_kernel.model.message import READ_FROM, SENDER
 from vgd_kernel.model.node import FiresOn
 from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.runtime.folders import Input, inputs_named
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.runtime.reuse import Reuse, reuse_of
 from vgd_kernel.model.security.guard import guard_of
+from vgd_kernel.model.services import BranchJoiner
 
 _DECIMALS = {"": "Automatic", ".": "point: 1,234.5", ",": "comma: 1.234,5"}
 _ORDERS = {"": "Automatic", "dmy": "day first", "mdy": "month first", "ymd": "year first"}
@@ -171,6 +173,7 @@ class ReadTable(TableFileNode):
     )
     always_returns: ClassVar[bool] = True
     is_repeatable: ClassVar[bool] = True
+    knows_senders: ClassVar[bool] = True
 
     path: Text = text_field(title="File", description="A file, folder, glob pattern or URL.")
     format: Format = Field(default="", title="Format")
@@ -353,6 +356,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
             ctx.report_ready()
 
     async def work(msg: Message) -> Message:
+        msg.pop(SENDER, None)
         ticks = ctx.every(_PROGRESS_S, show_progress)
         try:
             name = "" if _has_content(node, msg) else locate(name_of(node.path, msg))
@@ -394,6 +398,9 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
         if not platform(ctx).senders:
             ctx.report_starting("reading the file")
         ctx.after(START_DELAY_S, begin)
+    if node.path and platform(ctx).senders:
+        with contextlib.suppress(PlatformError, KeyError):  # a run without workflow steps
+            return ctx.service(BranchJoiner)(ctx, receive)  # type: ignore[type-abstract]  # protocol
     return receive
 
 
