@@ -6,6 +6,7 @@ from vgd_kernel.engine.planning.compile import compile_flow
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.checks.ignored_fields import ignored_fields
+from vgd_kernel.model.checks.validation import check
 from vgd_kernel.model.errors import NodeConfigError
 
 TYPES = installed().classes
@@ -107,6 +108,51 @@ def test_an_invalid_leftover_of_another_mode_does_not_stop_the_node():
     assert cls.parse(entry | {"mode": "rules"}).mode == "rules"
     with pytest.raises(NodeConfigError):
         cls.parse(entry)
+
+
+RULE = {"column": "n", "test": ">", "value": "5"}
+
+
+@pytest.mark.parametrize(
+    ("type", "fields", "runs"),
+    [
+        ("filter rows", {"condtion": "n > 5"}, False),
+        ("filter rows", {"expresion": "n > 5", "rules": [RULE]}, False),
+        ("filter rows", {"mode": "rules", "expression": "n > 5"}, False),
+        ("filter rows", {"mode": "expression", "rules": [RULE]}, False),
+        ("filter rows", {"rules": [{"colum": "n", "test": ">", "value": "5"}]}, False),
+        ("filter rows", {"rules": [{"column": "n", "op": ">", "value": "5"}]}, False),
+        ("filter rows", {"rules": [RULE | {"test": "in", "values": []}]}, False),
+        ("filter rows", {"rules": [RULE], "Action": "drop"}, False),
+        ("group rows", {"groupBy": ["a"], "summaries": [{"function": "count"}]}, False),
+        ("sort rows", {"by": [{"column": "n", "descending": True}]}, False),
+        ("write table", {"path": "a.csv", "apend": True}, False),
+        ("notebook", {"notebook": "a.ipynb", "parameter": {"n": 1}}, False),
+        ("filter rows", {"rules": [RULE | {"rowId": 7}], "reviewed": True}, True),
+        ("filter rows", {"rules": [RULE], "mode": "rules", "expression": "n > 1"}, True),
+        ("filter rows", {"rules": [RULE | {"test": "empty"}]}, True),
+        ("filter rows", {"comment": "to do"}, True),
+        ("select columns", {"columns": ["a"], "reviewed": True}, True),
+        ("unique rows", {"reviewed": True}, True),
+        ("write table", {"path": "a.csv", "pth": "b.csv"}, True),
+    ],
+)
+def test_an_ignored_field_stops_a_node_that_would_use_a_default_instead(type, fields, runs):
+    document = FlowDocument([{"id": "n", "type": type, **fields}])
+    assert ("n" in compile_flow(document, installed(), {}).nodes) == runs
+    problems = [each for each in check(document, installed()) if each.code == "config"]
+    assert {each.severity for each in problems} == {"warning" if runs else "error"}
+
+
+@pytest.mark.parametrize("type", OWN)
+def test_a_type_needs_only_fields_that_it_has(type):
+    paths = {f"{rows}.{name}" if rows else name for rows, name, _ in fields_of(type)}
+    assert set(TYPES[type].spec.needs) <= paths
+
+
+def test_an_invalid_mode_is_the_only_problem_of_its_fields():
+    entry = {"id": "n", "type": "filter rows", "rules": [RULE | {"test": "="}]}
+    assert [each.field for each in check(FlowDocument([entry]), installed())] == ["rules.0.test"]
 
 
 def test_the_types_of_node_red_keep_its_tolerance():

@@ -216,6 +216,8 @@ class NodeSpec:
         aliases: Other names that `Flow.add`, the node methods and the palette's search accept.
         positional: The fields that its method accepts positionally. Defaults to the first one.
         browse: The fields that hold paths, and the dropped files that the type opens.
+        needs: The fields that define its work, such as ``rules.column`` for one in a list of rows.
+            If all are empty or a row omits one, an unknown or inactive field stops the node.
     """
 
     type: str
@@ -255,6 +257,7 @@ class NodeSpec:
     aliases: tuple[str, ...] = ()
     positional: tuple[str, ...] = ()
     browse: Mapping[str, Browse] = field(default_factory=dict)
+    needs: tuple[str, ...] = ()
 
     def count_outputs(self, raw: Mapping[str, Any]) -> int:
         """Return the number of output ports of an entry of this type."""

@@ -14,6 +14,7 @@ import msgspec
 from vgd_kernel.engine.planning.environment import Environment
 from vgd_kernel.model.catalog.community import Guest
 from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.checks.ignored_fields import ignored_fields
 from vgd_kernel.model.checks.validation import missing_target, unknown_type
 from vgd_kernel.model.document.expand import STATUS_TYPE, SUBFLOW_PREFIX, Expanded, expand
 from vgd_kernel.model.document.graphs import cut_graphs
@@ -355,11 +356,15 @@ class ConfigCache:
             return cached
         conceal_literals(entry)
         try:
-            config = cls.parse(entry)
+            config, found = cls.parse(entry), []
         except NodeConfigError as error:
-            problems += error.problems
-            if not cls.follows_node_red() and any(p.severity == "error" for p in error.problems):
-                raise
+            config, found = None, list(error.problems)
+        ignored = () if cls.follows_node_red() else ignored_fields(cls, entry, found)
+        found += [problem for problem in ignored if problem.severity == "error"]
+        problems += found
+        if not cls.follows_node_red() and any(problem.severity == "error" for problem in found):
+            raise NodeConfigError(tuple(found))
+        if config is None:
             return cls.load(entry)
         if not cls.absent.keys() <= entry.keys():
             config = cls.load(entry)

@@ -3,15 +3,24 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterator
+import re
+from collections.abc import Collection, Iterable, Iterator
 from difflib import get_close_matches
 
+from vgd_kernel.model.builder.names import snake_case
 from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.checks.misspelled_fields import misspelled_fields
 from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.document.wiring import listed_places, wires_of
-from vgd_kernel.model.errors import Problem
-from vgd_kernel.model.field_modes import layout_of, other_modes, rows_of, with_implied_modes
+from vgd_kernel.model.errors import Problem, Severity
+from vgd_kernel.model.field_modes import (
+    Layout,
+    Values,
+    layout_of,
+    other_modes,
+    rows_of,
+    with_implied_modes,
+)
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
 
 EDITOR_FIELDS = frozenset({
@@ -19,34 +28,48 @@ EDITOR_FIELDS = frozenset({
 })  # fmt: skip
 """Keys that an editor may store in any entry."""
 
+_REMARK = re.compile(r"(?i)^_|^x-|(author|comment|description|label|note|owner|todo|ed_?by)s?$")
+"""Unknown keys that people add to explain an entry, not to set anything."""
 
-def ignored_fields(cls: type[Node], entry: Entry) -> Iterator[Problem]:
-    """Yield a warning for each field of an entry that has no effect.
+_NEAR_MISS = 0.75
+"""The minimum similarity of a misspelled name, which `tset` and `test` have."""
 
-    Node-RED's editor leaves fields of other modes and versions, so its types only get the check for
-    misspellings.
+
+def ignored_fields(
+    cls: type[Node], entry: Entry, found: Iterable[Problem] = ()
+) -> Iterator[Problem]:
+    """Yield a problem for each field of an entry that has no effect.
+
+    It is an error if the node would run with a default in place of that field. Node-RED's editor
+    leaves fields of other modes and versions, so its types only get the check for misspellings.
+    A field with one of the problems ``found`` selects no mode.
     """
     if cls.follows_node_red():
         yield from misspelled_fields(cls, entry, entry["id"])
         return
+    invalid = {problem.field for problem in found}
     accepts_any = cls.model_config.get("extra") == "allow"
     values = with_implied_modes(layout_of(cls), cls.upgrade(entry))
     order = ("order",) if "order" in entry and orders_inputs(cls) else ()
     for path, layout, row in rows_of(layout_of(cls), values):
         others = () if path else (*DOCUMENT_FIELDS, *EDITOR_FIELDS, *cls.model_fields, *order)
+        unused, prefix = other_modes(layout, row), re.sub(r"\.\d+", "", path)
+        needed = [k for k in layout.defaults if prefix + k in cls.spec.needs and k not in unused]
         for key in () if accepts_any else row:
             if key not in layout.defaults and key not in others:
-                yield _unknown(entry, path, key, layout.defaults.keys())
-        for key, (mode, current, allowed) in other_modes(layout, row).items():
-            if not layout.is_written(key, row.get(key)):
+                yield _unknown(entry, path, key, layout, row, needed)
+        for key, (mode, current, allowed) in unused.items():
+            if not layout.is_written(key, row.get(key)) or path + mode in invalid:
                 continue
-            yield make_problem(
+            instead = [each for each in needed if mode in layout.conditions.get(each, ())]
+            options = " or ".join(map(json.dumps, allowed))
+            yield _problem(
                 entry,
                 path + key,
                 f'This field has no effect while "{mode}" is {json.dumps(current)}',
                 "",
-                f'Set "{mode}" to {" or ".join(map(json.dumps, allowed))}, or clear the field.',
-                code="config",
+                f'Set "{mode}" to {options}, or clear the field.',
+                stops=_are_empty(layout, row, instead),
             )
 
 
@@ -79,13 +102,32 @@ def check_input_orders(view: View) -> Iterator[Problem]:
             )
 
 
-def _unknown(entry: Entry, path: str, key: str, known: Collection[str]) -> Problem:
-    close = get_close_matches(str(key), known, n=1, cutoff=0.7)
-    return make_problem(
+def _are_empty(layout: Layout, row: Values, keys: Collection[str]) -> bool:
+    return bool(keys) and not any(layout.is_written(key, row.get(key)) for key in keys)
+
+
+def _unknown(
+    entry: Entry, path: str, key: str, layout: Layout, row: Values, needed: Collection[str]
+) -> Problem:
+    known, name = {each.lower(): each for each in layout.defaults}, snake_case(str(key))
+    close = [known[each] for each in get_close_matches(name, known, 1, _NEAR_MISS)]
+    close = close or [known[word] for word in name.split("_") if word in known]  # as in groupBy
+    is_near_miss = _are_empty(layout, row, close) and close != ["name"]
+    lacks_setting = set(needed) - row.keys() if path else _are_empty(layout, row, needed)
+    is_setting = layout.is_written(key, row[key]) and not _REMARK.search(str(key))
+    return _problem(
         entry,
         f"{path}{key}",
         "This node type has no such field",
-        f'"{close[0]}"' if close else f"one of {', '.join(known)}",
-        "Correct the name. Until then, the field is ignored.",
-        code="config",
+        f'"{close[0]}"' if close else f"one of {', '.join(layout.defaults)}",
+        "Correct the name, or remove the field.",
+        stops=is_setting and bool(is_near_miss or lacks_setting),
     )
+
+
+def _problem(
+    entry: Entry, field: str, seen: str, expected: str, action: str, *, stops: bool
+) -> Problem:
+    action += " Until then, " + ("the node does not run." if stops else "the field is ignored.")
+    severity: Severity = "error" if stops else "warning"
+    return make_problem(entry, field, seen, expected, action, code="config", severity=severity)

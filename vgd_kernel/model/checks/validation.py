@@ -182,8 +182,13 @@ def _check_node(
     if cls is None:
         yield unknown_type(entry, registry)
         return
+    try:
+        config = cls.parse(entry)
+    except NodeConfigError as error:
+        yield from error.problems
+        yield from ignored_fields(cls, entry, error.problems)
+        return
     yield from ignored_fields(cls, entry)
-    config = cls.parse(entry)
     if service is not None:
         need_libraries(cls.spec, entry["id"])
     wrong = list(config.examine(service)) if service is not None else []

@@ -51,6 +51,7 @@ class AddColumn(TableStep):
     spec = step_spec(
         "add column",
         icon="plus",
+        needs=("left", "expression"),
         tags=(
             "formula",
             "calculate",

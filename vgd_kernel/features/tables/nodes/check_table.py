@@ -144,6 +144,7 @@ class CheckTable(TableStep):
     spec = step_spec(
         "check table",
         icon="flask",
+        needs=("rules", "rules.test", "rules.values"),
         outputs=2,
         output_labels=("valid rows", "bad rows"),
         tags=(

@@ -169,6 +169,7 @@ class CleanTable(TableStep):
         "clean table",
         aliases=("fill and clean",),
         icon="heal",
+        needs=("rules", "rules.action", "rules.value"),
         tags=(
             *("missing", "empty", "null", "nan", "blank", "fillna", "dropna", "impute", "replace"),
             *("trim", "convert", "type", "cast", "interpolate"),

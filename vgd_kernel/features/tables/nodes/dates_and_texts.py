@@ -80,6 +80,7 @@ class DatesAndTexts(TableStep):
         "dates and texts",
         label="dates and text",
         icon="clock",
+        needs=("column", "find", "pattern"),
         tags=(
             *("date", "time", "datetime", "month", "year", "week", "parse", "format", "timezone"),
             *("text", "string", "uppercase", "lowercase", "split", "extract", "regex", "replace"),

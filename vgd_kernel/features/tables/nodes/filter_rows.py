@@ -136,6 +136,7 @@ class FilterRows(TableStep):
     spec = step_spec(
         "filter rows",
         icon="filter",
+        needs=("rules", "expression", *(f"rules.{name}" for name in Condition.model_fields)),
         tags=(
             "filter",
             "where",

@@ -67,6 +67,7 @@ class GroupRows(TableStep):
         "group rows",
         aliases=("group and summarise", "group and summarize"),
         icon="group",
+        needs=("by", "summaries", "summaries.function", "summaries.column"),
         tags=(
             *("groupby", "group by", "aggregate", "summarize", "summary", "sum", "total", "count"),
             *("average", "mean", "statistics", "quantile", "percentile", "correlation"),

@@ -89,6 +89,7 @@ class JoinTables(TableStep):
     spec = step_spec(
         "join tables",
         icon="merge",
+        needs=("keys.column",),
         roles=("combines inputs",),
         tags=(
             "merge",

@@ -50,6 +50,7 @@ class PivotTable(TableStep):
         "pivot table",
         aliases=("pivot and unpivot",),
         icon="grid",
+        needs=("rows", "column", "values"),
         tags=(
             "melt",
             "reshape",

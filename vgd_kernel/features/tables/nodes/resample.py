@@ -36,6 +36,7 @@ class Resample(TableStep):
     spec = step_spec(
         "resample",
         icon="clock",
+        needs=("column", "period", "summaries", "summaries.function", "summaries.column"),
         tags=("downsample", "upsample", "time bucket", "per day", "per month", "fill gaps"),
         labels=(Label("resample {column} by {period}"),),
         form={

@@ -36,6 +36,7 @@ class SelectColumns(TableStep):
         "select columns",
         aliases=("select and rename columns",),
         icon="table",
+        needs=("columns", "renames", "renames.column", "renames.to"),
         tags=(
             "select",
             "rename",

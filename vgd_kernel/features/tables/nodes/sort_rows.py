@@ -36,6 +36,7 @@ class SortRows(TableStep):
     spec = step_spec(
         "sort rows",
         icon="sort",
+        needs=("by", "by.column", "by.order"),
         tags=("order", "order by", "arrange", "rank", "top", "largest", "descending", "top k"),
         best_for=("sorter",),
         labels=(Label("sort by {by.0.column}"),),

@@ -58,6 +58,7 @@ class Window(TableStep):
     spec = step_spec(
         "window",
         icon="range",
+        needs=("function", "column"),
         tags=(
             *("rank", "running sum", "running total", "cumulative", "cumsum", "previous", "next"),
             *("lag", "lead", "moving average", "rolling", "share", "percent of total", "top n"),
