@@ -387,7 +387,7 @@ def rows_of(item: type[BaseModel]) -> tuple[str, Callable[[Any], Any], Callable[
     fields = {info.alias or name: info for name, info in item.model_fields.items()}
     keys = list(fields)
     if keys == ["p", "v", "vt"]:
-        return "Mapping[str, Any]", typed_rows, typed_values
+        return "Mapping[str, Any]", _parameter_rows, typed_values
 
     def row(value: Any) -> dict[str, Any]:
         if isinstance(value, BaseModel):
@@ -431,6 +431,15 @@ def _type_choice(value: Any, info: FieldInfo) -> Any:
     """Return a Python type, such as ``float``, as the choice that a field has for it."""
     names = _TYPE_NAMES.get(value, ()) if isinstance(value, type) else ()
     return next((name for name in names if name in get_args(info.annotation)), value)
+
+
+def _parameter_rows(values: Any) -> list[dict[str, Any]]:
+    """Return `typed_rows` in which ``"${NAME}"`` names a variable, as it does in the form."""
+    rows = typed_rows(values)
+    for row in rows:
+        if row["vt"] == "json" and re.fullmatch(r'"\$\{\w+\}"', row["v"]):
+            row.update(v=json.loads(row["v"]), vt="str")
+    return rows
 
 
 def typed_rows(values: Any) -> list[dict[str, Any]]:

@@ -7,7 +7,7 @@ name. Its last key identifies the step that sent the message.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import Annotated, Any
 
 from pydantic import BeforeValidator
@@ -25,12 +25,18 @@ Perform = Callable[[Message, dict[str, Any]], Awaitable[NotebookResult]]
 """Runs a step, given the message and the values that are available by name."""
 
 
-def handler(ctx: Context, perform: Perform, rows: Iterable[Value]) -> Receive:
+def handler(ctx: Context, perform: Perform, rows: Sequence[Value]) -> Receive:
     """Return a step's handler, which joins its inputs, runs the step and sends the results."""
     last = memory_of(ctx)
     joiner = InputJoiner(ctx, _request(ctx, rows))
     begins_here = ctx.env(RESUMED_SINCE) == "inf"
     turn = asyncio.Lock()
+    for row in (row for row in rows if row.vt == "str" and "${" in str(row.v)):
+        ctx.log(
+            f"The parameter {row.p!r} gets a text with ${{…}}, which was not replaced. Declare the "
+            "variable on the tab. To use it inside a text, choose the type env (expr.env).",
+            level="warn",
+        )
 
     async def run(msg: Message) -> None:
         id, payload = str(msg.get("_msgid")), msg.get("payload")

@@ -137,7 +137,8 @@ def in_types(
             names = ", ".join(known) or "none"
             raise ParameterError(
                 f"{of} has no parameter {name!r}. Available parameters: {names}. Correct the "
-                "name, or add it to a tab's environment variables.",
+                "name, or add it to a tab's environment variables: double-click the tab, or call "
+                f'flow["tab"].configure(parameters={{{name!r}: ""}}).',
                 name=name,
             )
         values[name] = _typed(parameter, value)
