@@ -14,9 +14,10 @@ from ports import closed_port
 from processes import Processes, is_alive
 from waiting import until
 
+from vgd_kernel import Flow
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
-from vgd_kernel.features.jobs.running.folder import LOG
+from vgd_kernel.features.jobs.running.folder import APPENDS, LOG
 from vgd_kernel.features.jobs.running.on_worker import deliver_here
 from vgd_kernel.features.jobs.running.orders import Order
 from vgd_kernel.features.jobs.running.parameters import TargetError
@@ -95,6 +96,18 @@ async def test_a_run_goes_to_a_worker_with_its_labels(
     with pytest.raises(TargetError, match="as it was told"):
         await cluster.carry_out(order, lab, told.append)
     assert (far / "pid").is_file()
+
+    (tmp_path / "in.csv").write_text("n\n1\n")
+    table = Flow("table")
+    table.read_table(tmp_path / "in.csv").write_table(tmp_path / "all.csv", append=True)
+    table.save(tmp_path / "table.flow.json")
+    text, log = (tmp_path / "table.flow.json").read_bytes(), b""
+    for _ in range(2):
+        order = Order("r5", str(tmp_path / "table.flow.json"), text, str(far), {}, appends=log)
+        await cluster.carry_out(order, lab, told.append)
+        log = (far / APPENDS).read_bytes()
+    assert (tmp_path / "all.csv").read_text().split() == ["n", "1"]
+    assert not (tmp_path / "r1" / APPENDS).read_bytes(), "no attempt is unknown"
 
     # 3
     told.clear()

@@ -51,6 +51,8 @@ from vgd_kernel.notebook.script_warnings import print_doubts, print_failures
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.services.inspection.node_data import NodeData, RetainedMessage
 from vgd_kernel.services.pins import read_pin
+from vgd_kernel.services.run_record import APPENDS_VARIABLE
+from vgd_kernel.settings import whole_environment
 from vgd_kernel.system.paths import relative_path
 
 if TYPE_CHECKING:
@@ -153,6 +155,8 @@ class LiveRun(ExtendedRun):
         if part is None and memory.continued_s is None:
             memory.writes = []
         appends = AppendLog(memory.writes, is_repeat=memory.continued_s is not None)
+        if job_log := whole_environment().get(APPENDS_VARIABLE):  # its cells may do anything
+            appends = AppendLog.of_job(Path(job_log), is_strict=False, is_nested=True)
         snapshot = state if isinstance(state, Mapping) else None
         path = None if state is None or isinstance(state, Mapping) else Path(state).resolve()
         options = RunOptions(

@@ -24,6 +24,9 @@ HISTORY = ".history"
 FOLDER_VARIABLE = "VGD_RUN_FOLDER"
 """The environment variable that passes a run's folder to its processes."""
 
+APPENDS_VARIABLE = "VGD_APPENDS"
+"""The environment variable with the run's log of appends, for the flows that its notebooks run."""
+
 
 class RunHistory(Protocol):
     """Stores what each node of a flow does in the folder of a job's run."""

@@ -20,11 +20,17 @@ from vgd_kernel.features.jobs.cli import flow_process
 from vgd_kernel.features.jobs.histories import histories_of
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import runner
-from vgd_kernel.features.jobs.running.folder import RETRIED, RETRY_VARIABLE, append_log_of
+from vgd_kernel.features.jobs.running.folder import (
+    APPENDS,
+    RETRIED,
+    RETRY_VARIABLE,
+    begin_appends,
+    warning_of,
+)
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.runtime.append_log import Write
+from vgd_kernel.model.runtime.append_log import AppendLog, Write
 from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.services.run_record import HISTORY, write_record
 from vgd_kernel.system.signals import INTERRUPT
@@ -374,6 +380,40 @@ def test_a_retry_is_refused_if_a_written_table_has_changed(folder, diamond, retr
         assert retry() == ["summary", "usage"]
 
 
+@pytest.mark.integration
+def test_a_retry_of_a_step_reads_a_changed_table_again(folder, diamond, retry):
+    (folder / "in.csv").write_text("n\n1\n")
+    diamond.flow.read_table("in.csv").write_table("clean.csv") >> diamond.flow["usage"]
+    assert retry(lambda: (folder / "in.csv").write_text("n\n22\n")) == ["summary", "usage"]
+    assert (folder / "clean.csv").read_text().split() == ["n", "22"]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("way", ["run", "retry"])
+@pytest.mark.parametrize("shape", ["wires", "merged", "tables"])
+def test_read_table_runs_once_after_all_steps(folder, diamond, retry, shape, way):
+    (folder / "in.csv").write_text("n\n1\n")
+    write_step(folder, "last")
+    flow = diamond.flow
+    ends = [flow["revenue"], flow["usage"]]
+    if shape == "merged":
+        ends = [flow.gather(*ends).change()]
+    elif shape == "tables":
+        ends = [flow["usage"].read_table("in.csv"), flow.read_table("in.csv").unique_rows()]
+    read = flow.gather(*ends).read_table("in.csv")
+    read.write_table("all.csv", append=True).notebook("last.ipynb")
+    if way == "retry":
+        ran = retry()
+    else:
+        assert diamond.click()
+        assert not (folder / "all.csv").exists()
+        (folder / "usage.broken").unlink()
+        executed(folder)
+        assert diamond.click() == []
+        ran = executed(folder)
+    assert (ran, rows_of(folder)) == (["last", "summary", "usage"], ["1"])
+
+
 def test_a_job_warns_of_a_wire_to_a_missing_node(folder, in_process, capsys):
     entries = [{"id": "t", "type": "tab"}, {"id": "a", "type": "inject", "z": "t"}]
     entries[1]["wires"] = [["typo"]]
@@ -497,12 +537,23 @@ def test_a_step_warns_if_two_branches_set_its_parameter(with_results, name, is_p
     assert all('"a.ipynb"' in text and '"b.ipynb"' in text for text in texts)
 
 
+@pytest.mark.parametrize(("value", "warnings"), [("${SIZE}", 0), ("${SISE}", 1), ("a${SIZE}", 1)])
+def test_a_parameter_may_name_a_variable(with_results, value, warnings):
+    flow = Flow("variable")
+    flow["tab"].configure(parameters={"SIZE": 7})
+    flow.notebook("a.ipynb", parameters={"size": value})
+    with flow.run() as run:
+        run.wait()
+        assert sum("was not replaced" in record.text for record in run.logs()) == warnings
+    assert with_results[1]["a"] == {"size": value if warnings else 7}
+
+
 def test_a_table_node_that_two_steps_start_is_reported():
     flow = Flow("twice")
     a, b = flow.notebook("a.ipynb"), flow.notebook("b.ipynb")
     flow.gather(a, b).append_tables()
-    a.read_table("once.csv")
-    flow.gather(a, b).read_table("twice.csv", id="twice")
+    flow.gather(a, b).read_table("once.csv")
+    flow.gather(a, b).write_table("twice.csv", id="twice")
     (problem,) = flow.check()
     assert problem.node == "twice"
     assert "once for each of the 2 steps" in problem.seen
@@ -516,7 +567,7 @@ def test_a_script_and_a_job_warn_of_a_table_node_that_runs_twice(
         write_step(folder, name)
     (folder / "t.csv").write_text("n\n1\n")
     flow = Flow("twice")
-    flow.gather(flow.notebook("a.ipynb"), flow.notebook("b.ipynb")).read_table("t.csv")
+    flow.gather(flow.notebook("a.ipynb"), flow.notebook("b.ipynb")).unique_rows()
     with flow.run() as run:
         run.wait()
     assert caplog.text.count("once for each of the 2 steps") == 1
@@ -604,11 +655,54 @@ def test_rows_are_appended_again_only_to_a_replaced_file(folder, appending, suff
     assert (folder / "copy.csv").read_text().split() == ["n", "1", "1"]
 
 
+@pytest.mark.integration
+@pytest.mark.parametrize("text", ["1", "22"])
+def test_a_repeating_source_appends_once_or_warns(folder, appending, text):
+    flow, attempt = appending
+    flow.add("inject", repeat="3600") >> flow["read"]
+    attempt("resume", is_first=True)
+    (folder / "last.broken").unlink()
+    (folder / "in.csv").write_text(f"n\n{text}\n")
+    assert (attempt("resume"), rows_of(folder)) == ("", sorted({"1", text}))
+    assert ("all.csv" in warning_of(folder / "runs/r1")) == (text != "1")
+
+
+@pytest.mark.integration
+def test_a_run_that_lost_its_record_warns_of_duplicates(folder, appending):
+    _, attempt = appending
+    attempt("restart", is_first=True)
+    assert not warning_of(folder / "runs/r0")
+    shutil.rmtree(folder / "runs/r0")
+    attempt("restart")
+    assert "all.csv" in warning_of(folder / "runs/r0")
+
+
+@pytest.mark.integration
+def test_a_flow_inside_a_notebook_appends_once_or_warns(folder, monkeypatch):
+    monkeypatch.setenv("VGD_APPENDS", str(folder / APPENDS))
+    write_record(folder, {"run": "a", "retried": ""})
+
+    def attempt(*texts):
+        begin_appends(folder)
+        for text in texts:
+            (folder / "in.csv").write_text(f"n\n{text}\n")
+            flow = Flow("inner")
+            flow.read_table("in.csv").write_table("all.csv", append=True)
+            with flow.run() as run:
+                assert run.wait(PATIENCE_S)
+        return rows_of(folder), "all.csv" in warning_of(folder)
+
+    assert attempt(1, 1) == (["1", "1"], False)
+    assert attempt(1, 1, 2) == (["1", "1", "2"], False)
+    assert attempt(3) == (["1", "1", "2", "3"], True)
+
+
 def test_a_retry_looks_only_for_the_rows_that_its_run_did_not_reach(tmp_path):
     def start(run, retried=""):
         (tmp_path / run).mkdir(exist_ok=True)
         write_record(tmp_path / run, {"run": run, "origins": ["a"], "retried": retried})
-        return append_log_of(tmp_path / run)
+        begin_appends(tmp_path / run)
+        return AppendLog.of_job(tmp_path / run / APPENDS, is_strict=True)
 
     one, two = (Write("save", "all.csv", "", rows, "", "", int(rows)) for rows in "12")
     log = start("a")

@@ -48,6 +48,21 @@ async def test_a_run_may_have_parameters_of_its_own(schedule, runner, finished):
         await schedule.run_now(job.id, {"n": "many"})
 
 
+@pytest.mark.parametrize("keep", [1, 5])
+async def test_a_failed_run_that_may_have_expired_is_not_taken_for_none(
+    schedule, runner, store, clock, finished, keep
+):
+    job = await schedule.create({**REPORT, "keep": {"runs": keep}})
+    runner.error = FlowError("no network")
+    runner.ends.set()
+    failed = await schedule.run_now(job.id)
+    await finished(schedule, job)
+    clock.now += MINUTE
+    await schedule.wait((await schedule.run_now(job.id)).id, timeout_s=60)
+    again = failed.model_copy(update={"scheduled": clock.now + MINUTE})
+    assert store[RunTable].failed_for(job, again) == ["expired" if keep == 1 else failed.id]
+
+
 async def test_no_run_waits_for_a_run_of_its_own_job(schedule, runner):
     first, second = await schedule.create(REPORT), await schedule.create(REPORT)
     outer = await schedule.run_now(first.id)

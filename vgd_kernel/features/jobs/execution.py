@@ -228,8 +228,9 @@ class Execution:
         resumes = run.id if run.folder else run.resumes
         folder = run.folder or self._launcher.new_folder(job)
         fills: list[str] = []
-        if run.backfill:
-            fills = await asyncio.to_thread(self._store[RunTable].failed_for, job.id, run.due_s)
+        is_new = not (run.resumes or run.retry_of or run.within)
+        if run.backfill or (is_new and abs(run.scheduled - run.due_s) >= 1):
+            fills = await asyncio.to_thread(self._store[RunTable].failed_for, job, run)
         try:
             run = await asyncio.to_thread(self._launcher.with_due_time, job, run)
         except VgdError as problem:

@@ -19,10 +19,12 @@ from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
 from vgd_kernel.features.jobs.running.folder import (
     FILLS_VARIABLE,
     LOG,
+    NEW_RUN_VARIABLE,
     RETRY_VARIABLE,
     RUNS,
     files_of,
     new_folder,
+    warning_of,
 )
 from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
@@ -115,7 +117,7 @@ class RunLauncher:
         """Run a job's target, and return the run's ``output``, ``files`` and ``results``.
 
         Cancellation stops all of its processes. ``resumes`` is the id of the run that a flow
-        resumes, or empty. ``fills`` are the ids of the failed runs that a backfill's run replaces.
+        resumes, or empty. ``fills`` are the ids of the failed runs for the same due time.
 
         Raises:
             VgdError: It cannot run, failed, or timed out.
@@ -150,7 +152,8 @@ class RunLauncher:
                     variables={
                         **variables,
                         **({RETRY_VARIABLE: run.retry_of} if run.retry_of else {}),
-                        **({FILLS_VARIABLE: " ".join(fills)} if fills and is_flow else {}),
+                        **({FILLS_VARIABLE: " ".join(fills)} if fills else {}),
+                        **({NEW_RUN_VARIABLE: "1"} if fills and not run.backfill else {}),
                         DUE_TIME_VARIABLE: run.due_time,
                         DUE_PARAMETER_VARIABLE: run.due_parameter,
                     },
@@ -169,6 +172,7 @@ class RunLauncher:
             "output": "" if outcome.output is None else self._relative(outcome.output),
             "files": tuple(self._relative(file) for file in outcome.files),
             "results": outcome.results,
+            "warning": warning_of(self._checks.root / run.folder),
         }
 
     def leftovers(self, job: Job, run: JobRun) -> dict[str, Any]:
@@ -185,6 +189,7 @@ class RunLauncher:
             "output": self._relative(copy) if copy.is_file() else "",
             "files": tuple(self._relative(file) for file in files_of(folder) if file != copy),
             "results": results,
+            "warning": warning_of(folder),
         }
 
     def log(self, run: JobRun, after: int) -> tuple[str, int]:

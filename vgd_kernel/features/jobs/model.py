@@ -311,6 +311,7 @@ class JobRun(_Part):
         results: Values that it recorded.
         error: Why it failed or was skipped; while it waits, the previous attempt's error.
         interruption: Which attempts a stopping server interrupted, and what happened next.
+        warning: Which files may have duplicate rows from an earlier attempt.
         progress: The progress of an active run.
         undelivered: Why a notification has not reached every recipient, by its ``to``.
     """
@@ -337,6 +338,7 @@ class JobRun(_Part):
     results: dict[str, Any] = Field(default_factory=dict)
     error: str = ""
     interruption: str = ""
+    warning: str = ""
     progress: Progress | None = None
     undelivered: dict[str, str] = Field(default_factory=dict)
 
@@ -344,7 +346,7 @@ class JobRun(_Part):
     def _without_empty(self, dump: Callable[[JobRun], dict[str, Any]]) -> dict[str, Any]:
         """Leave out newer fields that are empty, so that the previous release can read the run."""
         fields = dump(self)
-        for name in ("undelivered", "retry_of", "interruption"):
+        for name in ("undelivered", "retry_of", "interruption", "warning"):
             if not getattr(self, name):
                 fields.pop(name, None)
         return fields
@@ -404,8 +406,8 @@ def trigger_text(trigger: Mapping[str, Any]) -> str:
 
 
 def run_remarks(run: Mapping[str, Any]) -> str:
-    """Return the error and the interruptions in a run's JSON, as one text."""
-    return f"{run['error']} {run.get('interruption', '')}".strip()
+    """Return the error, the interruptions and the warning in a run's JSON, as one text."""
+    return " ".join(filter(None, map(run.get, ("error", "interruption", "warning"))))
 
 
 def utc_text(epoch_s: float) -> str:

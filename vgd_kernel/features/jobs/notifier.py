@@ -196,8 +196,8 @@ def text(notice: Notice, settings: ScheduleSettings | None = None) -> str:
         "Report": link(notice, settings),
     }
     lines += [f"{name}: {value}" for name, value in facts.items() if value]
-    if run.interruption:
-        lines += ["", run.interruption]
+    for remark in filter(None, (run.interruption, run.warning)):
+        lines += ["", remark]
     if notice.on != "failure" and run.results:
         results = list(run.results.items())[:MAX_RESULTS]
         lines += ["", *(f"{name}: {shorten(result_text(value), 200)}" for name, value in results)]

@@ -9,6 +9,9 @@ from collections.abc import Iterable
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
+WARNINGS = "warnings.txt"
+"""The file, beside a job's log of appends, with a line for each file that may have duplicates."""
+
 
 @dataclass(frozen=True, slots=True)
 class Write:
@@ -22,6 +25,7 @@ class Write:
         before: Describes the file before the change.
         after: Describes the file after the change.
         time_s: When it happened, in epoch time.
+        is_nested: A flow inside a notebook made it.
     """
 
     node: str
@@ -31,6 +35,11 @@ class Write:
     before: str
     after: str
     time_s: float = field(default_factory=time.time)
+    is_nested: bool = False
+
+
+UNKNOWN = Write("", "", "", "", "", "", 0.0)
+"""Stands for the writes of an attempt whose record is lost."""
 
 
 class AppendLog:
@@ -40,37 +49,49 @@ class AppendLog:
         writes: All of them, oldest first.
         unmatched: The appends of earlier attempts that this attempt has not reached yet.
         is_job: Every message belongs to the run, since no user can send others.
+        is_strict: Rows that may repeat earlier ones fail the node, rather than cause a warning.
+        is_nested: It is used by a flow inside a notebook.
     """
 
     def __init__(self, writes: list[Write], *, is_repeat: bool, file: Path | None = None) -> None:
-        """Add to ``writes``, and in a job also to ``file``, after a blank line."""
+        """Add to ``writes``, and in a job also to ``file``."""
         self.writes, self._file, self.is_job = writes, file, file is not None
+        self.is_strict, self.is_nested = True, False
         self.unmatched: list[Write] = []
         for write in writes if is_repeat else ():
             if write.rows:
                 self.unmatched.append(write)
             else:
                 self._forget(write)
-        if file is not None and file.exists():
-            self._store("\n")  # also after a line that was cut off
+
+    @classmethod
+    def of_job(cls, file: Path, *, is_strict: bool, is_nested: bool = False) -> AppendLog:
+        """Return the log of the last attempt in a file, in which a blank line begins each."""
+        log, reached = cls(read_writes([file]), is_repeat=True, file=file), last_attempt(file)
+        log.unmatched = [write for write in log.unmatched if write not in reached]
+        log.is_strict, log.is_nested = is_strict, is_nested
+        return log
 
     def add(self, write: Write) -> None:
         """Record a write of this attempt."""
         self.writes.append(write)
         if not write.rows:
             self._forget(write)
-        self._store(json.dumps(asdict(write)))
+        if self._file is not None:
+            store(self._file, [write])
 
     def reach(self, write: Write) -> None:
         """Record that an earlier attempt's write counts as one of this attempt."""
         if write in self.unmatched:
             self.unmatched.remove(write)
-            self._store(json.dumps(asdict(write)))
+            if self._file is not None:
+                store(self._file, [write])
 
-    def _store(self, line: str) -> None:
+    def add_warning(self, text: str) -> None:
+        """Add a warning to the record of a job's run."""
         if self._file is not None:
-            with self._file.open("a", encoding="utf-8", newline="\n") as file:
-                file.write(line + "\n")
+            with self._file.with_name(WARNINGS).open("ab") as file:
+                file.write(f"{text}\n".encode())
 
     def _forget(self, write: Write) -> None:
         self.unmatched = [
@@ -78,6 +99,12 @@ class AppendLog:
             for each in self.unmatched
             if each.file != write.file or write.part not in ("", each.part)
         ]
+
+
+def store(file: Path, writes: Iterable[Write | None]) -> None:
+    """Add writes to a file. None begins an attempt, also after a line that was cut off."""
+    with file.open("a", encoding="utf-8", newline="\n") as stream:
+        stream.writelines(json.dumps(asdict(each)) + "\n" if each else "\n\n" for each in writes)
 
 
 def read_writes(files: Iterable[Path]) -> list[Write]:

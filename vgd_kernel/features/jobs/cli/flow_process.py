@@ -32,7 +32,7 @@ from vgd_kernel.features.jobs.run_history.stored import StoredRun
 from vgd_kernel.features.jobs.run_history.writer import HistoryWriter
 from vgd_kernel.features.jobs.running.child import ParentChannel, serve
 from vgd_kernel.features.jobs.running.flow_parameters import read_flow, with_values
-from vgd_kernel.features.jobs.running.folder import RETRIED, append_log_of
+from vgd_kernel.features.jobs.running.folder import APPENDS, NEW_RUN_VARIABLE, RETRIED
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import add_result, read_results
 from vgd_kernel.model import FlowDocument, installed
@@ -46,7 +46,7 @@ from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.services.heavy.pool import make_sleep_interruptible
 from vgd_kernel.services.interrupts import STOP_GRACE_S, interrupt_all
 from vgd_kernel.services.run_record import HISTORY
-from vgd_kernel.settings import read_settings
+from vgd_kernel.settings import read_settings, whole_environment
 from vgd_kernel.system.signals import INTERRUPT, signal_main_thread
 
 WARM_UP_FLOW = (
@@ -90,7 +90,8 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
     directory = RunFolder(Path.cwd(), checks_inputs=True)  # the process is in the flow's folder
     services: dict[type, Any] = {Policy: read_settings(Path.cwd()).sandbox.policy("jobs")}
     services[EndsWhenIdle] = EndsWhenIdle()
-    services[AppendLog] = append_log_of(folder)
+    is_new = NEW_RUN_VARIABLE in whole_environment()
+    services[AppendLog] = AppendLog.of_job(folder / APPENDS, is_strict=not is_new)
     if "bundle" in task:
         from vgd_kernel.features.jobs.running.environments import fixed_environment
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from vgd_kernel.features.jobs.running.results import RESULTS
 from vgd_kernel.features.jobs.running.written import WRITTEN
-from vgd_kernel.model.runtime.append_log import AppendLog, last_attempt, read_writes
+from vgd_kernel.model.runtime.append_log import UNKNOWN, WARNINGS, last_attempt, read_writes, store
 from vgd_kernel.services.run_record import HISTORY, RECORD, read_record
 from vgd_kernel.system.process import last_lines
 
@@ -21,7 +21,7 @@ LOG = "log.txt"
 
 
 APPENDS = "appends.jsonl"
-"""The file with the `AppendLog` of a flow's run."""
+"""The file with the `AppendLog` of a run."""
 
 
 RETRIED = "retried"
@@ -31,8 +31,10 @@ RETRY_VARIABLE = "VGD_RETRY_OF"
 """Environment variable of a retry from a node: the id of the run that it continues."""
 
 FILLS_VARIABLE = "VGD_FILLS"
-"""Environment variable of a backfill's run: the ids of the failed runs for its due time."""
+"""Environment variable of a run for a past due time: the ids of the failed runs for that time."""
 
+NEW_RUN_VARIABLE = "VGD_NEW_RUN"
+"""Environment variable of such a run if it may append other rows than those runs did."""
 
 NOTEBOOK_VARIABLE = "VGD_NOTEBOOK"
 """Environment variable with the absolute path of the notebook that a kernel runs."""
@@ -63,27 +65,35 @@ def step_folder(job: Path, target: Path) -> Path:
 
 def files_of(folder: Path) -> list[Path]:
     """Return what a run left in its folder besides its log and record, in order of name."""
-    own = {APPENDS, LOG, RECORD, RESULTS, WRITTEN}
+    own = {APPENDS, LOG, RECORD, RESULTS, WARNINGS, WRITTEN}
     paths = (path for path in folder.rglob("*") if HISTORY not in path.relative_to(folder).parts)
     return sorted(path for path in paths if path.is_file() and path.name not in own)
 
 
-def append_log_of(folder: Path) -> AppendLog:
-    """Start an attempt in the log that a run shares with all runs that complete the same work."""
-    record = read_record(folder)
+def begin_appends(folder: Path, *, is_incomplete: bool = False) -> None:
+    """Begin an attempt in a run's log, with the appends of all runs that complete the same work.
+
+    ``is_incomplete`` says that the record of an earlier attempt is lost.
+    """
+    record, own = read_record(folder), folder / APPENDS
     origins = set(record.get("origins", ()))
-    files, retried = [folder / APPENDS], None
+    files, retried = [own], own  # a worker may only have the log that its server has begun
     is_first = origins <= {record.get("run")} and record.get("since") == record.get("started")
     for each in () if is_first else folder.parent.glob("*"):
         other = read_record(each)
         if origins.intersection(other.get("origins", ())):
             files.append(each / APPENDS)
             retried = each / APPENDS if other["run"] == record["retried"] else retried
-    log = AppendLog(read_writes(files), is_repeat=True, file=folder / APPENDS)
     # a retry from a node does not repeat the finished appends, so it would never reach them
-    for write in last_attempt(retried) if retried else ():
-        log.reach(write)
-    return log
+    reached = [each for each in last_attempt(retried) if record["retried"] and not each.is_nested]
+    if writes := read_writes(files) + [UNKNOWN] * is_incomplete:
+        store(own, [None, *writes, None, *reached])  # copies, since the other runs may expire
+
+
+def warning_of(folder: Path) -> str:
+    """Return the warnings of a run about files that may have duplicate rows."""
+    file = folder / WARNINGS
+    return " ".join(dict.fromkeys(file.read_text("utf-8").splitlines())) if file.is_file() else ""
 
 
 def last_line(folder: Path) -> str:

@@ -17,12 +17,13 @@ from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.environments import build_on_worker
-from vgd_kernel.features.jobs.running.folder import FILLS_VARIABLE, RETRY_VARIABLE
+from vgd_kernel.features.jobs.running.folder import APPENDS, FILLS_VARIABLE, RETRY_VARIABLE
 from vgd_kernel.features.jobs.running.node_types import missing_package, text_for_worker
 from vgd_kernel.features.jobs.running.orders import BUNDLE_PATH, Delivery, Order, topic_of
 from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.features.jobs.running.targets import FLOW
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.runtime.append_log import UNKNOWN, last_attempt
 from vgd_kernel.services.run_record import read_record
 from vgd_kernel.settings import SERVER_FOLDER_VARIABLE, whole_environment
 
@@ -50,7 +51,12 @@ def deliver(order: Order, runner: JobRunner) -> Delivery:
             if digests:
                 return Delivery(missing=digests)
         copy.write_bytes(order.text)
-        if read_record(Path(order.folder)).get("run") == order.run:
+        is_shared = read_record(Path(order.folder)).get("run") == order.run
+        folder.mkdir()
+        log = (Path(order.folder) if is_shared else folder) / APPENDS
+        if not is_shared or UNKNOWN in last_attempt(log):
+            log.write_bytes(getattr(order, "appends", b""))
+        if is_shared:
             if missing := missing_package(Path(order.target), order.text):
                 return Delivery(error=missing)
             source = copy if getattr(order, "runs_text", False) or _differs(order) else None
@@ -93,7 +99,7 @@ async def _run(
     def report(progress: Progress) -> None:
         worker.log_event(key, [progress.done, progress.of, progress.text])
 
-    names = FILLS_VARIABLE, RETRY_VARIABLE
+    names = RETRY_VARIABLE, *([FILLS_VARIABLE] if folder == Path(order.folder) else [])
     retry = {key: value for key, value in order.environment.items() if key in names}
     worker.log_event(topic_of(order), "started")
     running = asyncio.ensure_future(

@@ -40,6 +40,7 @@ class Order:
         retry_files: The files for a retry from a node, by relative path. Older servers omit it.
         bundle: The hash of the flow's Python environment, if any. Older servers omit it.
         blobs: Files of that environment.
+        appends: The run's log of appends. Older servers omit it.
     """
 
     run: str
@@ -55,6 +56,7 @@ class Order:
     retry_files: dict[str, bytes] = field(default_factory=dict, repr=False)
     bundle: str = ""
     blobs: tuple[bytes, ...] = field(default=(), repr=False)
+    appends: bytes = field(default=b"", repr=False)
 
 
 @pickled_as(_ADDRESS)

@@ -17,11 +17,13 @@ from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
 from vgd_kernel.features.jobs.running.environments import JobEnvironment
 from vgd_kernel.features.jobs.running.flow_parameters import read_flow
 from vgd_kernel.features.jobs.running.folder import (
+    APPENDS,
     FILLS_VARIABLE,
     KERNEL_START_VARIABLE,
     NOTEBOOK_VARIABLE,
     RETRIED,
     RETRY_VARIABLE,
+    begin_appends,
     files_of,
 )
 from vgd_kernel.features.jobs.running.kernels import kernel_of
@@ -38,9 +40,10 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.python.environment import Entries, declarations
 from vgd_kernel.model.registry import installed
+from vgd_kernel.model.runtime.append_log import UNKNOWN, store
 from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, RESUMED_SINCE
 from vgd_kernel.model.telemetry.tracing import TRACE_VARIABLE
-from vgd_kernel.services.run_record import HISTORY, read_record, write_record
+from vgd_kernel.services.run_record import APPENDS_VARIABLE, HISTORY, read_record, write_record
 
 NOTEBOOK_COMMAND = (
     sys.executable, "-P", "-m", "vgd_kernel.features.jobs.running.notebook_process",
@@ -113,6 +116,8 @@ class Runner:
             prepared.environment.update(variables)
         if self.cache is not None and declarations(prepared.entries):
             own = JobEnvironment(self.cache, prepared.entries, progress, has_consent)
+        appends = self._environment.get(APPENDS_VARIABLE) or str(prepared.folder / APPENDS)
+        prepared.environment[APPENDS_VARIABLE] = appends if sandbox is None else ""
         if sandbox is not None:
             prepared.task["sandbox"] = sandbox
         if traceparent:
@@ -247,6 +252,7 @@ def _prepare(
     record = {"run": run, "target": str(target), "parameters": values, "started": started,
               "since": since or started, "origins": origins, "retried": retried or ""}  # fmt: skip
     write_record(folder, record)
+    begin_appends(folder, is_incomplete=bool(resume and not earlier) or not all(repeated[2:]))
     return _Prepared(folder, output, task, environment, record, entries)
 
 
@@ -267,11 +273,14 @@ def _order(
         path.relative_to(prepared.folder).as_posix(): path.read_bytes()
         for path in (needed if RETRY_VARIABLE in variables else ())
     }
+    log = prepared.folder / APPENDS
+    appends = log.read_bytes() if log.is_file() else b""
+    store(log, [UNKNOWN])  # it remains unless the worker's own log replaces the file
     return Order(
         record["run"], str(target), text_for_worker(source, give), str(prepared.folder),
         values, resume, prepared.task["kernel"], dict(variables),
         traceparent=prepared.environment.get(TRACE_VARIABLE, ""), runs_text=source != target,
-        retry_files=files,
+        retry_files=files, appends=appends,
     )  # fmt: skip
 
 

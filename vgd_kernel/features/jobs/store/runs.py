@@ -7,7 +7,7 @@ import sqlite3
 from collections.abc import Callable, Iterable
 from itertools import takewhile
 
-from vgd_kernel.features.jobs.model import JobRun, Keep, Notice
+from vgd_kernel.features.jobs.model import Job, JobRun, Keep, Notice
 from vgd_kernel.features.jobs.store.notices import insert_notice
 from vgd_kernel.system.sqlite import Database
 
@@ -70,15 +70,26 @@ class RunTable:
         )
         return [(folder, state) for folder, state in rows if folder]
 
-    def failed_for(self, job: str, due_s: int) -> list[str]:
-        """Return the ids of the failed and canceled runs for a due time since its last success."""
+    def failed_for(self, job: Job, run: JobRun) -> list[str]:
+        """Return the ids of the failed and canceled runs for a run's due time since a success.
+
+        The id ``expired`` stands for runs that the job may no longer keep.
+        """
         rows = self._database.read(
             "SELECT id, state FROM scheduled_run WHERE job = ? "
             "AND state IN ('succeeded', 'failed', 'cancelled') "
+            "AND json_extract(body, '$.folder') != '' "
             "AND strftime('%s', json_extract(body, '$.due_time')) = ? "
             "ORDER BY json_extract(body, '$.finished') DESC, rowid DESC",
-            (job, str(due_s)),
+            (job.id, str(run.due_s)),
         )
+        ((count, oldest),) = self._database.read(
+            "SELECT count(*), min(scheduled) FROM scheduled_run WHERE job = ? AND scheduled < ?",
+            (job.id, run.scheduled),
+        )
+        is_old = job.keep.days is not None and run.scheduled - job.created > job.keep.days * DAY_S
+        if not rows and count and run.due_s < oldest and (is_old or count >= job.keep.runs):
+            return ["expired"]
         return [id for id, _ in takewhile(lambda row: row[1] != "succeeded", rows)]
 
     def of_backfills(self, job: str) -> list[JobRun]:

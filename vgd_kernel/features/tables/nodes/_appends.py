@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import hashlib
 import threading
 from collections.abc import Awaitable, Callable
@@ -12,7 +13,7 @@ from typing import TYPE_CHECKING
 from vgd_kernel.features.tables.nodes._formats.options import TableError
 from vgd_kernel.model import Context, Message, Node, Receive
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.runtime.append_log import AppendLog, Write
+from vgd_kernel.model.runtime.append_log import UNKNOWN, AppendLog, Write
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.system.files import file_stamp
 
@@ -29,6 +30,7 @@ _LOCK = threading.Lock()
 """Held from the check of a file until its change is recorded."""
 
 _START_OVER = "and start a new run (Run all on the canvas)."
+_MAY_REPEAT = "An earlier attempt may have appended the same data to {}. Check it for duplicates."
 
 
 class OtherRowsError(TableError):
@@ -40,6 +42,7 @@ class Appends:
 
     def __init__(self, ctx: Context) -> None:
         self._ctx = platform(ctx)
+        self._files: set[tuple[str, bool]] = set()
         self._log: AppendLog | None
         try:
             self._log = ctx.service(AppendLog)
@@ -52,21 +55,34 @@ class Appends:
         It returns None instead if an earlier attempt has appended the same rows.
         """
         log, node = self._log, self._ctx.id
-        if log is None or (style.appends and self._follows_listener()):
+        if log is None:
             return lambda frame, save: save()
+        listens = style.appends and self._follows_listener()
+        is_event = listens and msg.get("_msgid") != self._ctx.run_id[:16]
         is_repeat = bool(log.unmatched) and (log.is_job or self._is_started_by_run(msg))
+        is_strict = log.is_strict and not listens
 
         def save_once(frame: pd.DataFrame, save: Callable[[], list[str]]) -> list[str] | None:
             target = _Target(name, style, log)
+            is_first = (target.file, is_event) not in self._files
+            if is_event and not is_first:  # a stream may be endless
+                return save()
             # a flow that appends only the rows that the file lacks has none in a later attempt
             if frame.empty if style.appends else not target.writes():
                 return save()
             rows = _digest(frame) if style.appends else ""
             with _LOCK:
-                if is_repeat and rows and target.has_rows(node, rows):
-                    return None
+                with contextlib.suppress(*() if is_strict else (TableError,)):
+                    if is_repeat and not is_event and rows and target.has_rows(node, rows):
+                        return None
+                may_repeat = rows and is_first and target.may_have_rows(is_strict=is_strict)
                 before, warnings = target.state(), save()
-                log.add(Write(node, target.file, target.part, rows, before, target.state()))
+                change = target.file, target.part, rows, before, target.state()
+                log.add(Write(node, *change, is_nested=log.is_nested))
+                self._files.add((target.file, is_event))
+            if may_repeat:
+                log.add_warning(text := _MAY_REPEAT.format(target.name))
+                return [*warnings, text]
             return warnings
 
         return save_once
@@ -123,6 +139,7 @@ class _Target:
         self._format, self._log = style.of(name).format, log
         # a URL may contain a password
         self.file = str(self._path or hashlib.sha256(name.encode()).hexdigest())
+        self.name = self._path.name if self._path else name.partition("?")[0].rpartition("/")[2]
         is_sheet = self._format == "excel" and (style.sheet or style.appends)
         self.part = style.of(name).sheet if is_sheet or self._format == "sqlite" else ""
 
@@ -140,6 +157,12 @@ class _Target:
             file.seek(max(0, size - _TAIL_BYTES))
             return f"{size} {hashlib.sha256(file.read(min(size, _TAIL_BYTES))).hexdigest()}"
 
+    def may_have_rows(self, *, is_strict: bool) -> bool:
+        """Return whether an earlier attempt may have appended rows that were not compared."""
+        has_others = not is_strict and any(each.file == self.file for each in self._log.unmatched)
+        exists = self._path is None or self._path.is_file()
+        return exists and (has_others or UNKNOWN in self._log.writes)
+
     def has_rows(self, node: str, rows: str) -> bool:
         """Return whether an earlier attempt has appended these rows, and count them as reached.
 
@@ -150,7 +173,7 @@ class _Target:
         earlier = [write for write in log.unmatched if (write.file, write.part) == key]
         if not earlier:
             return False
-        now, name = self.state(), self._path.name if self._path else "the file"
+        now, name = self.state(), self.name
         if self._path is not None and now in ("", earlier[0].before):  # deleted or written anew
             log.add(Write(node, *key, "", now, now))
             return False

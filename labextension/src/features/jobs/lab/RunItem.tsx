@@ -26,7 +26,9 @@ interface RunProps {
 }
 
 export function RunItem({ run, job }: RunProps): JSX.Element {
-  const { state, attempt, scheduled, started, progress, error, interruption } = run;
+  const { state, attempt, scheduled, started, progress, error } = run;
+  const remarks = [run.interruption, run.warning].filter(Boolean).join(' ');
+  const isForPast = run.backfill || scheduled - Date.parse(run.due_time ?? '') / 1000 >= 60;
   const [open, setOpen] = useState(false);
   const took = durationOf(run);
   return (
@@ -44,7 +46,7 @@ export function RunItem({ run, job }: RunProps): JSX.Element {
         <i className="vgd-side-dot" />
         <b>{state}</b>
         <span>
-          {run.backfill
+          {isForPast
             ? `for ${dueText(run.due_time ?? '')}`
             : momentText((started || scheduled) * 1000)}
           {attempt > 1 ? ` · attempt ${attempt}` : ''}
@@ -57,9 +59,9 @@ export function RunItem({ run, job }: RunProps): JSX.Element {
           {error}
         </p>
       ) : null}
-      {interruption ? (
+      {remarks ? (
         <p className="vgd-side-reason" data-testid="run-interruption">
-          {interruption}
+          {remarks}
         </p>
       ) : null}
       {undeliveredText(run) ? (

@@ -176,6 +176,14 @@ describe('the panel of jobs', () => {
     expect(screen.getByTestId('run').textContent).toContain('The server stopped.');
   });
 
+  it('shows the due time and the warning of a resumed run', async () => {
+    const due = { due_time: '2020-12-02T06:00:00+00:00', scheduled: 1.7e9, resumes: 'r0' };
+    const run = { ...RUN, ...due, warning: 'Check all.csv.' };
+    await show({ 'GET jobs/j1/runs': { runs: [run] } });
+    await press('job-daily-open');
+    expect(screen.getByTestId('run').textContent).toMatch(/for 2020-12-02.*Check all\.csv/);
+  });
+
   it('asks for the runs again only while one goes on', async () => {
     await show();
     await press('job-daily-open');
