@@ -31,6 +31,11 @@ Play = Callable[..., NodeOutcome]
         ),
         ("flow.set('#:(x)::a', 1)\nreturn {'payload': flow.get('a', store='x')}", [1]),
         ("return {'payload': env('WHO')}", ["Ada"]),
+        (
+            "from dataclasses import dataclass\n@dataclass\nclass A:\n    n: int\n"
+            "return {'payload': A(3).n}",
+            [3],
+        ),
         ("text = '''a\n  b'''\nreturn {'payload': text}", ["a\n  b"]),
     ],
 )

@@ -771,6 +771,18 @@ def test_data_tools_and_generators_in_the_code_do_not_prevent_edits(notebook):
     assert body(book) == f'{source}\nflow["select-columns"].configure(name="s")'
 
 
+@pytest.mark.integration
+def test_an_agent_with_a_langchain_tool_is_edited_in_its_cell(notebook):
+    source = (
+        "from langchain_core.tools import tool\n"
+        '@tool\ndef add(a: int):\n    "Adds."\n'
+        "flow.agent(tools=[add])"
+    )
+    book = notebook(HEAD + source)
+    book.draw(lambda c: c.set("agent", name="helper"))
+    assert body(book) == source.replace("])", '], name="helper")')
+
+
 def test_a_variable_that_a_field_uses_twice_is_not_assigned(notebook):
     book = notebook(f'n = 3\n{HEAD}flow.filter_rows((col("a") > n) & (col("b") > n))')
     asked = question(book, lambda c: c.set("filter-rows", expression="a > 4 and b > 3"))

@@ -21,7 +21,7 @@ def native_value(value: Any, *, zone: datetime.tzinfo | None = datetime.UTC) -> 
     """
     home = type(value).__module__.partition(".")[0]
     own = value
-    if home == "numpy" and getattr(value, "shape", None) == ():
+    if home == "numpy" and getattr(value, "shape", None) == () and hasattr(value, "item"):
         own = (value.astype("datetime64[us]") if value.dtype.kind == "M" else value).item()
     elif home == "pandas":
         match type(value).__name__:

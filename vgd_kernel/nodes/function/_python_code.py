@@ -38,6 +38,9 @@ HANDLE = "handle"
 BODY = "<body>"
 """Name of the function that wraps body-style code. User code cannot refer to it."""
 
+_READS_ANNOTATIONS = re.compile(r"@(dataclasses\.)?dataclass\b|from langchain\S* import .*[tT]ool")
+"""Code whose annotations are not postponed: it would look for their names in `sys.modules`."""
+
 MAX_SOURCES = 4096
 """Size of the compile cache, which saves recompiling on each deployment."""
 
@@ -56,7 +59,7 @@ def compile_code(source: str, *, marks_lookups: bool = False) -> CodeType:
             ast.fix_missing_locations(tree)
         if marks_lookups:
             mark_lookups(tree)
-        return compile(tree, _FILE, "exec")
+        return compile(tree, _FILE, "exec", dont_inherit=bool(_READS_ANNOTATIONS.search(source)))
     except SyntaxError as error:
         text = (error.text or "").strip()
         raise ExpressionError(

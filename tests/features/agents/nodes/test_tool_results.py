@@ -1,6 +1,7 @@
 """What a model reads when each kind of tool returns each kind of value."""
 
 import json
+from typing import Literal
 
 import pytest
 from counterparts import serving
@@ -152,7 +153,7 @@ def book(city, nights):
 
 
 @tool
-async def price(trip: Trip) -> int:
+async def price(trip: Trip, unit: Literal["EUR"] = "EUR") -> int:
     """Returns the price."""
     return trip.nights * 100
 
@@ -189,6 +190,7 @@ def test_langchain_tools_keep_their_names_schemas_and_defaults(server):
         ("[Trip(city='Oslo')]", '[{"city": "Oslo", "nights": 2}]'),
         ("[ValueError('x' * 300 + 'end')]", "xend')\"]"),
         ("{'file': bytes(3)}", '{"file": "[file: unknown type, 3 bytes; content not shown]"}'),
+        ("pd.DataFrame({'a': [1]}).dtypes", "\"dtype('int64')\"}]"),
         ("b'a,b'", "a,b"),
         ("False", "false"),
         ("[]", "[]"),
