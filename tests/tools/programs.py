@@ -46,6 +46,7 @@ PACKAGES = {
         conda="kubernetes-server=1.34.3 kubernetes-client=1.34.3 kubernetes-node=1.34.3",
     ),
     "llama.cpp": Package("llama-server", conda="llama.cpp"),
+    "mariadb": Package("mariadbd my_print_defaults", "mariadb-server-core mariadb-client"),
     # conda-forge's build has no WebSockets
     "mosquitto": Package("mosquitto", "mosquitto"),
     "mosquitto-clients": Package("mosquitto_pub mosquitto_sub", "mosquitto-clients"),
@@ -64,8 +65,8 @@ PACKAGES = {
 }
 
 _INTEGRATION = (
-    "actionlint", "chromium", "etcd", "helm", "influxdb", "kubernetes", "llama.cpp", "mosquitto",
-    "nginx", "openssl", "postgresql", "promtool", "redis", "tinyproxy", "vault",
+    "actionlint", "chromium", "etcd", "helm", "influxdb", "kubernetes", "llama.cpp", "mariadb",
+    "mosquitto", "nginx", "openssl", "postgresql", "promtool", "redis", "tinyproxy", "vault",
 )  # fmt: skip
 _LINUX = ("buildah", "iproute2", "iptables", "nftables") if sys.platform == "linux" else ()
 _WINE = ("wine",) if (sys.platform, platform.machine()) == ("linux", "x86_64") else ()

@@ -11,7 +11,7 @@ import re
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
-from functools import wraps
+from functools import lru_cache, wraps
 from itertools import count
 from typing import Any
 
@@ -21,7 +21,7 @@ import pyarrow
 
 from vgd_kernel.features.sql.duck_bulk import SOURCE, as_select, as_table
 from vgd_kernel.features.sql.functions import ModelFunctions
-from vgd_kernel.features.sql.incoming import Incoming, quoted
+from vgd_kernel.features.sql.incoming import Incoming, as_json, quoted
 from vgd_kernel.features.sql.model import (
     BulkError,
     Database,
@@ -30,7 +30,7 @@ from vgd_kernel.features.sql.model import (
     statement_refusal,
 )
 from vgd_kernel.features.sql.results import Fetched
-from vgd_kernel.features.sql.statements import Statement
+from vgd_kernel.features.sql.statements import Statement, inserted_names
 from vgd_kernel.features.sql.times import named_zone
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
@@ -76,10 +76,10 @@ class DuckDriver:
         self._loaded: set[str] = set()
         self._own_zone: tuple[str, ...] = ()
         self._kinds: dict[str, str] = {}
+        self._text_targets = lru_cache(64)(self._find_text_targets)
         self._is_sealed = self._in_transaction = False
 
     def connect(self) -> None:
-        """See `Driver`."""
         self._is_sealed = self._in_transaction = False
         connection = self._connection = self._wait_for_file()
         prefix = f"vgd_{next(_numbers)}_"
@@ -144,21 +144,25 @@ class DuckDriver:
         return self._functions.similar(values, questions)
 
     def seal(self) -> None:
-        """See `Driver`."""
         self._is_sealed = True
 
     def begin(self, *, only_reads: bool) -> None:
-        """See `Driver`."""
         self._connection.execute("BEGIN TRANSACTION READ ONLY" if self._is_sealed else "BEGIN")
         self._in_transaction = True
+        self._text_targets.cache_clear()
 
     def execute(self, statement: Statement, values: Sequence[Any], most: int) -> Fetched:
-        """See `Driver`."""
-        text = statement.text
+        numbers = {key: number for number, key in enumerate(dict.fromkeys(statement.keys), 1)}
+        text = statement.with_marks(f"${numbers[key]} " for key in statement.keys)
         if statement.verb == "create":
             text = _VEC0.sub(r"CREATE TABLE \1", text, count=1)  # arrays need no extension here
         kind = self._kind(text, statement.verb)
-        values = [each.tolist() if hasattr(each, "tolist") else each for each in values]
+        values = list(dict(zip(statement.keys, values, strict=True)).values())
+        for at, value in enumerate(values):
+            values[at] = value.tolist() if hasattr(value, "tolist") else value
+            is_nested = kind in _COUNTING and isinstance(value, list | tuple | dict)
+            if is_nested and f"${at + 1}" in self._text_targets(text):
+                values[at] = as_json(value)  # DuckDB would write [a] for ["a"]
         if kind == "SELECT" or (kind == "MULTI" and statement.is_query):
             text = f"SELECT * FROM ({text}\n) LIMIT {most}"  # noqa: S608 - else all rows are made
             if self._database.output != "rows":
@@ -172,8 +176,15 @@ class DuckDriver:
             return Fetched(columns, rows, len(rows) if kind in _COUNTING else 0)
         return Fetched(columns, rows)
 
+    def _find_text_targets(self, text: str) -> set[str]:
+        """Return the placeholders that a statement stores in a text or JSON column."""
+        tables: dict[str, dict[str, str]] = {}
+        for table, name, type in self.columns():
+            tables.setdefault(table.lower().rpartition(".")[2], {})[name.lower()] = type
+        targets = inserted_names(text, "duckdb", tables, ())
+        return {source for source, type in targets if type in ("VARCHAR", "JSON")}
+
     def execute_many(self, statement: Statement, rows: Sequence[Sequence[Any]]) -> int | None:
-        """See `Driver`."""
         if (text := as_select(statement)) is None or (table := as_table(rows)) is None:
             return None
         self._kind(statement.text, statement.verb)
@@ -192,9 +203,8 @@ class DuckDriver:
         self.unload(SOURCE)
         return changed
 
-    def has_table(self, name: str) -> bool:
-        """See `Driver`."""
-        return bool(self._connection.execute(_HAS_TABLE, [name]).fetchall())
+    def stored_name(self, name: str) -> str:
+        return name if self._connection.execute(_HAS_TABLE, [name]).fetchall() else ""
 
     def load(self, table: Incoming) -> None:
         """See `Driver`; the data is not copied."""
@@ -215,12 +225,10 @@ class DuckDriver:
             self._own_zone = ()
 
     def unload(self, name: str) -> None:
-        """See `Driver`."""
         self._loaded.discard(name)
         self._connection.unregister(name)
 
     def write(self, target: str, table: Incoming, create: str) -> None:
-        """See `Driver`."""
         self.load(table._replace(name=SOURCE))
         typed = ", ".join(
             f"{quoted(name)}::{type} AS {quoted(name)}"
@@ -277,7 +285,6 @@ class DuckDriver:
         return kind
 
     def end(self, *, commit: bool) -> None:
-        """See `Driver`."""
         if not self._in_transaction:
             return
         self._in_transaction = False
@@ -293,11 +300,9 @@ class DuckDriver:
                     self.unload(name)
 
     def columns(self) -> list[Sequence[str]]:
-        """See `Driver`."""
         return list(self._connection.execute(_COLUMNS).fetchall())
 
     def explain(self, error: Exception) -> FlowError:
-        """See `Driver`."""
         text = " ".join(str(error).partition("\nLINE ")[0].split())
         if self._database.is_confined and isinstance(error, duckdb.PermissionException):
             return SandboxError(
@@ -316,12 +321,10 @@ class DuckDriver:
         return SqlError(f"DuckDB: {text}")
 
     def interrupt(self) -> None:
-        """See `Driver`."""
         with contextlib.suppress(AttributeError, duckdb.ConnectionException):  # it is not open
             self._connection.interrupt()
 
     def close(self) -> None:
-        """See `Driver`."""
         while self._registered:
             with contextlib.suppress(duckdb.Error):  # after a fatal error only closing works
                 self._connection.remove_function(self._registered.pop())

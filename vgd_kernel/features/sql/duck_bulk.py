@@ -21,8 +21,7 @@ _ROW_BY_ROW = frozenset({"select", "from", "default", "complete"})
 
 def as_select(statement: Statement) -> str | None:
     """Return the statement with `SOURCE` in place of its one row; None if it has another form."""
-    first, *others = statement.pieces
-    text = first + "".join(f" {SOURCE}.p{at} {piece}" for at, piece in enumerate(others))
+    text = statement.with_marks(f" {SOURCE}.p{at} " for at in range(len(statement.keys)))
     tokens = tokens_of(text, "duckdb")
     words = [token.lower() for token in tokens]
     if statement.verb != "insert" or words.count("values") != 1 or _ROW_BY_ROW & {*words}:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
@@ -34,6 +34,7 @@ class Incoming(NamedTuple):
         is_optional: It is a list within an object, which may be meant as a parameter; a stored
             table with its name takes precedence.
         zones: The time zones of its columns.
+        mentions: For PostgreSQL, `Script.names` of the script that reads it.
     """
 
     name: str
@@ -41,6 +42,7 @@ class Incoming(NamedTuple):
     data: Any
     is_optional: bool = False
     zones: Sequence[str] = ()
+    mentions: Collection[str] = ()
 
     def check_types(self, stored: Mapping[str, str]) -> None:
         """Raise `SqlError` if the stored type of a column would change a code, number or date."""
@@ -66,6 +68,10 @@ class Incoming(NamedTuple):
                         'Store it as TEXT, or convert it with "clean table".'
                     )
 
+    def renamed(self, names: Mapping[str, str]) -> Incoming:
+        """Return the table with other names for some columns."""
+        return self._replace(columns={names.get(x, x): type for x, type in self.columns.items()})
+
     @property
     def names(self) -> str:
         """The columns as ``INSERT`` takes them."""
@@ -88,6 +94,16 @@ class Bound:
 def quoted(name: str) -> str:
     """Quote a name as a SQL identifier."""
     return '"' + name.replace('"', '""') + '"'
+
+
+def folded(name: str) -> str:
+    """Return an unquoted name as PostgreSQL reads it: only ASCII letters become lowercase."""
+    return name.encode().lower().decode()
+
+
+def as_json(value: Any) -> str:
+    """Return a list or an object as JSON text."""
+    return json.dumps(value, ensure_ascii=False, default=str)
 
 
 def is_table(value: Any) -> bool:
@@ -125,6 +141,8 @@ def bind(script: Script, arguments: Any, database: Database) -> Bound:
     ]
     if tables and script.keys and not is_object and arguments.values is payload:
         raise MessageError("The SQL reads the payload as a table. Send its values in msg.params.")
+    if database.dialect == "postgresql":
+        tables = [table._replace(mentions=script.names) for table in tables]
     return Bound(script.rows_of(arguments.values), tables)
 
 
@@ -204,10 +222,7 @@ def _sql_type(type: Any, engine: Engine) -> str:
 def _cells(column: str, array: Any, type: str, engine: Engine) -> list[Any]:
     cells: list[Any] = array.to_pylist()
     if type == "JSON":
-        return [
-            None if cell is None else json.dumps(cell, ensure_ascii=False, default=str)
-            for cell in cells
-        ]
+        return [None if cell is None else as_json(cell) for cell in cells]
     if engine == "server" or type in ("BIGINT", "BOOLEAN", "DOUBLE PRECISION"):
         return cells
     if type.startswith("DECIMAL") and not all(map(fits_float, cells)):

@@ -87,6 +87,12 @@ class Database:
         match = _ADDRESS.match(self.url)
         return (match and match[1]) or "the database"
 
+    @property
+    def dialect(self) -> str:
+        """The SQL syntax: the embedded engine, or the scheme of a server's URL."""
+        scheme = re.split(r"[+:]", self.url)[0] if self.engine == "server" else self.engine
+        return {"postgres": "postgresql", "mariadb": "mysql"}.get(scheme, scheme)
+
     def oversteps(self, policy: Policy) -> str:
         """Describe how opening it would violate a policy; empty if it would not."""
         if policy.allows_type("sql"):

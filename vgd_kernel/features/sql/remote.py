@@ -3,16 +3,22 @@
 from __future__ import annotations
 
 import contextlib
-import json
+import importlib.util
 import math
-from collections.abc import Callable, Iterator, Mapping, Sequence
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from decimal import Decimal
+from functools import lru_cache
+from itertools import groupby
 from typing import Any
 
 import sqlalchemy
 from sqlalchemy import exc
 
-from vgd_kernel.features.sql.incoming import Incoming, quoted
+from vgd_kernel.features.sql.incoming import Incoming, as_json, folded, quoted
 from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, too_slow
+from vgd_kernel.features.sql.postgres_parameters import describe, parameters_of
 from vgd_kernel.features.sql.results import Fetched
 from vgd_kernel.features.sql.statements import Statement
 from vgd_kernel.model.errors import FlowError
@@ -20,14 +26,29 @@ from vgd_kernel.model.security.redaction import conceal
 
 CONNECT_S = 10
 
-_READ_ONLY = dict.fromkeys(
-    ("postgresql", "mysql", "mariadb", "oracle"), "SET TRANSACTION READ ONLY"
-)
-_READ_ONLY["sqlite"] = "PRAGMA query_only = ON"
+_READ_ONLY = {
+    **dict.fromkeys(("postgresql", "oracle"), "SET TRANSACTION READ ONLY"),
+    "mysql": "SET SESSION TRANSACTION READ ONLY",  # CREATE would end a read-only transaction
+    "sqlite": "PRAGMA query_only = ON",
+}
 """Elsewhere only the first word of a statement is checked, and the transaction is rolled back."""
 
 _CATALOGS = frozenset({"information_schema", "mysql", "performance_schema", "sys"})
 _REFUSED_AS_READ_ONLY, _CANCELLED = "25006", "57014"  # SQLSTATE
+_UNDEFINED_NAMES = ("42703", "42P01", "3F000")  # a column, a table or a schema
+_MYSQL_REFUSALS = (1044, 1045, 1049)  # the account or the database name is wrong
+_MYSQL_COMMITS = frozenset({"create", "alter", "drop", "truncate", "rename"})
+_INTEGERS = ("smallint", "integer", "bigint")
+
+_FIND_TABLE = """SELECT CASE WHEN %(schema)s = '' THEN relname ELSE nspname || '.' || relname END
+    FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+    WHERE lower(relname) = lower(%(table)s) AND relkind IN ('r', 'p', 'v', 'm', 'f') AND CASE
+        WHEN %(schema)s = '' THEN pg_table_is_visible(c.oid)
+        ELSE lower(nspname) = lower(%(schema)s) END
+    ORDER BY nspname <> %(schema)s, relname <> %(table)s, relname DESC"""
+_COLUMN_TYPES = """SELECT attname, format_type(coalesce(nullif(typbasetype, 0), atttypid), NULL)
+    FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
+    WHERE attrelid = to_regclass(%s) AND attnum > 0"""
 
 
 class ServerDriver:
@@ -39,6 +60,10 @@ class ServerDriver:
         self._database, self._is_late = database, is_late
         self._connection: sqlalchemy.Connection | None = None
         self._raw: Any = None
+        self._described = lru_cache(64)(self._describe)
+        self._originals: dict[tuple[int, str], str] = {}  # incoming columns by table OID and name
+        self._kill = ""  # the statement that interrupts MySQL
+        self._verbs: list[str] = []  # of the transaction so far
 
     def connect(self) -> None:
         """See `Driver`; each transaction gets a connection that was just seen to work."""
@@ -52,6 +77,8 @@ class ServerDriver:
         conceal(url.password or "")
         if url.drivername in ("postgres", "postgresql"):
             url = url.set(drivername="postgresql+psycopg")
+        if url.drivername in ("mysql", "mariadb") and not importlib.util.find_spec("MySQLdb"):
+            url = url.set(drivername=f"{url.drivername}+pymysql")
         options = self._psycopg_options(url) if url.drivername == "postgresql+psycopg" else {}
         try:
             self._engine = sqlalchemy.create_engine(url, connect_args=options, pool_pre_ping=True)
@@ -76,20 +103,21 @@ class ServerDriver:
         """See `Driver`; `begin` sets read-only mode for each transaction instead."""
 
     def begin(self, *, only_reads: bool) -> None:
-        """See `Driver`."""
-        connection, dialect = self._connected(), self._engine.dialect.name
+        connection, dialect = self._connected(), self._database.dialect
         if self._database.read_only and dialect in _READ_ONLY:
             connection.exec_driver_sql(_READ_ONLY[dialect])
         if dialect == "postgresql":  # holds even when this process is gone
             limit_ms = math.ceil(self._database.timeout_s * 1000)
             connection.exec_driver_sql(f"SET LOCAL statement_timeout = {limit_ms}")
+        if dialect == "mysql":
+            self._kill = f"KILL QUERY {connection.scalar(sqlalchemy.func.connection_id())}"
 
     def _connected(self) -> sqlalchemy.Connection:
         try:
             self._connection = self._engine.connect()
         except exc.DBAPIError as error:
             raise self._unreachable(error) from None
-        self._raw = self._connection.connection.dbapi_connection
+        self._raw, self._verbs = self._connection.connection.dbapi_connection, []
         return self._connection
 
     def execute(self, statement: Statement, values: Sequence[Any], most: int) -> Fetched:
@@ -97,38 +125,86 @@ class ServerDriver:
         connection = self._connection or self._connected().execution_options(
             isolation_level="AUTOCOMMIT"
         )
-        first, *others = (piece.replace(":", r"\:") for piece in statement.pieces)
-        text = first + "".join(f":p{number} {piece}" for number, piece in enumerate(others))
+        text, parameters = self._bind(statement, values)
+        self._verbs.append(statement.verb)
+        if self._database.dialect == "mssql":
+            return self._execute_batch(text, parameters, most)
+        options = {"stream_results": statement.is_query}
         with connection.execute(
-            sqlalchemy.text(text),
-            {f"p{number}": _bound(value) for number, value in enumerate(values)},
-            execution_options={"stream_results": statement.is_query},
+            sqlalchemy.text(text), parameters, execution_options=options
         ) as result:
             changed = 0 if statement.may_only_read and result.returns_rows else result.rowcount
             if not result.returns_rows:
                 return Fetched(changed=max(changed, 0))
-            return Fetched(list(result.keys()), list(result.fetchmany(most)), max(changed, 0))
+            names = list(result.keys())
+            for at, name in enumerate(names) if self._originals else ():
+                if not re.search(rf"\b(?i:as)\s+{re.escape(name)}\b", text):
+                    names[at] = self._originals.get((result.cursor.pgresult.ftable(at), name), name)
+            return Fetched(names, list(result.fetchmany(most)), max(changed, 0))
+
+    def _bind(self, statement: Statement, values: Sequence[Any]) -> tuple[str, dict[str, Any]]:
+        """Return a statement's text and parameters for SQLAlchemy."""
+        values = [_bound(value, self._database.dialect) for value in values]
+        bound = [(number, "", value) for number, value in enumerate(values)]
+        if values and self._engine.driver == "psycopg":
+            bound = list(parameters_of(statement, values, self._described))
+        escaped = replace(statement, pieces=tuple(x.replace(":", r"\:") for x in statement.pieces))
+        text = escaped.with_marks(f":p{number} {cast}" for number, cast, _ in bound)
+        return text, {f"p{number}": value for number, _, value in bound}
+
+    def _describe(self, *arguments: Any, shares_all: bool) -> list[tuple[int, int]]:
+        with self._cursor():
+            return describe(self._raw, *arguments, shares_all=shares_all)
+
+    def _execute_batch(self, text: str, parameters: dict[str, Any], most: int) -> Fetched:
+        """Read every result of a batch, because its later rows and errors come only then."""
+        compiled, fetched = sqlalchemy.text(text).compile(self._engine), Fetched()
+        in_order = [parameters[name] for name in compiled.positiontup or ()]
+        with self._cursor() as cursor:
+            cursor.execute(str(compiled), in_order if compiled.positional else parameters)
+            while True:
+                if cursor.description:
+                    fetched.columns = [column[0] for column in cursor.description]
+                    fetched.rows = list(cursor.fetchmany(most))
+                else:
+                    fetched.changed += max(cursor.rowcount, 0)
+                if not cursor.nextset():
+                    return fetched
 
     def execute_many(self, statement: Statement, rows: Sequence[Sequence[Any]]) -> int | None:
         """See `Driver`; psycopg sends all rows without waiting for each response."""
         if self._engine.driver != "psycopg":
             return None
-        text = "%s ".join(piece.replace("%", "%%") for piece in statement.pieces)
+        bound, changed = [self._bind(statement, row) for row in self._in_time(rows)], 0
         with self._cursor() as cursor:
-            cursor.executemany(text, (list(map(_bound, row)) for row in self._in_time(rows)))
-            return max(int(cursor.rowcount), 0)
+            for text, group in groupby(bound, lambda pair: pair[0]):
+                compiled = str(sqlalchemy.text(text).compile(self._engine))
+                cursor.executemany(compiled, (row for _, row in self._in_time(group)))
+                changed += max(cursor.rowcount, 0)
+        return changed
 
-    def has_table(self, name: str) -> bool:
-        """See `Driver`."""
+    def stored_name(self, name: str) -> str:
+        """See `Driver`; this is the first step for each incoming table."""
         if self._engine.driver != "psycopg":
-            return bool(self._connection and sqlalchemy.inspect(self._connection).has_table(name))
+            raise SqlError(
+                "Incoming tables require SQLite, DuckDB or PostgreSQL. On this server, use INSERT "
+                "with :name placeholders."
+            )
+        schema, _, table = name.rpartition(".")
         with self._cursor() as cursor:
-            query = "SELECT coalesce(to_regclass(%s), to_regclass(%s))"
-            return bool(cursor.execute(query, [quoted(name), quoted(name.lower())]).fetchone()[0])
+            row = cursor.execute(_FIND_TABLE, {"schema": schema, "table": table}).fetchone()
+            return row[0] if row else ""
 
     def load(self, table: Incoming) -> None:
-        """See `Driver`."""
-        self.write(f"pg_temp.{quoted(table.name.lower())}", table, "CREATE TABLE")
+        """See `Driver`; a column that the SQL names without quotes gets that spelling."""
+        spellings = {name.lower(): folded(name) for name in table.mentions}
+        unquoted = (name for name in table.columns if quoted(name) not in table.mentions)
+        names = {name: spellings.get(name.lower(), name) for name in unquoted}
+        target = f"pg_temp.{quoted(folded(table.name))}"
+        self.write(target, table.renamed(names), "CREATE TABLE")
+        [oid] = self._raw.execute("SELECT to_regclass(%s)::oid", [target]).fetchone()
+        # the results of a UNION come from table 0
+        self._originals |= {(source, new): old for old, new in names.items() for source in (oid, 0)}
 
     @contextlib.contextmanager
     def in_zone(self, zone: str) -> Iterator[None]:
@@ -142,26 +218,31 @@ class ServerDriver:
             cursor.execute(change, before)
 
     def unload(self, name: str) -> None:
-        """See `Driver`."""
+        self._originals.clear()
         with self._cursor() as cursor:
-            cursor.execute(f"DROP TABLE IF EXISTS pg_temp.{quoted(name.lower())}")
+            cursor.execute(f"DROP TABLE IF EXISTS pg_temp.{quoted(folded(name))}")
 
     def write(self, target: str, table: Incoming, create: str) -> None:
-        """See `Driver`."""
         with self._cursor() as cursor:
             # an account that only appends may lack the right to create
             [existing] = cursor.execute("SELECT to_regclass(%s)", [target]).fetchone()
             if not (existing and create.endswith("IF NOT EXISTS")):
                 cursor.execute(f"{create} {target} ({table.definition})")
-            types = (
-                "SELECT attname, format_type(atttypid, NULL) FROM pg_attribute WHERE attrelid = "
-            )
-            table.check_types(dict(cursor.execute(types + "to_regclass(%s)", [target]).fetchall()))
+            types = dict(cursor.execute(_COLUMN_TYPES, [target]).fetchall())
+            table.check_types(types)
+            stored = {name.lower(): name for name in types}
+            others = (name for name in table.columns if name not in types)
+            table = table.renamed({name: stored.get(name.lower(), name) for name in others})
+            # COPY does not cast, and pandas has floats where an integer is missing
+            integers = [at for at, name in enumerate(table.columns) if types.get(name) in _INTEGERS]
             with cursor.copy(f"COPY {target} ({table.names}) FROM STDIN") as copy:
-                for row in self._in_time(table.data):
+                for row in map(list, self._in_time(table.data)):
+                    for at in integers:
+                        if type(row[at]) in (float, Decimal, bool) and not row[at] % 1:
+                            row[at] = int(row[at])
                     copy.write_row(row)
 
-    def _in_time(self, rows: Sequence[Sequence[Any]]) -> Iterator[Sequence[Any]]:
+    def _in_time(self, rows: Iterable[Any]) -> Iterator[Any]:
         for row in rows:
             if self._is_late():
                 raise too_slow(self._database.timeout_s)
@@ -169,31 +250,26 @@ class ServerDriver:
 
     @contextlib.contextmanager
     def _cursor(self) -> Iterator[Any]:
-        """Yield a cursor of psycopg in the open transaction."""
-        if self._engine.driver != "psycopg":
-            raise SqlError(
-                "Incoming tables require SQLite, DuckDB or PostgreSQL. On this server, use INSERT "
-                "with :name placeholders."
-            )
+        """Yield a cursor of the server's own library in the open transaction."""
         try:
-            with self._raw.cursor() as cursor:
+            with contextlib.closing(self._raw.cursor()) as cursor:
                 yield cursor
-        except Exception as error:
-            if self._connection is None or not self._raw.broken:
+        except self._engine.dialect.loaded_dbapi.Error as error:
+            is_lost = self._engine.dialect.is_disconnect(error, self._raw, None)
+            if self._connection is None or not is_lost:
                 raise
             self._connection.invalidate()
             raise exc.DBAPIError(None, None, error, connection_invalidated=True) from None
 
     def end(self, *, commit: bool) -> None:
-        """See `Driver`."""
-        connection, self._connection, self._raw = self._connection, None, None
+        connection, self._connection, self._raw, self._kill = self._connection, None, None, ""
+        self._originals.clear()
         if connection is not None:
             with connection:
                 if commit:
                     connection.commit()
 
     def columns(self) -> list[Sequence[str]]:
-        """See `Driver`."""
         try:
             inspector = sqlalchemy.inspect(self._connected())
             others = {*inspector.get_schema_names()} - _CATALOGS - {inspector.default_schema_name}
@@ -211,6 +287,7 @@ class ServerDriver:
 
     def explain(self, error: Exception) -> FlowError:
         """See `Driver`; SQLAlchemy's own message would reveal the parameter values."""
+        self._described.cache_clear()  # a table may have changed
         if isinstance(error, exc.DBAPIError) and error.connection_invalidated:
             return self._unreachable(error)
         cause = getattr(error, "orig", error)
@@ -219,27 +296,38 @@ class ServerDriver:
             return read_only_error(self._database)
         if state == _CANCELLED and "timeout" in str(cause):
             return too_slow(self._database.timeout_s)
-        return SqlError(f"{self._database.address}: {_one_line(cause)}")
+        text = f"{self._database.address}: {_one_line(cause)}"
+        if state in _UNDEFINED_NAMES:
+            text += ' (PostgreSQL reads unquoted names as lowercase; quote others, as in "Qty".)'
+        if self._database.dialect == "mysql" and _MYSQL_COMMITS & {*self._verbs[1:]}:
+            text += " Earlier changes were kept, because this server commits when a table changes."
+        return SqlError(text)
 
     def _unreachable(self, error: exc.DBAPIError) -> SqlError:
-        text = _one_line(error.orig)
-        is_refusal = "FATAL" in text and not error.connection_invalidated
+        text, address = _one_line(error.orig), self._database.address
+        if error.connection_invalidated:
+            if self._database.dialect == "mysql":
+                text += " The statement may exceed the server's max_allowed_packet."
+            return SqlError(f"The connection to {address} was lost: {text}", "sql-unreachable")
+        is_refusal = "FATAL" in text or any(f"({code}, " in text for code in _MYSQL_REFUSALS)
         return SqlError(
-            f"Could not connect to {self._database.address}: {text} Check the server and the URL.",
+            f"Could not connect to {address}: {text} Check the server and the URL.",
             "sql" if is_refusal else "sql-unreachable",
         )
 
     def interrupt(self) -> None:
-        """See `Driver`."""
-        raw = self._raw
+        """See `Driver`; MySQL's protocol needs a second connection for it."""
+        raw, kill = self._raw, self._kill
         with contextlib.suppress(Exception):  # of any driver; the caller gives up waiting anyway
-            if hasattr(raw, "cancel_safe"):
+            if kill:
+                with self._engine.connect() as other:
+                    other.exec_driver_sql(kill)
+            elif hasattr(raw, "cancel_safe"):
                 raw.cancel_safe(timeout=1)
             else:
                 (getattr(raw, "cancel", None) or raw.interrupt)()
 
     def close(self) -> None:
-        """See `Driver`."""
         if hasattr(self, "_engine"):
             self._engine.dispose()
 
@@ -248,7 +336,9 @@ def _one_line(error: object) -> str:
     return " ".join(str(error).partition("\nLINE ")[0].split())
 
 
-def _bound(value: Any) -> Any:
-    if isinstance(value, Mapping):
-        return json.dumps(value, ensure_ascii=False, default=str)
-    return value.tolist() if hasattr(value, "tolist") else value
+def _bound(value: Any, dialect: str) -> Any:
+    value = value.tolist() if hasattr(value, "tolist") else value
+    is_json = isinstance(value, list | tuple) and (
+        dialect in ("mysql", "mssql", "sqlite") or any(isinstance(item, Mapping) for item in value)
+    )
+    return as_json(value) if is_json or isinstance(value, Mapping) else value

@@ -71,8 +71,8 @@ class Driver(Protocol):
             BulkError: The attempt failed, and the transaction must be retried row by row.
         """
 
-    def has_table(self, name: str) -> bool:
-        """Return whether a table or a view has this name."""
+    def stored_name(self, name: str) -> str:
+        """Return the name that reaches the table or view with this name in any case, or ""."""
 
     def load(self, table: Incoming) -> None:
         """Make a table readable by its name, until `unload` or a rollback."""
@@ -135,7 +135,7 @@ class Session:
 
     def script(self, sql: str) -> Script:
         """Parse SQL with this engine's syntax."""
-        return script_of(sql, self.database.engine)
+        return script_of(sql, self.database.dialect)
 
     def run(
         self,
@@ -285,6 +285,8 @@ class Session:
                 )
                 for message, id in zip_longest(messages, ids)
             ]
+            if self._is_late():  # the statement may have ignored the interruption
+                raise too_slow(self.database.timeout_s)
             commit = not (self.database.read_only or self.functions.missing)
         finally:
             driver.end(commit=commit)
@@ -327,13 +329,13 @@ class Session:
         with in_zone:
             fetched = self._for_rows(script, message.rows)
         last = script.statements[-1]
-        fetched.drop_noise(summed_columns(last.text, self.database.engine, fetched.columns))
+        fetched.drop_noise(summed_columns(last.text, self.database.dialect, fetched.columns))
         for name in loaded:
             self._driver.unload(name)
         return fetched
 
     def _load_table(self, table: Incoming) -> bool:
-        if self._driver.has_table(table.name):
+        if self._driver.stored_name(table.name):
             if table.is_optional:
                 return False
             schema = "public" if self.database.engine == "server" else "main"
@@ -347,7 +349,8 @@ class Session:
         return True
 
     def _write(self, table: Incoming) -> Fetched:
-        target, if_exists = ".".join(map(quoted, table.name.split("."))), self.database.if_exists
+        name = self._driver.stored_name(table.name) or table.name
+        target, if_exists = ".".join(map(quoted, name.split("."))), self.database.if_exists
         if not table.columns:
             if if_exists != "append":
                 raise SqlError(_NO_COLUMNS)
@@ -369,15 +372,14 @@ class Session:
             )
             if (changed := self._driver.execute_many(statement, spread)) is not None:
                 return Fetched(changed=changed)
-        total, most = Fetched(), self.database.max_rows
+        total, most, dialect = Fetched(), self.database.max_rows, self.database.dialect
         for row in rows:
             values = dict(zip(script.keys, row, strict=True))
             for statement in script.statements:
                 if self._is_late():
                     raise too_slow(self.database.timeout_s)
-                last = self._driver.execute(
-                    statement, [values[key] for key in statement.keys], most + 1
-                )
+                own = [values[key] for key in statement.keys]
+                last = self._driver.execute(*statement.expand_lists(own, dialect), most + 1)
                 total.changed += last.changed
             total.extend(last)
             if len(total.rows) > most and not self.database.is_preview:

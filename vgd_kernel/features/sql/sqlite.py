@@ -168,9 +168,9 @@ class SqliteDriver:
         connection.executemany(unshadowed(connection, text), counted())
         return changed
 
-    def has_table(self, name: str) -> bool:
+    def stored_name(self, name: str) -> str:
         query = "SELECT 1 FROM pragma_table_list WHERE name = ? COLLATE NOCASE"
-        return bool(self._connection.execute(query, [name]).fetchall())
+        return name if self._connection.execute(query, [name]).fetchall() else ""
 
     def load(self, table: Incoming) -> None:
         columns = {

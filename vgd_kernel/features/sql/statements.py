@@ -7,22 +7,28 @@ do.
 
 from __future__ import annotations
 
+import math
 import re
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 from functools import lru_cache
+from itertools import pairwise
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError, MessageError
 
 MAX_CHARACTERS = 1_000_000
 
-_COMMON = r"""--[^\r\n]*|/\*.*?(?:\*/|\Z)|"[^"]*(?:""[^"]*)*"?|`[^`]*`?|'[^']*'?|\w[\w$]*|\?\??|::
+_COMMON = r"""/\*.*?(?:\*/|\Z)|"[^"]*(?:""[^"]*)*"?|`[^`]*`?|'[^']*'?|\w[\w$]*|\?\??|::
     |(?<![\w'")\]]):(?:[^\W\d]\w*|"(?:[^"]|"")++")|\s+|."""
-_SQLITE_TOKEN = re.compile(r"\[[^\]]*\]?|" + _COMMON, re.S | re.X)
-_TOKEN = re.compile(
-    r"[eE]'(?:[^'\\]|\\.|'')*+'?|(\$(?:[^\W\d]\w*)?\$).*?(?:\1|\Z)|" + _COMMON, re.S | re.X
-)
+_OWN_TOKENS = {
+    "postgresql": r"--[^\r\n]*|[eE]'(?:[^'\\]|\\.|'')*+'?|(\$(?:[^\W\d]\w*)?\$).*?(?:\1|\Z)",
+    "mysql": r"""(?:\#|--(?!\S))[^\n]*\n?|'(?:[^'\\]|\\.|'')*+'?|"(?:[^"\\]|\\.|"")*+"?""",
+    **dict.fromkeys(("sqlite", "mssql"), r"--[^\r\n]*|\[(?:[^\]]|\]\])*+\]?"),
+}
+_TOKENS = {name: re.compile(f"{own}|{_COMMON}", re.S | re.X) for name, own in _OWN_TOKENS.items()}
+_BLANK = re.compile(r"\s|--|/\*|#.", re.S)  # whitespace or a comment
+_IN = re.compile(r"(?i)(\bnot\s+)?\bin\s*(\(\s*)?\Z")
 
 _QUERIES = frozenset({"select", "with", "values", "from", "table", "pivot", "unpivot", "("})
 _REPORTS = frozenset({"show", "describe", "summarize", "explain", "pragma"})
@@ -32,6 +38,9 @@ _AFTER_SOURCES = frozenset(
     {"select", "where", "group", "order", "set", "values", "returning", "window"}
 )
 _TRANSACTIONS = frozenset({"begin", "start", "commit", "end", "rollback", "abort"})
+_TRAN = frozenset({"tran", "transaction", "distributed"})
+_ROUTINES = frozenset({"trigger", "function", "procedure", "definer"})
+_NEEDS_BATCH = frozenset({"@", "begin", "declare", "scope_identity"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +64,42 @@ class Statement:
         """The statement with a ``?`` for each placeholder."""
         return "?".join(self.pieces)
 
+    def with_marks(self, marks: Iterable[str]) -> str:
+        """Return the statement with a mark in place of each placeholder."""
+        return "".join(mark + piece for mark, piece in zip(("", *marks), self.pieces, strict=True))
+
+    def expand_lists(self, values: Sequence[Any], dialect: str) -> tuple[Statement, Sequence[Any]]:
+        """Give each item of a list in ``IN :name`` or ``IN (:name)`` its own placeholder."""
+        if not any(isinstance(value, list | tuple) for value in values):
+            return self, values
+        pieces, items = [self.pieces[0]], list[tuple[str, Any]]()
+
+        def add(key: str, value: Any, *, expands: bool) -> None:
+            if not (expands and isinstance(value, list | tuple)):
+                items.append((key, value))
+                pieces.append("")
+                return
+            for at, item in enumerate(value or [None]):
+                pieces[-1] += ", " if at else "("
+                add(f"{key}[{at}]", item, expands=True)
+            pieces[-1] += ")"
+
+        for key, value, (before, after) in zip(
+            self.keys, values, pairwise(self.pieces), strict=True
+        ):
+            match = _IN.search(before) if isinstance(value, list | tuple) else None
+            closing = match and re.match(r"\s*\)" if match[2] else r"(?!\s*::)", after)
+            if match and closing and "in" in _words(before, dialect)[-2:]:  # not in a comment
+                pieces[-1], after = pieces[-1].removesuffix(match[2] or ""), after[closing.end() :]
+                add(str(key), value, expands=True)
+                if not value:  # only SQLite has IN ()
+                    pieces[-1] += " IS NOT FALSE " if match[1] else " IS TRUE "
+            else:
+                add(str(key), value, expands=False)
+            pieces[-1] += after
+        keys, values = zip(*items, strict=True)
+        return replace(self, pieces=tuple(pieces), keys=keys), values
+
     @property
     def may_only_read(self) -> bool:
         """Whether it begins like a read-only statement."""
@@ -68,12 +113,14 @@ class Script:
     Attributes:
         keys: Those of all statements, each once.
         sources: The unqualified names that they read as tables, in lowercase.
+        names: Their words as written, without the keywords before ``(`` and ``BY``.
         is_repeatable: It is one change without a result, which a driver may run for many rows.
     """
 
     statements: tuple[Statement, ...]
     keys: tuple[str | int, ...]
     sources: frozenset[str] = frozenset()
+    names: frozenset[str] = frozenset()
     is_repeatable: bool = False
 
     def rows_of(self, values: Any) -> list[list[Any]]:
@@ -89,6 +136,10 @@ class Script:
             return [[]]
         if hasattr(values, "columns"):
             return self._of_table(values.to_arrow() if hasattr(values, "to_arrow") else values)
+        rows = self._of_values(values)
+        return [[None if _is_missing(value) else value for value in row] for row in rows]
+
+    def _of_values(self, values: Any) -> list[list[Any]]:
         if hasattr(values, "to_pylist"):  # an array of Arrow
             values = values.to_pylist()
         if isinstance(self.keys[0], int):
@@ -136,12 +187,17 @@ class Script:
         )
 
 
+def _is_missing(value: Any) -> bool:
+    is_nan = isinstance(value, float) and math.isnan(value)
+    return is_nan or type(value).__name__ in ("NAType", "NaTType")
+
+
 def _wrong_values(problem: str) -> MessageError:
     text = f"{problem} Values come from msg.params or, if that is not set, from msg.payload."
     return MessageError(text, problem=problem)
 
 
-def parse_script(sql: str, engine: str) -> Script:
+def parse_script(sql: str, dialect: str) -> Script:
     """Split SQL into statements.
 
     Raises:
@@ -152,10 +208,20 @@ def parse_script(sql: str, engine: str) -> Script:
             f"The SQL has {len(sql):,} characters; the limit is {MAX_CHARACTERS:,}. Pass data as "
             "parameters."
         )
-    tokens = tokens_of(sql.removeprefix("\ufeff"), engine)
-    parts = list(_split(tokens))
+    tokens = tokens_of(sql.removeprefix("\ufeff"), dialect)
+    parts = list(_split(tokens, dialect))
+    for _, words in parts:
+        is_block = dialect == "mssql" and words[0] in ("begin", "end")
+        if words[0] in _TRANSACTIONS and not (is_block and _TRAN.isdisjoint(words[:2])):
+            raise FlowError(
+                f"The SQL contains {words[0].upper()}, but the node manages transactions itself. "
+                "Remove it and set the transaction scope instead."
+            )
     positions = iter(range(len(tokens)))
     statements = tuple(_statement(*each, positions) for each in parts)
+    if dialect == "mssql" and any(_needs_batch(words) for _, words in parts):
+        verb = next((each.verb for each in statements if not each.may_only_read), "select")
+        statements = (_statement(tokens, [verb], iter(range(len(tokens)))),)
     keys = tuple(dict.fromkeys(key for statement in statements for key in statement.keys))
     if len({type(key) for key in keys}) > 1:
         raise FlowError(
@@ -164,12 +230,17 @@ def parse_script(sql: str, engine: str) -> Script:
         )
     sources = frozenset(name for _, words in parts for name in _sources(words))
     is_change = len(parts) == 1 and statements[0].verb in ("insert", "replace", "update", "delete")
-    return Script(statements, keys, sources, is_change and "returning" not in parts[0][1])
+    is_repeatable = is_change and not (
+        "returning" in parts[0][1] or any(map(_IN.search, statements[0].pieces))
+    )
+    pairs = pairwise([*(token for token in tokens if not _BLANK.match(token)), ""])
+    names = frozenset(name for name, after in pairs if after.lower() not in ("(", "by"))
+    return Script(statements, keys, sources, names, is_repeatable)
 
 
-def tokens_of(sql: str, engine: str) -> list[str]:
+def tokens_of(sql: str, dialect: str) -> list[str]:
     """Tokenize SQL into words, strings, comments, whitespace and punctuation."""
-    return [match[0] for match in (_SQLITE_TOKEN if engine == "sqlite" else _TOKEN).finditer(sql)]
+    return [match[0] for match in _TOKENS.get(dialect, _TOKENS["postgresql"]).finditer(sql)]
 
 
 def unquoted(name: str) -> str:
@@ -194,34 +265,36 @@ def _sources(words: Sequence[str]) -> Iterator[str]:
         is_expected = in_from[-1] and (word in _BEFORE_SOURCE or word in (",", "("))
 
 
-def _split(tokens: Sequence[str]) -> Iterator[tuple[list[str], list[str]]]:
-    """Yield the tokens and the words of each statement; a trigger's body is not cut."""
+def _split(tokens: Sequence[str], dialect: str) -> Iterator[tuple[list[str], list[str]]]:
+    """Yield the tokens and the words of each statement; a routine's body is not cut."""
     text: list[str] = []
     words: list[str] = []
-    has_body = False
+    depth = 0
     for token in tokens:
-        if token == ";" and (not has_body or words[-2:] == [";", "end"]):  # noqa: S105 - of SQL
-            if words:
-                yield text, words
-            text, words, has_body = [], [], False
+        if token == ";" and depth and words[-2:] == [";", "end"]:  # noqa: S105 - of SQL
+            depth -= 1
+        if token == ";" and not depth:  # noqa: S105 - of SQL
+            if words:  # SQL Server's MERGE needs its semicolon
+                yield [*text, token] if dialect == "mssql" else text, words
+            text, words = [], []
             continue
         text.append(token)
-        if not token.isspace() and not token.startswith(("--", "/*")):
+        if not _BLANK.match(token):
             words.append(token.lower())
-            is_routine = words[0] == "create" and {"trigger", "function", "procedure"} & {
-                *words[:4]
-            }
-            has_body = has_body or bool(is_routine and words[-1] == "begin")
+            is_routine = words[0] == "create" and not _ROUTINES.isdisjoint(words[:4])
+            if is_routine and words[-1] == "begin":
+                depth = depth + 1 if dialect == "mysql" else 1
     if words:
         yield text, words
 
 
+def _needs_batch(words: Sequence[str]) -> bool:
+    """Return whether SQL Server must get a statement together with the others of its script."""
+    is_definition = words[0] in ("create", "alter")
+    return words[0] in ("else", "end") or not (is_definition or _NEEDS_BATCH.isdisjoint(words))
+
+
 def _statement(tokens: Sequence[str], words: Sequence[str], positions: Iterator[int]) -> Statement:
-    if words[0] in _TRANSACTIONS:
-        raise FlowError(
-            f"The SQL contains {words[0].upper()}, but the node manages transactions itself. "
-            "Remove it and set the transaction scope instead."
-        )
     pieces: list[list[str]] = [[]]
     keys: list[str | int] = []
     for text in tokens:
@@ -244,13 +317,13 @@ _NUMERIC_BEFORE = re.compile(r"(?:[-+*/%]|\b\d+ [<>]( =)?)$")
 _NUMERIC_AFTER = re.compile(r"[-+*/%]|(?:[<>]( =)?|(not )?between) (- )?\d")
 
 
-def _words(sql: str, engine: str) -> list[str]:
+def _words(sql: str, dialect: str) -> list[str]:
     """Return the tokens without spaces, comments and the qualifiers of names."""
     words: list[str] = []
-    for word in tokens_of(sql.lower(), engine):
+    for word in tokens_of(sql.lower(), dialect):
         if words[-1:] == ["."] and not word[0].isdigit():
             words[-2:] = [word]
-        elif not word.isspace() and not word.startswith(("--", "/*")):
+        elif not _BLANK.match(word):
             words.append(word)
     return words
 
@@ -270,8 +343,8 @@ def _items(words: Sequence[str]) -> Iterator[list[str]]:
 
 
 @lru_cache(maxsize=64)
-def _sum_aliases(sql: str, engine: str) -> frozenset[str]:
-    words = _words(sql, engine)
+def _sum_aliases(sql: str, dialect: str) -> frozenset[str]:
+    words = _words(sql, dialect)
     lists = (_items(words[at + 1 :]) for at, word in enumerate(words) if word == "select")
     return frozenset(
         name
@@ -283,17 +356,17 @@ def _sum_aliases(sql: str, engine: str) -> frozenset[str]:
     )
 
 
-def summed_columns(sql: str, engine: str, columns: Sequence[str]) -> list[int]:
+def summed_columns(sql: str, dialect: str, columns: Sequence[str]) -> list[int]:
     """Return the positions of the result columns that come from a sum or an average."""
-    if not (aliases := _sum_aliases(sql, engine)):
+    if not (aliases := _sum_aliases(sql, dialect)):
         return []
     names = enumerate(map(str.lower, columns))
     return [at for at, name in names if name in aliases or any(f"{x}(" in name for x in _SUMS)]
 
 
-def calculated_names(sql: str, engine: str) -> set[str]:
+def calculated_names(sql: str, dialect: str) -> set[str]:
     """Return the columns and placeholders in arithmetic, or compared by size with a number."""
-    words, names, calls = ["", *_words(sql, engine), ""], set(), [""]
+    words, names, calls = ["", *_words(sql, dialect), ""], set(), [""]
     for at, word in enumerate(words[1:-1], 1):
         before, after = words[at - 1], words[at + 1]
         if word == "(":
@@ -310,20 +383,24 @@ def calculated_names(sql: str, engine: str) -> set[str]:
     return names
 
 
-def sorted_names(sql: str, engine: str) -> set[str]:
+def sorted_names(sql: str, dialect: str) -> set[str]:
     """Return the columns of ORDER BY."""
-    words = _words(sql, engine)
+    words = _words(sql, dialect)
     lists = (_items(words[at + 2 :]) for at, word in enumerate(words) if word == "order")
     return {unquoted(item[0]) for items in lists for item in items if item}
 
 
 def inserted_names(
-    sql: str, engine: str, tables: Mapping[str, Mapping[str, str]], incoming: Sequence[str]
+    sql: str, dialect: str, tables: Mapping[str, Mapping[str, str]], incoming: Sequence[str]
 ) -> Iterator[tuple[str, str]]:
-    """Yield each incoming column that is inserted as it is, with the type that stores it."""
-    words = _words(sql, engine)
-    for at in (at for at, word in enumerate(words[:-3]) if word == "into"):
+    """Yield each column or placeholder that is stored as it is, with the type that stores it."""
+    words = _words(sql, dialect)
+    for at in (at for at, word in enumerate(words[:-3]) if word in ("into", "update")):
         types, rest = tables.get(unquoted(words[at + 1]), {}), words[at + 2 :]
+        for name, source in re.findall(r'("[^"]+"|\w+) = (\$ \d+)(?! [^\w,])', " ".join(rest)):
+            yield source.replace(" ", ""), types.get(unquoted(name), "")
+        if words[at] == "update":
+            continue
         targets = list(types)
         if rest[0] == "(":
             targets = [unquoted("".join(item)) for item in _items(rest[1:])]

@@ -1,6 +1,5 @@
 """The sql node on SQLite, DuckDB and a real PostgreSQL."""
 
-import asyncio
 import contextlib
 import json
 import os
@@ -8,101 +7,35 @@ import socket
 import sqlite3
 from datetime import date, time
 from decimal import Decimal
-from itertools import count
 from pathlib import Path
 
 import pandas as pd
 import pytest
 from model_server import ModelServer
 from patience import PATIENCE_S
-from postgres_server import PASSWORD, postgres
+from postgres_server import PASSWORD
+from sql_nodes import NUMBERS, Desk, call, send_all
 
 from vgd_kernel import Flow
-from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.documents.model import EmbeddingChoice
 from vgd_kernel.features.documents.vectors.encoders import LocalEmbedder
 from vgd_kernel.features.sql.model import Database
 from vgd_kernel.features.sql.nodes.sql import Sql
 from vgd_kernel.features.sql.statements import parse_script
-from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowError, NodeConfigError
 from vgd_kernel.model.security.confinement import Policy
-from vgd_kernel.services.inspection import choice_questions
 from vgd_kernel.services.tables.arrow import from_arrow, to_arrow
 
 pytestmark = pytest.mark.integration
 
 EMBEDDED = ("sqlite", "duckdb")
 SERVER = pytest.param("server", marks=pytest.mark.needs("postgresql"))
-NUMBERS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {}) "
-_tables = count()
-
-
-@pytest.fixture(scope="module")
-def url():
-    with postgres() as url:
-        yield url
 
 
 @pytest.fixture(scope="module")
 def embedder():
     """Keeps the model in memory from one flow to the next."""
     return LocalEmbedder(EmbeddingChoice())
-
-
-class Desk:
-    """Sql nodes on one database; ``@`` in their SQL is the name of the test's table."""
-
-    def __init__(self, stack, **config):
-        self.stack, self.config, self.table = stack, config, f"parts{next(_tables)}"
-        self.config.setdefault(
-            "setup", f"CREATE TABLE IF NOT EXISTS {self.table} (id INTEGER PRIMARY KEY, name TEXT)"
-        )
-
-    def entry(self, query, **config):
-        return {**self.config, "query": query.replace("@", self.table), **config}
-
-    def start(self, query, beside=(), **config):
-        flow = Flow()
-        for type, fields in beside:
-            flow.add(type, **fields)
-        out = flow.add("debug", id="out")
-        flow.add("sql", id="node", **self.entry(query, **config)) >> out
-        flow.add("catch", id="catch") >> out
-        live = flow.run()
-        self.stack.callback(live.stop)
-        return live
-
-    def ask(self, query, payload=None, **config):
-        return call(self.start(query, **config), payload=payload)
-
-    def rows(self, query="SELECT * FROM @ ORDER BY id", payload=None, **config):
-        msg = self.ask(query, payload, **config)
-        assert "error" not in msg, msg["error"]
-        return msg["payload"]
-
-    def shown(self, field, query="SELECT 1", configs=(), **config):
-        ask = choice_questions(installed(), list, runtime_services)["editor.choices"]
-        entry = {"id": "draft", "type": "sql", **self.entry(query, **config)}
-        return json.loads(asyncio.run(ask(entry, field, configs))[0])
-
-
-def call(live, **msg):
-    return live.call(msg, input="node", output="out", timeout_s=PATIENCE_S)
-
-
-def send_all(live, msgs):
-    for msg in msgs:
-        live.send("node", msg)
-    assert live.wait(PATIENCE_S)
-    return list(live.messages("out"))
-
-
-@pytest.fixture
-def stack(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    with contextlib.ExitStack() as stack:
-        yield stack
 
 
 @pytest.fixture(params=[*EMBEDDED, SERVER])
@@ -115,70 +48,6 @@ def desk(request, stack):
 @pytest.fixture(params=EMBEDDED)
 def memory(request, stack):
     return Desk(stack, engine=request.param)
-
-
-def test_values_stay_values(desk):
-    name = "x'); DROP TABLE parts; -- :id ? %s ü"
-    written = desk.ask("INSERT INTO @ VALUES (:id, :name)", {"id": 1, "name": name})
-    assert written["sql"] == {"columns": [], "count": 0, "changed": 1}
-    live = desk.start("SELECT name, ':no ? 100%;' AS name FROM @ WHERE id = ? -- :not ?")
-    msg = call(live, payload=7, params=[1], query="DROP TABLE parts")
-    assert msg["payload"] == [{"name": name, "name_1": ":no ? 100%;"}]
-    assert "expected a list of 1" in call(live, payload=["a", "b"])["error"]["message"]
-
-
-def test_a_list_or_a_frame_is_written_whole_or_not_at_all(desk):
-    live = desk.start("INSERT INTO @ VALUES (:id, :name) RETURNING id")
-    frame = pd.DataFrame({"id": [1, 2], "name": ["bolt", None]})
-    msg = call(live, payload=frame)
-    assert (msg["payload"], msg["sql"]["changed"]) == ([{"id": 1}, {"id": 2}], 2)
-    assert (
-        call(live, payload=[{"id": 3, "name": ""}, {"id": 1, "name": ""}])["error"]["code"] == "sql"
-    )
-    assert (
-        "No value was provided for :name; got id"
-        in call(live, payload={"id": 4})["error"]["message"]
-    )
-    assert desk.rows() == [{"id": 1, "name": "bolt"}, {"id": 2, "name": None}]
-
-
-def test_results_come_as_a_dataframe_or_as_arrow(desk):
-    query = "SELECT 1 AS n, 'a' AS s UNION ALL SELECT 2, 'b'"
-    columns = {"n": [1, 2], "s": ["a", "b"]}
-    assert desk.rows(query, output="dataframe").to_dict("list") == columns
-    assert desk.rows(query, output="arrow").to_pydict() == columns
-    assert list(desk.rows("SELECT * FROM @", output="dataframe")) == ["id", "name"]
-
-
-def test_a_read_only_node_changes_nothing(desk):
-    desk.rows("INSERT INTO @ VALUES (1, 'bolt')")
-    for query in ("DROP TABLE @", "WITH x AS (SELECT 1) DELETE FROM @", "SELECT 1; DELETE FROM @"):
-        assert desk.ask(query, read_only=True)["error"]["code"] == "sql-read-only"
-    for query in (
-        "EXPLAIN ANALYZE DELETE FROM @",
-        "PRAGMA query_only = OFF",
-        "SELECT 1 /* /* */ ' */; COMMIT; DELETE FROM @; COMMIT --'; oops",
-    ):
-        assert "error" in desk.ask(query, read_only=True)
-    assert desk.rows(read_only=True) == [{"id": 1, "name": "bolt"}]
-
-
-def test_rows_and_time_are_limited_and_the_node_goes_on(desk):
-    live = desk.start(NUMBERS.format("?") + "SELECT i FROM n", max_rows=5)
-    assert call(live, payload=1000)["error"]["code"] == "sql-rows"
-    assert len(call(live, payload=5)["payload"]) == 5
-    slow = "INSERT INTO @ VALUES (1, 'a');" + NUMBERS.format(10**9) + "SELECT max(i) FROM n"
-    assert desk.ask(slow, timeout_s=0.3)["error"]["code"] == "sql-time"
-    assert desk.rows() == []
-
-
-def test_a_batch_is_one_transaction(desk):
-    live = desk.start(
-        "INSERT INTO @ (id) VALUES (?)", transaction="batch", batch_size=2, wait_s=600
-    )
-    msgs = send_all(live, [{"payload": id} for id in (1, 2, 3, 1)])
-    assert sorted(msg["payload"] for msg in msgs if "error" in msg) == [1, 3]
-    assert [row["id"] for row in desk.rows()] == [1, 2]
 
 
 def test_a_batch_ends_by_time_and_a_sequence_only_when_whole(stack):

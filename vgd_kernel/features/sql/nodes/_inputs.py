@@ -119,11 +119,11 @@ async def typed_payload(
     async def typed(frame: Any) -> Any:
         if not (names := await asyncio.to_thread(numeric_text_columns, frame)):
             return frame
-        needed = set() if database.table else calculated_names(sql, database.engine)
+        needed = set() if database.table else calculated_names(sql, database.dialect)
         if database.if_exists == "append" if database.table else "into" in sql.lower():
             needed |= _stored_as_numbers(frame, sql, database, await connection.tables())
         for name in names:
-            if name.lower() in sorted_names(sql, database.engine) - needed:
+            if name.lower() in sorted_names(sql, database.dialect) - needed:
                 text = f'Column "{name}" is sorted as text. Convert it with "clean table".'
                 ctx.log(text, level="warn")
         return await with_numbers(ctx, msg, frame, [x for x in names if x.lower() in needed])
@@ -160,6 +160,6 @@ def _stored_as_numbers(frame: Any, sql: str, database: Database, stored: list[An
     }
     incoming = [str(name).lower() for name in frame.columns]
     types = tables.get(database.table.lower()) or dict(
-        inserted_names(sql, database.engine, tables, incoming)
+        inserted_names(sql, database.dialect, tables, incoming)
     )
     return {name for name, type in types.items() if NUMERIC.match(type)}

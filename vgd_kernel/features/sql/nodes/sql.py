@@ -104,12 +104,14 @@ class Sql(NodeWithCredentials):
     """Runs SQL in SQLite, in DuckDB or on a database server, for each message.
 
     A server is named by its SQLAlchemy URL, which is stored as a secret:
-    `postgresql://USER:PASSWORD@HOST/NAME`. Other servers need their driver installed.
+    `postgresql://USER:PASSWORD@HOST/NAME`, or `mysql://…` for MariaDB and MySQL. Other servers need
+    their driver installed, and are not tested.
 
     **Input**: values come from `msg.params`, or else from `payload`, and never become part of the
     SQL. `:name` takes them from an object, `?` from a list; a single placeholder also takes a
     single value. With `:name`, a list of objects or a DataFrame runs the SQL once for each row.
     Quote a name with spaces: `:"Unit Price"`. Write PostgreSQL's operator `?` as `??`.
+    `IN :ids` takes a list. Elsewhere a list is JSON, or an array where the database expects one.
 
     **Tables**: `SELECT * FROM payload` queries the incoming table. For several, send an object of
     tables, or wire them to the input and list the names of their nodes (or their `msg.topic`) in
@@ -125,7 +127,8 @@ class Sql(NodeWithCredentials):
     **A transaction** spans all statements for one message, for a batch (when it is full, or after
     **Maximum wait**) or for a whole sequence. Messages are sent on once it is committed. When it
     fails, it is rolled back and each of its messages goes to *catch*. Exceeding the row limit or
-    the timeout also fails it, with `msg.error.code` `sql-rows` or `sql-time`.
+    the timeout also fails it, with `msg.error.code` `sql-rows` or `sql-time`. MariaDB and
+    MySQL also commit at each `CREATE`, `ALTER`, `DROP` or `TRUNCATE`.
 
     **Exactly once**: a deployment may deliver a message again after a crash. With this option the
     node records each `_msgid` in the table `vgd_message_ids`, in the message's own transaction, for
@@ -307,12 +310,17 @@ class Sql(NodeWithCredentials):
 
     @checked
     def _has_statements(self) -> Self:
-        try:
-            parse_script(self.setup, self.engine)
-            if not parse_script(self.statements(), self.engine).statements:
-                raise ValueError("an SQL statement")
-        except FlowError as error:
-            raise ValueError(str(error)) from None
+        # a server's URL is a secret, so its dialect is not known yet
+        dialects = ("mssql", "mysql", "postgresql") if self.engine == "server" else (self.engine,)
+        for dialect in dialects:
+            try:
+                parse_script(self.setup, dialect)
+                if not parse_script(self.statements(), dialect).statements:
+                    raise ValueError("an SQL statement")
+                break
+            except FlowError as error:
+                if dialect == dialects[-1]:
+                    raise ValueError(str(error)) from None
         if self.exactly_once and self.read_only:
             raise ValueError(
                 "either Read-only or Exactly once, because Exactly once writes message IDs"
@@ -397,7 +405,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
     policy = policy_of(ctx, node.sandbox)
     database = _guarded(node, _located(node.database(), ctx.service), policy, ctx.service)
     if node.exactly_once:
-        if database.engine == "server" and not database.url.startswith("postgres"):
+        if database.engine == "server" and database.dialect != "postgresql":
             raise FlowError("Exactly once requires SQLite, DuckDB or a PostgreSQL server.")
         if (deliveries := platform(ctx).deliveries) is not None:
             deliveries.use_stable_ids()

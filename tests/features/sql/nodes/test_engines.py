@@ -1,0 +1,400 @@
+"""One contract for the sql node: on each engine, the same result or an error that says why not."""
+
+import json
+from datetime import date
+from decimal import Decimal
+
+import numpy as np
+import pandas as pd
+import pytest
+from mariadb_server import mariadb
+from postgres_server import PASSWORD
+from sql_nodes import NUMBERS, Desk, call, send_all
+from waiting import wait_until
+
+from vgd_kernel.features.sql.model import Database
+from vgd_kernel.features.sql.nodes.sql import Sql
+from vgd_kernel.features.sql.statements import parse_script
+from vgd_kernel.model.errors import FlowError
+
+pytestmark = pytest.mark.integration
+
+POSTGRESQL = pytest.param("postgresql", marks=pytest.mark.needs("postgresql"))
+MARIADB = pytest.param("mariadb", marks=pytest.mark.needs("mariadb"))
+
+
+def only(*engines):
+    return pytest.mark.parametrize("desk", engines, indirect=True)
+
+
+@pytest.fixture(scope="module")
+def mariadb_url():
+    with mariadb() as url:
+        yield url
+
+
+@pytest.fixture(params=["sqlite", "duckdb", POSTGRESQL, MARIADB])
+def desk(request, stack):
+    if fixture := {"postgresql": "url", "mariadb": "mariadb_url"}.get(request.param):
+        desk = Desk(stack, engine="server", credentials={"url": request.getfixturevalue(fixture)})
+    else:
+        desk = Desk(stack, engine=request.param, file="plant.db")
+    desk.engine = request.param
+    return desk
+
+
+def outcome(desk, query, payload=None, **config):
+    """Return the rows, or the error's text."""
+    with desk.start(query, **config) as live:
+        msg = call(live, payload=payload)
+    return msg["error"]["message"] if "error" in msg else msg["payload"]
+
+
+def check(desk, query, payload, expected, errors=(), **config):
+    """Expect rows, or a part of the error that ``errors`` has for this engine."""
+    result = outcome(desk, query, payload, **config)
+    if desk.engine in errors:
+        assert errors[desk.engine] in result, query
+    else:
+        assert result == expected, query
+
+
+VALUES = [  # column type, parameter, result
+    ("BIGINT", 2**63 - 1, 2**63 - 1),
+    ("INTEGER", 5.0, 5),
+    ("INTEGER", np.int64(5), 5),
+    ("INTEGER", "5", 5),
+    ("INTEGER", None, None),
+    ("INTEGER", float("nan"), None),
+    ("INTEGER", pd.NA, None),
+    ("DOUBLE PRECISION", 0.1 + 0.2, 0.1 + 0.2),
+    ("DOUBLE PRECISION", np.float64("nan"), None),
+    ("DECIMAL(10, 2)", Decimal("19.90"), 19.9),
+    ("BOOLEAN", True, True),
+    ("DATE", date(2026, 3, 29), "2026-03-29"),
+    ("DATE", pd.NaT, None),
+    ("TEXT", "", ""),
+    ("TEXT", "007", "007"),
+    (
+        "TEXT",
+        "x'); DROP TABLE t; -- :id ? %s \\' \\N ü😀",
+        "x'); DROP TABLE t; -- :id ? %s \\' \\N ü😀",
+    ),
+]
+
+
+def test_values_are_stored_unchanged(desk):
+    columns = ", ".join(f"c{at} {type}" for at, (type, _, _) in enumerate(VALUES))
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} ({columns})"
+    row = {f"c{at}": value for at, (_, value, _) in enumerate(VALUES)}
+    live = desk.start(f"INSERT INTO @ VALUES ({', '.join(f':{name}' for name in row)})")
+    for rows in ([row], [row] * 20):  # one by one, and in bulk
+        msg = call(live, payload=rows)
+        assert (msg.get("error") or msg["sql"]["changed"]) == len(rows)
+    assert [[*row.values()] for row in desk.rows("SELECT DISTINCT * FROM @")] == [
+        [result for _, _, result in VALUES]
+    ]
+
+
+STRUCTURES = [
+    [], ["x"], ["a", "b,\"'"], [1, 2], [None], [1, "a"], [[1], [2, 3]], [{"sku": "A"}],
+    [{"a": 1}, {"b": "x"}], {}, {"k": [1]},
+]  # fmt: skip
+
+
+@pytest.mark.parametrize("type", ["JSON", "TEXT"])
+def test_lists_and_objects_are_stored_as_json(desk, type):
+    type = "JSONB" if (desk.engine, type) == ("postgresql", "JSON") else type
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (id INTEGER, items {type})"
+    rows = [{"id": id, "items": items} for id, items in enumerate(STRUCTURES * 3)]
+    for some in (rows[: len(STRUCTURES)], rows[len(STRUCTURES) :]):  # one by one, and in bulk
+        desk.rows("INSERT INTO @ (id, items) VALUES (:id, :items)", some)
+    desk.rows("UPDATE @ SET items = :items WHERE id = :id", rows[:3])
+    stored = [row["items"] for row in desk.rows()]
+    assert [json.loads(x) if isinstance(x, str) else x for x in stored] == STRUCTURES * 3
+
+
+ORDERS = """CREATE TABLE IF NOT EXISTS {0} (id INTEGER, qty INTEGER, note TEXT); DELETE FROM {0};
+    INSERT INTO {0} VALUES (1, 5, 'a'), (2, 6, 'it''s'), (17, NULL, NULL)"""
+MANY = list(range(2, 70_002))
+FILTERS = [  # condition, parameters, the ids that it selects, errors by engine
+    ("note = :note OR :note IS NULL", {"note": "a"}, [1]),
+    ("note = :note OR :note IS NULL", {"note": None}, [1, 2, 17]),
+    (":note IS NULL OR note = :note", {"note": "a"}, [1]),
+    (":qty IS NULL OR qty = :qty", {"qty": 6}, [2]),
+    (":qty IS NULL OR qty = :qty", {"qty": None}, [1, 2, 17]),
+    ("id = :a + :b AND :note IS NOT NULL", {"a": 1, "b": 1, "note": ""}, [2]),
+    ("id = :v OR note = :v", {"v": "2"}, [2]),
+    ("concat(note, :end) = 'a%'", {"end": "%"}, [1]),
+    ("id IN :ids", {"ids": [1, 17]}, [1, 17]),
+    ("id IN ( :ids )", {"ids": [1, 17]}, [1, 17]),
+    ("id IN (:ids)", {"ids": 2}, [2]),
+    ("id IN :ids OR id = :id", {"ids": [], "id": 2}, [2]),
+    ("qty NOT IN (:ids)", {"ids": []}, [1, 2, 17]),
+    ("note NOT IN :notes", {"notes": ["it's", "b"]}, [1]),
+    ("(id, note) IN :pairs", {"pairs": [[1, "a"], [2, "b"]]}, [1]),
+    ("id IN ?", [2, 17], [2, 17]),
+    ("note <> ':no ? 100%;' /* ' :no */ AND id = ? -- it's :not ?", [1], [1]),
+    (
+        "id = ?",
+        ["a", "b"],
+        None,
+        dict.fromkeys(("sqlite", "duckdb", "postgresql", "mariadb"), "list of 1"),
+    ),
+]
+
+
+def test_parameters_select_the_same_rows(desk):
+    desk.config["setup"] = ORDERS.format(desk.table)
+    for condition, values, ids, *errors in FILTERS:
+        rows = [{"id": id} for id in ids or ()]
+        check(desk, f"SELECT id FROM @ WHERE {condition}\nORDER BY id", values, rows, *errors)
+
+
+@pytest.mark.long
+def test_a_limit_on_the_number_of_parameters_is_named(desk):
+    desk.config["setup"] = ORDERS.format(desk.table)
+    errors = {"postgresql": "between 0 and 65535", "sqlite": "too many SQL variables"}
+    rows = [{"id": 2}, {"id": 17}]
+    check(desk, "SELECT id FROM @ WHERE id IN :ids ORDER BY id", {"ids": MANY}, rows, errors)
+    if desk.engine == "postgresql":
+        check(desk, "SELECT id FROM @ WHERE id = ANY(:ids) ORDER BY id", {"ids": MANY}, rows)
+    if desk.engine == "mariadb":  # its limit is the size of a statement
+        assert "max_allowed_packet" in outcome(desk, "SELECT length(?)", "x" * 2**24)
+    table = pd.DataFrame({"id": MANY[:22_000], "qty": 1, "note": "b"})  # rows have no such limit
+    desk.rows("INSERT INTO @ VALUES (:id, :qty, :note)", table, timeout_s=300)
+    assert desk.rows("SELECT count(*) AS n FROM @ WHERE note = 'b'", setup="") == [{"n": 22_000}]
+
+
+NO_TABLES = {"mariadb": "Incoming tables require SQLite, DuckDB or PostgreSQL"}
+INCOMING = [{"Id": 1, "Qty": 3, "Größe": "S"}]
+STATEMENTS = [  # SQL, payload, rows, errors by engine
+    (
+        "SELECT count(*) AS n FROM @ GROUP BY id > :u ORDER BY id > :u",
+        {"u": 10},
+        [{"n": 2}, {"n": 1}],
+    ),
+    ("SELECT id % :u AS k FROM @ GROUP BY id % :u ORDER BY 1", {"u": 2}, [{"k": 0}, {"k": 1}]),
+    (
+        "SELECT coalesce(note, :x) AS k FROM @ WHERE id <> 2 GROUP BY coalesce(note, :x)",
+        {"x": "a"},
+        [{"k": "a"}],
+    ),
+    (
+        "UPDATE @ SET note = :v WHERE id = :v; SELECT note FROM @ WHERE id = 17",
+        {"v": "017"},
+        [{"note": "017"}],
+    ),
+    ("SELECT note, 1 AS note FROM @ WHERE id = 1", None, [{"note": "a", "note_1": 1}]),
+    ("SELECT sum(Qty) AS n FROM payload", INCOMING, [{"n": 3}], NO_TABLES),
+    ('SELECT sum("Qty") AS n FROM payload', INCOMING, [{"n": 3}], NO_TABLES),
+    ("SELECT sum(Qty) AS qty FROM Payload", INCOMING, [{"qty": 3}], NO_TABLES),
+    ("SELECT * FROM payload p WHERE p.qty > 1 AND größe = 'S'", INCOMING, INCOMING, NO_TABLES),
+    ("SELECT Qty FROM payload UNION SELECT Qty FROM payload", INCOMING, [{"Qty": 3}], NO_TABLES),
+    ("SELECT qty FROM @ WHERE id IN (SELECT Id FROM payload)", INCOMING, [{"qty": 5}], NO_TABLES),
+    ("SELECT note FROM @ JOIN payload USING (Id)", INCOMING, [{"note": "a"}], NO_TABLES),
+]
+
+
+def test_statements_give_the_same_result(desk):
+    desk.config["setup"] = ORDERS.format(desk.table)
+    for case in STATEMENTS:
+        check(desk, *case)
+
+
+WRITES = [  # the rows that are appended, and the stored qty
+    (pd.DataFrame({"id": [1, 2], "qty": [5, None]}), [5, None]),
+    ([{"id": 1, "qty": 2.0}], [2]),
+    ([{"id": 1, "qty": Decimal("2.00")}], [2]),
+    ([{"id": 1, "qty": True}], [1]),
+    ([{"ID": 1, "Qty": 7}], [7]),
+]
+
+
+@pytest.mark.parametrize("if_exists", ["append", "replace"])
+def test_rows_are_written_to_the_stored_table_in_any_case(desk, if_exists):
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (id INTEGER, qty INTEGER)"
+    for rows, stored in WRITES if if_exists == "append" else WRITES[:1]:
+        check(desk, "", rows, [], NO_TABLES, table=desk.table.title(), if_exists=if_exists)
+        expected = [] if desk.engine in NO_TABLES else stored
+        assert [row["qty"] for row in desk.rows()] == expected
+        desk.rows("DELETE FROM @")
+
+
+@only("sqlite", "duckdb", POSTGRESQL)
+def test_a_new_table_keeps_the_case_of_its_names(desk):
+    name = f"{desk.table}Sales"
+    desk.rows("", [{"Qty": 1}], table=name)
+    desk.rows("", [{"qty": 2}], table=name.lower())
+    assert desk.rows(f'SELECT * FROM "{name}" ORDER BY 1') == [{"Qty": 1}, {"Qty": 2}]
+    errors = {"postgresql": "PostgreSQL reads unquoted names as lowercase"}
+    check(desk, f"SELECT sum(Qty) AS n FROM {name}", None, [{"n": 3}], errors)
+
+
+def test_results_come_as_a_dataframe_or_as_arrow(desk):
+    query = "SELECT 1 AS n, 'a' AS s UNION ALL SELECT 2, 'b'"
+    columns = {"n": [1, 2], "s": ["a", "b"]}
+    assert desk.rows(query, output="dataframe").to_dict("list") == columns
+    assert desk.rows(query, output="arrow").to_pydict() == columns
+    assert list(desk.rows("SELECT * FROM @", output="dataframe")) == ["id", "name"]
+
+
+def test_only_the_form_has_sql(desk):
+    msg = call(desk.start("SELECT ? AS n"), payload=7, params=[1], query="SELECT 2 AS n")
+    assert (msg["payload"], msg["sql"]) == (
+        [{"n": 1}],
+        {"columns": ["n"], "count": 1, "changed": 0},
+    )
+
+
+def test_rows_are_limited_and_the_node_continues(desk):
+    live = desk.start(NUMBERS.format("?") + "SELECT i FROM n", max_rows=5)
+    assert call(live, payload=500)["error"]["code"] == "sql-rows"
+    assert len(call(live, payload=5)["payload"]) == 5
+
+
+SLOW = {"mariadb": "SELECT sleep(600)", "postgresql": "SELECT 1 FROM pg_sleep(600)"}
+
+
+def test_a_timeout_cancels_the_statement_and_rolls_back(desk):
+    desk.rows("INSERT INTO @ VALUES (1, 'a')")
+    slow = SLOW.get(desk.engine, NUMBERS.format(10**9) + "SELECT max(i) FROM n")
+    for query in (f"UPDATE @ SET name = ({slow})", f"UPDATE @ SET name = 'b'; {slow}"):
+        assert desk.ask(query, timeout_s=0.3)["error"]["code"] == "sql-time"
+        desk.rows("UPDATE @ SET name = name")  # it would wait for the lock
+        assert desk.rows() == [{"id": 1, "name": "a"}]
+
+
+@only(POSTGRESQL, MARIADB)
+def test_a_lost_connection_rolls_back_and_the_next_message_connects_again(desk):
+    sessions, kill = {
+        "postgresql": (
+            "SELECT pid AS id FROM pg_stat_activity WHERE wait_event = 'PgSleep'",
+            "SELECT pg_terminate_backend(?)",
+        ),
+        "mariadb": (
+            "SELECT id FROM information_schema.processlist WHERE state = 'User sleep'",
+            "KILL CONNECTION ?",
+        ),
+    }[desk.engine]
+    slow = SLOW[desk.engine].replace("600", ":s")
+    live = desk.start(f"INSERT INTO @ (id) VALUES (:id); {slow}", timeout_s=600)
+    live.send("node", {"payload": {"id": 1, "s": 600}})
+    watcher = desk.start(sessions, setup="")
+    [session] = wait_until(lambda: call(watcher)["payload"])
+    desk.rows(kill, session["id"], setup="")
+    [lost] = send_all(live, [])
+    assert (lost["error"]["code"], "was lost" in lost["error"]["message"]) == (
+        "sql-unreachable",
+        True,
+    )
+    assert "error" not in call(live, payload={"id": 2, "s": 0})
+    assert desk.rows("SELECT id FROM @") == [{"id": 2}]
+
+
+@only(POSTGRESQL, MARIADB)
+def test_a_wrong_password_is_not_an_outage(desk):
+    url = desk.config["credentials"]["url"].replace(PASSWORD, "not-the-password")
+    assert desk.ask("SELECT 1", credentials={"url": url})["error"]["code"] == "sql"
+
+
+def test_a_failure_after_a_table_change_rolls_back_or_says_that_it_did_not(desk):
+    error = outcome(desk, "INSERT INTO @ (id) VALUES (1); CREATE TABLE @b (a INT); SELECT oops")
+    is_kept = desk.engine == "mariadb"
+    assert ("Earlier changes were kept" in error, len(desk.rows())) == (is_kept, is_kept)
+
+
+@only(POSTGRESQL)
+def test_postgresql_keeps_its_arrays(desk):
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (id INT, tags TEXT[], j JSON)"
+    insert = "INSERT INTO @ SELECT unnest(:ids), :tags, :tags"
+    desk.rows(insert, [{"ids": [1], "tags": []}, {"ids": [2], "tags": ["a"]}])
+    query = "SELECT tags, j FROM @ WHERE :ids IS NULL OR id = ANY(:ids) ORDER BY id"
+    rows = [{"tags": [], "j": []}, {"tags": ["a"], "j": ["a"]}]
+    for ids, expected in ((None, rows), ([], []), ([2, 3], rows[1:])):
+        assert desk.rows(query, {"ids": ids}) == expected
+    assert desk.rows("SELECT :ids AS ids", {"ids": [1, 2]}) == [{"ids": [1, 2]}]
+
+
+@only(MARIADB)
+def test_mariadb_keeps_its_syntax(desk):
+    query = r"""SELECT 'it\'s;' AS a, "\":no" AS b, # that's :not it
+        5--:n AS `c'`; # the end"""
+    assert desk.rows(query, {"n": 1}) == [{"a": "it's;", "b": '":no', "c'": 6}]
+    create = "CREATE PROCEDURE @p() BEGIN IF 1 THEN BEGIN SELECT 1 AS n; END; END IF; END"
+    assert desk.rows(f"{create}; CALL @p()") == [{"n": 1}]
+
+
+@pytest.mark.parametrize(
+    "batches",
+    [
+        ["MERGE t USING s ON t.id = :id WHEN MATCHED THEN DELETE;"],
+        ["DECLARE @n int = :n; SELECT @n;"],
+        ["IF :n > 0 BEGIN UPDATE t SET a = 1; DELETE FROM s; END; SELECT [it's;?] FROM t"],
+        ["IF :n > 0 SELECT 1; ELSE SELECT 2;"],
+        ["BEGIN TRY SELECT :n; END TRY BEGIN CATCH SELECT 0; END CATCH"],
+        ["UPDATE t SET a = :n; IF @@ROWCOUNT = 0 INSERT t VALUES (1);"],
+        ["CREATE TABLE t (a int);", " CREATE PROC p @a int AS SELECT @a;", " EXEC p :n"],
+    ],
+)
+def test_sql_server_gets_whole_batches(batches):
+    Sql.parse({"id": "node", "engine": "server", "query": "".join(batches)})
+    script = parse_script("".join(batches), "mssql")
+    texts = [each.with_marks(f":{key}" for key in each.keys) for each in script.statements]
+    assert (texts, len(script.keys)) == (batches, 1)
+
+
+@only(MARIADB)
+def test_a_batch_gives_its_last_rows_or_its_last_error(desk, monkeypatch):
+    monkeypatch.setattr(Database, "dialect", "mssql")  # MariaDB's blocks have several results too
+    block = "BEGIN NOT ATOMIC DECLARE n INT DEFAULT :n; SELECT 0; SELECT n, '%:' AS s{}; END"
+    assert desk.rows(block.format(""), {"n": 7}) == [{"n": 7, "s": "%:"}]
+    assert "missing" in outcome(desk, block.format(" FROM missing"), {"n": 7})
+
+
+def test_a_batch_for_sql_server_hides_no_change_and_no_transaction():
+    [batch] = parse_script("SELECT @@VERSION; DELETE FROM t", "mssql").statements
+    assert not batch.may_only_read
+    for sql in ("BEGIN TRAN; SELECT 1", "IF 1 = 1 BEGIN DELETE FROM t; COMMIT; END"):
+        with pytest.raises(FlowError, match="manages transactions"):
+            parse_script(sql, "mssql")
+
+
+def test_a_list_or_a_frame_is_written_whole_or_not_at_all(desk):
+    live = desk.start("INSERT INTO @ VALUES (:id, :name) RETURNING id")
+    frame = pd.DataFrame({"id": [1, 2], "name": ["bolt", None]})
+    msg = call(live, payload=frame)
+    assert (msg["payload"], msg["sql"]["changed"]) == ([{"id": 1}, {"id": 2}], 2)
+    assert (
+        call(live, payload=[{"id": 3, "name": ""}, {"id": 1, "name": ""}])["error"]["code"] == "sql"
+    )
+    assert (
+        "No value was provided for :name; got id"
+        in call(live, payload={"id": 4})["error"]["message"]
+    )
+    assert desk.rows() == [{"id": 1, "name": "bolt"}, {"id": 2, "name": None}]
+
+
+def test_a_read_only_node_changes_nothing(desk):
+    desk.rows("INSERT INTO @ VALUES (1, 'bolt')")
+    hidden = "WITH x AS (SELECT 1) DELETE FROM @"
+    if desk.engine == "mariadb":  # where that is a syntax error
+        hidden = "/*!CREATE TABLE @b AS */ SELECT 1 AS n"
+    for query in ("DROP TABLE @", hidden, "SELECT 1; DELETE FROM @"):
+        assert desk.ask(query, read_only=True)["error"]["code"] == "sql-read-only"
+    for query in (
+        "EXPLAIN ANALYZE DELETE FROM @",
+        "PRAGMA query_only = OFF",
+        "SELECT 1 /* /* */ ' */; COMMIT; DELETE FROM @; COMMIT --'; oops",
+    ):
+        assert "error" in desk.ask(query, read_only=True)
+    assert desk.rows(read_only=True) == [{"id": 1, "name": "bolt"}]
+
+
+def test_a_batch_is_one_transaction(desk):
+    live = desk.start(
+        "INSERT INTO @ (id) VALUES (?)", transaction="batch", batch_size=2, wait_s=600
+    )
+    msgs = send_all(live, [{"payload": id} for id in (1, 2, 3, 1)])
+    assert sorted(msg["payload"] for msg in msgs if "error" in msg) == [1, 3]
+    assert [row["id"] for row in desk.rows()] == [1, 2]

@@ -1,0 +1,74 @@
+"""Binds parameters so that PostgreSQL can infer their types, as the other engines do.
+
+Strings, NULL and most lists are sent without a type. A name that occurs twice may need two types,
+or one parameter, as in ``GROUP BY``. ``:name IS NULL`` implies no type, and a list may be an array
+or JSON. Only the server knows which, so it describes the statement, which does not run it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+from vgd_kernel.features.sql.incoming import as_json
+from vgd_kernel.features.sql.statements import Statement
+
+_UNKNOWN, _TEXT, _VARCHAR, _JSON, _JSONB = 0, 25, 1043, 114, 3802  # type OIDs
+
+
+def describe(
+    connection: Any, statement: Statement, oids: Sequence[int], *, shares_all: bool
+) -> list[tuple[int, int]]:
+    """Return each placeholder's parameter number and type, or nothing if the server refuses."""
+    from psycopg import errors, pq
+
+    numbering: dict[object, int] = {}
+    numbers = [
+        numbering.setdefault((key,) if shares_all or oid else at, len(numbering))
+        for at, (key, oid) in enumerate(zip(statement.keys, oids, strict=True))
+    ]
+    server, encoding = connection.pgconn, connection.info.encoding
+    text = statement.with_marks(f"${number + 1} " for number in numbers).encode(encoding)
+    types, untyped = dict(zip(numbers, oids, strict=True)), set[int]()
+    while True:
+        with connection.transaction(force_rollback=True):
+            result = server.prepare(b"", text, [_TEXT if n in untyped else types[n] for n in types])
+            if result.status == pq.ExecStatus.COMMAND_OK:
+                oid_of = server.describe_prepared(b"").param_type
+                return [(n, _UNKNOWN if n in untyped else oid_of(n)) for n in numbers]
+            error = errors.error_from_result(result, encoding)
+            if not isinstance(error, errors.ProgrammingError | errors.DataError):
+                raise error  # such as a timeout while waiting for a lock
+        match = isinstance(error, errors.IndeterminateDatatype) and re.search(
+            r"\$(\d+)", f"{error}"
+        )
+        if not match or int(match[1]) - 1 in untyped:
+            return []
+        untyped.add(int(match[1]) - 1)
+
+
+def parameters_of(
+    statement: Statement, values: Sequence[Any], described: Callable[..., list[tuple[int, int]]]
+) -> Iterator[tuple[int, str, Any]]:
+    """Yield each placeholder's parameter number, cast and value; ``described`` is `describe`."""
+    attempts = (described(statement, x, shares_all=y) for x in _oids(values) for y in (False, True))
+    parameters = next(filter(None, attempts), None) or [(n, -1) for n in range(len(values))]
+    for (number, oid), value in zip(parameters, values, strict=True):
+        is_list = isinstance(value, list)
+        is_text = all(isinstance(item, str | None) for item in (value if is_list else [value]))
+        # text is also the default in SELECT :numbers, which returns an array
+        takes_text = oid in (_TEXT, _VARCHAR) and (is_text or not statement.is_query)
+        cast = f"::text{'[]' * is_list} " if oid == _UNKNOWN and is_text else ""
+        is_json = is_list and (takes_text or oid in (_JSON, _JSONB))
+        yield number, cast, as_json(value) if is_json else value
+
+
+def _oids(values: Sequence[Any]) -> Iterator[tuple[int, ...]]:
+    """Yield no types, which suits all rows; then those of scalars; then those of lists too."""
+    yield (_UNKNOWN,) * len(values)
+    from psycopg.adapt import PyFormat, Transformer
+
+    dumper = Transformer().get_dumper
+    for untyped in (list | None, type(None)):
+        yield tuple(0 if isinstance(x, untyped) else dumper(x, PyFormat.AUTO).oid for x in values)
