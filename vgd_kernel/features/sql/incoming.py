@@ -103,7 +103,11 @@ def folded(name: str) -> str:
 
 def as_json(value: Any) -> str:
     """Return a list or an object as JSON text."""
-    return json.dumps(value, ensure_ascii=False, default=str)
+    return json.dumps(value, ensure_ascii=False, default=_jsonable)
+
+
+def _jsonable(value: Any) -> Any:
+    return value.tolist() if hasattr(value, "tolist") else str(value)
 
 
 def is_table(value: Any) -> bool:

@@ -38,7 +38,7 @@ _REFUSED_AS_READ_ONLY, _CANCELLED = "25006", "57014"  # SQLSTATE
 _UNDEFINED_NAMES = ("42703", "42P01", "3F000")  # a column, a table or a schema
 _MYSQL_REFUSALS = (1044, 1045, 1049)  # the account or the database name is wrong
 _MYSQL_COMMITS = frozenset({"create", "alter", "drop", "truncate", "rename"})
-_INTEGERS = ("smallint", "integer", "bigint")
+_INTEGERS = ("smallint", "integer", "bigint", "boolean")  # COPY takes 1 for these, but not 1.0
 
 _FIND_TABLE = """SELECT CASE WHEN %(schema)s = '' THEN relname ELSE nspname || '.' || relname END
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
@@ -202,7 +202,8 @@ class ServerDriver:
         names = {name: spellings.get(name.lower(), name) for name in unquoted}
         target = f"pg_temp.{quoted(folded(table.name))}"
         self.write(target, table.renamed(names), "CREATE TABLE")
-        [oid] = self._raw.execute("SELECT to_regclass(%s)::oid", [target]).fetchone()
+        with self._cursor() as cursor:
+            [oid] = cursor.execute("SELECT to_regclass(%s)::oid", [target]).fetchone()
         # the results of a UNION come from table 0
         self._originals |= {(source, new): old for old, new in names.items() for source in (oid, 0)}
 
@@ -233,7 +234,6 @@ class ServerDriver:
             stored = {name.lower(): name for name in types}
             others = (name for name in table.columns if name not in types)
             table = table.renamed({name: stored.get(name.lower(), name) for name in others})
-            # COPY does not cast, and pandas has floats where an integer is missing
             integers = [at for at, name in enumerate(table.columns) if types.get(name) in _INTEGERS]
             with cursor.copy(f"COPY {target} ({table.names}) FROM STDIN") as copy:
                 for row in map(list, self._in_time(table.data)):

@@ -70,29 +70,28 @@ class Statement:
 
     def expand_lists(self, values: Sequence[Any], dialect: str) -> tuple[Statement, Sequence[Any]]:
         """Give each item of a list in ``IN :name`` or ``IN (:name)`` its own placeholder."""
-        if not any(isinstance(value, list | tuple) for value in values):
+        if not any(map(_is_list, values)):
             return self, values
         pieces, items = [self.pieces[0]], list[tuple[str, Any]]()
 
         def add(key: str, value: Any, *, expands: bool) -> None:
-            if not (expands and isinstance(value, list | tuple)):
+            if not (expands and _is_list(value)):
                 items.append((key, value))
                 pieces.append("")
                 return
-            for at, item in enumerate(value or [None]):
+            for at, item in enumerate(list(value) or [None]):
                 pieces[-1] += ", " if at else "("
                 add(f"{key}[{at}]", item, expands=True)
             pieces[-1] += ")"
 
-        for key, value, (before, after) in zip(
-            self.keys, values, pairwise(self.pieces), strict=True
-        ):
-            match = _IN.search(before) if isinstance(value, list | tuple) else None
+        for key, value, after in zip(self.keys, values, self.pieces[1:], strict=True):
+            before = pieces[-1]
+            match = _IN.search(before) if _is_list(value) else None
             closing = match and re.match(r"\s*\)" if match[2] else r"(?!\s*::)", after)
             if match and closing and "in" in _words(before, dialect)[-2:]:  # not in a comment
-                pieces[-1], after = pieces[-1].removesuffix(match[2] or ""), after[closing.end() :]
+                pieces[-1], after = before.removesuffix(match[2] or ""), after[closing.end() :]
                 add(str(key), value, expands=True)
-                if not value:  # only SQLite has IN ()
+                if not len(value):  # only SQLite has IN ()
                     pieces[-1] += " IS NOT FALSE " if match[1] else " IS TRUE "
             else:
                 add(str(key), value, expands=False)
@@ -185,6 +184,10 @@ class Script:
         raise _wrong_values(
             f"Got {len(row)} values; expected a list of {len(self.keys)}, one for each ?."
         )
+
+
+def _is_list(value: Any) -> bool:
+    return isinstance(value, list | tuple | set) or bool(getattr(value, "ndim", 0))
 
 
 def _is_missing(value: Any) -> bool:

@@ -98,7 +98,7 @@ def test_values_are_stored_unchanged(desk):
 
 STRUCTURES = [
     [], ["x"], ["a", "b,\"'"], [1, 2], [None], [1, "a"], [[1], [2, 3]], [{"sku": "A"}],
-    [{"a": 1}, {"b": "x"}], {}, {"k": [1]},
+    [{"a": 1}, {"b": "x"}], {}, {"k": [np.int64(1)]},
 ]  # fmt: skip
 
 
@@ -128,6 +128,7 @@ FILTERS = [  # condition, parameters, the ids that it selects, errors by engine
     ("concat(note, :end) = 'a%'", {"end": "%"}, [1]),
     ("id IN :ids", {"ids": [1, 17]}, [1, 17]),
     ("id IN ( :ids )", {"ids": [1, 17]}, [1, 17]),
+    ("id IN :a AND id IN :b", {"a": np.array([1, 2]), "b": {2, 17}}, [2]),
     ("id IN (:ids)", {"ids": 2}, [2]),
     ("id IN :ids OR id = :id", {"ids": [], "id": 2}, [2]),
     ("qty NOT IN (:ids)", {"ids": []}, [1, 2, 17]),
