@@ -77,12 +77,14 @@ class ModelError(PeerError):
             ``server``, ``cut``, ``empty``, ``context``, ``no-tools``, ``no-json``, ``filtered``
             or ``refused``.
         is_heard: Part of the answer was streamed, so another attempt would repeat it.
+        status: The HTTP status with which the request was ``refused`` for an unknown reason, or 0.
     """
 
-    def __init__(self, text: str, *, code: str, is_heard: bool = False) -> None:
+    def __init__(self, text: str, *, code: str, is_heard: bool = False, status: int = 0) -> None:
         super().__init__(text)
         self.code = code
         self.is_heard = is_heard
+        self.status = status
 
 
 class BudgetError(FlowError):
@@ -252,6 +254,9 @@ class ChatModels(Protocol):
         Raises:
             FlowError: The settings are incomplete.
         """
+
+    def in_run(self, ctx: Context) -> list[ModelSettings]:
+        """Return the settings of the chat models of a node's run."""
 
     async def names(self, settings: ModelSettings) -> list[str]:
         """Return the names of the provider's models.

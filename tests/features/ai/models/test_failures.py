@@ -6,7 +6,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from vgd_kernel.features.ai.models.failures import back_off_s, retry_after_s
+from vgd_kernel.features.ai.chat_models import ModelSettings
+from vgd_kernel.features.ai.models.failures import StatusError, back_off_s, explain, retry_after_s
 
 
 @pytest.mark.parametrize(
@@ -26,3 +27,35 @@ def test_retry_after_is_seconds_or_a_date(headers, seconds):
 def test_pauses_double_up_to_a_limit_and_chance_shortens_them():
     assert [back_off_s(attempt, 0) for attempt in (0, 1, 2, 20)] == [0.5, 1, 2, 30]
     assert back_off_s(2, 0.5) == 1.75
+
+
+@pytest.mark.parametrize(
+    ("body", "seconds"),
+    [
+        ('{"details": [{"@type": "google.rpc.RetryInfo", "retryDelay": "12s"}]}', 12),
+        ("Please retry in 12.7s. {'retryDelay': '12s'}", 12.7),
+        ("Limit 15000, Used 11972. Please try again in 1m5.5s. Visit the docs.", 65.5),
+        ("Please try again in 20ms.", 0.02),
+        ("Please retry after 45 seconds.", 45),
+        ('{"metadata": {"retry_after_seconds": 8}}', 8),
+        ('{"metadata": {"headers": {"X-RateLimit-Reset": "1800000030000"}}}', 30),
+        ('{"retryDelay": "0s"}', None),
+        ("Please try again in a moment.", None),
+    ],
+)
+def test_a_delay_in_the_body_counts(body, seconds):
+    assert retry_after_s(StatusError(429, body), now=1_800_000_000) == seconds
+
+
+@pytest.mark.parametrize(
+    ("status", "body", "code"),
+    [
+        (413, "<html>nginx</html>", "context"),
+        (429, "Request too large for gpt-4o on tokens per min (TPM): Limit 30000", "context"),
+        (400, "The input token count (2845475) exceeds the maximum number allowed", "context"),
+        (422, "`inputs` tokens + `max_new_tokens` must be <= 4096", "context"),
+        (400, "You have reached your specified API usage limits.", "quota"),
+    ],
+)
+def test_limits_that_waiting_cannot_lift(status, body, code):
+    assert explain(StatusError(status, body), ModelSettings("compatible")).code == code

@@ -180,3 +180,18 @@ def test_history_gives_way_when_the_context_is_full_but_the_question_cannot(serv
     assert error["code"] == "context"
     assert "exceeds the model's context" in error["message"]
     assert "5000 tokens" in error["message"]
+
+
+def test_a_session_continues_after_a_rejection_that_gives_no_reason(server):
+    flow = ModelFlow(server.url)
+    server.script(*[lambda body: Refuse(400, "No.") if body["messages"][5:] else "ok"] * 40)
+    with flow.run():
+        assert [flow.ask(text, session="s")["payload"] for text in "abcdefghij"] == ["ok"] * 10
+        assert contents(server.requests[-1]) == ["h", "ok", "i", "ok", "j"]
+        server.steps.clear()
+        server.requests.clear()
+        server.script(Refuse(400, "No."), Refuse(400, "No."), Refuse(400, "No."), "alone")
+        assert flow.ask("k", session="s")["error"]["code"] == "refused"
+        assert len(server.requests) == 2
+        assert flow.ask("l", session="s")["payload"] == "alone"
+    assert contents(server.requests[-1]) == ["l"]

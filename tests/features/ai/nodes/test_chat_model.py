@@ -9,6 +9,7 @@ from model_flows import ModelFlow, pieces_up_to
 from model_server import MODELS, ModelServer, Refuse, Say, Silence
 from patience import PATIENCE_S
 from ports import closed_port
+from waiting import wait_until
 
 from vgd_kernel.app import secret_store
 from vgd_kernel.engine import RunOptions, start
@@ -232,3 +233,12 @@ async def test_the_form_offers_the_providers_models_or_says_why_not(closed_url):
         ]:
             with pytest.raises(FlowError, match=text):
                 await choices(url=url)
+
+
+@pytest.mark.parametrize(
+    ("model", "text"), [(KEY, "is unknown, but the flow has a cost"), ({}, "does not limit")]
+)
+def test_a_cost_budget_that_cannot_apply_is_reported_at_the_start(server, model, text):
+    with ModelFlow(server.url, model={"budget": 1, **model}).run() as run:
+        wait_until(lambda: [line for line in run.logs() if text in line.text])
+    assert not server.requests

@@ -389,3 +389,41 @@ def test_properties_of_one_question_do_not_stick_to_a_drawn_thread():
         second = run.call({"payload": 2, "session": "s"})
     assert (second["order"], second["untrusted"]) == (17, True)
     assert not second.keys() & {"sources", *once}
+
+
+METERED = """
+from langchain_openai import ChatOpenAI
+from langgraph.graph import START, MessagesState, StateGraph
+from langgraph.types import interrupt
+
+model = ChatOpenAI(model="own", base_url=URL, api_key="x", streaming=True)
+
+def draft(state):
+    return {"messages": [model.invoke("one two")]}
+
+def review(state):
+    interrupt("Continue?")
+    return {}
+
+async def polish(state):
+    return {"messages": [await model.ainvoke("one two three")]}
+
+graph = StateGraph(MessagesState).add_sequence([draft, review, polish]).add_edge(START, "draft")
+"""
+
+
+def test_the_models_of_a_graph_are_counted_across_a_restart_and_limited(tmp_path):
+    with ModelServer() as server:
+        server.keeps_alive = False
+        flow = around("langgraph", code=METERED.replace("URL", repr(server.url)))
+        flow.add("chat model", url=server.url, model="own", output_price=1e6, budget=5)
+        with flow.run(state=tmp_path / "state") as run:
+            run.send("graph", {"payload": "Hi"})
+            (question,) = run.questions(count=1, timeout_s=60)
+        with flow.run(state=tmp_path / "state") as run:
+            run.answer(question, "yes")
+            assert run.wait(60)
+            usage = run.messages("out")[0]["usage"]
+            with pytest.raises(CallError, match="spent 5 of 5"):
+                run.call("Again", timeout_s=60)
+    assert (usage["input_tokens"], usage["cost"], len(server.requests)) == (5, 5, 2)

@@ -74,7 +74,7 @@ class Loader:
         if graph.store is None:
             self._store = StateStore(self._ctx, serializer)
             graph = graph.copy({"store": self._store})
-        return WrittenProgram(self._ctx, graph, self._saver, self._settings)
+        return WrittenProgram(self._ctx, graph, self._saver, self._settings, self._records)
 
     async def program(self, thread: Thread) -> Program:
         """Return the program, with the checkpoints of a thread at hand.

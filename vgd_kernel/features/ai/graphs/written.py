@@ -23,7 +23,9 @@ from vgd_kernel.features.ai.chat_models import ModelError, Turn
 from vgd_kernel.features.ai.graph_model import GraphSettings, reserved_keys
 from vgd_kernel.features.ai.graphs.approvals import as_approval
 from vgd_kernel.features.ai.graphs.code_module import execute
+from vgd_kernel.features.ai.graphs.records import Records
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
+from vgd_kernel.features.ai.graphs.usage_meter import UsageMeter
 from vgd_kernel.features.ai.models.turns import said_with_calls
 from vgd_kernel.features.ai.nodes._sessions import exchanges_of
 from vgd_kernel.features.ai.nodes._turns import question_turn, system_turns
@@ -78,10 +80,12 @@ class WrittenProgram:
         graph: Pregel[Any, Any, Any, Any],
         saver: JournalSaver,
         settings: GraphSettings,
+        records: Records,
     ) -> None:
         """Take a graph; a copy of it gets the node's checkpointer in place of its own."""
         self._ctx = ctx
         self._saver = saver
+        self._records = records
         self._settings = settings
         self.graph = graph.copy({"checkpointer": saver})
         self._pauses = bool(graph.interrupt_before_nodes or graph.interrupt_after_nodes)
@@ -122,9 +126,14 @@ class WrittenProgram:
         self, input: Any, config: RunnableConfig, durability: Durability, msg: Message
     ) -> dict[str, Question]:
         """Run the graph and send its final state; stream model output to subscribers."""
+        record = self._records.find(config["configurable"]["thread_id"]).record
         if input is None or isinstance(input, Command):
             await self._check_steps(config)
+        else:
+            record.pop("usage", None)
+        meter = UsageMeter(self._ctx, record)
         config = {**config, "configurable": self._configurable(msg) | config["configurable"]}
+        config["callbacks"] = [meter]
         state: Any = None
         interrupts: Sequence[Interrupt] = ()
         with self._ctx.pieces(msg, send=False) as pieces:
@@ -147,6 +156,10 @@ class WrittenProgram:
             if self._pauses and not questions and (to := await self._next(config)):
                 text = f"Continue with {to}?"
                 questions[PAUSE] = Question("", self._ctx.id, text, ["yes"], msg=msg)
+            meter.record()
+            if "usage" in record:
+                msg = {**msg, "usage": dict(record["usage"])}
+                pieces.add(msg["usage"], "usage")
             result = pieces.end({**msg, "payload": None} if questions else self._result(state, msg))
         if not questions:
             self._ctx.send(result)

@@ -17,7 +17,6 @@ from typing import Any, cast
 from urllib.parse import urlsplit
 
 from vgd_kernel.features.ai.chat_models import (
-    Budget,
     BudgetError,
     ModelError,
     ModelSettings,
@@ -30,7 +29,14 @@ from vgd_kernel.features.ai.models import failures
 from vgd_kernel.features.ai.models.connections import Connection, Functions
 from vgd_kernel.features.ai.models.parameters import Parameters
 from vgd_kernel.features.ai.models.providers import is_compatible
-from vgd_kernel.features.ai.models.spending import check_budgets, cost_of, spend, spending
+from vgd_kernel.features.ai.models.spending import (
+    check_budgets,
+    cost_of,
+    is_free,
+    need_price,
+    record_usage,
+    spending,
+)
 from vgd_kernel.features.ai.models.streaming import Request
 from vgd_kernel.features.ai.models.turns import outgoing
 from vgd_kernel.model.context import Context
@@ -38,7 +44,6 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.tools import Tool
 from vgd_kernel.model.python.libraries import import_failure
 from vgd_kernel.model.runtime.circuits import Attempt, CircuitOpenError, Circuits
-from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.system.json_schema import schema_validator
@@ -101,19 +106,22 @@ class Client:
     """Implements `vgd_kernel.features.ai.chat_models.ModelClient`."""
 
     def __init__(
-        self, ctx: Context, settings: ModelSettings, cache: AnswerCache, budgets: Collection[Budget]
+        self,
+        ctx: Context,
+        settings: ModelSettings,
+        cache: AnswerCache,
+        models: Collection[ModelSettings],
     ) -> None:
         """Start loading the provider's libraries in a thread.
 
-        ``settings`` must be completed, and ``budgets`` is a live view of the budgets of all chat
-        models in the run.
+        ``settings`` must be completed, and ``models`` is a live view of all chat models in the run.
         """
         self._guard = guard_of(ctx.service)
         self.at_once = settings.at_once
         self._ctx = ctx
         self._settings = settings
         self._cache = cache
-        self._budgets = budgets
+        self._models = models
         self._places = ctx.places(settings.at_once)
         self._total = Usage()
         self._circuits = Circuits(ctx)
@@ -122,7 +130,7 @@ class Client:
         )
         self._omitted: set[str] = set()
         self._probing = asyncio.Lock()
-        self._sees_tools = self._has_price = False
+        self._sees_tools = False
         self._loading = asyncio.get_running_loop().run_in_executor(None, self._load)
         ctx.spawn(self._check_loading())
         ctx.on_close(self._close)
@@ -164,7 +172,9 @@ class Client:
                     f'The fallback "{name}" also failed: {error}' if errors else str(error)
                 )
                 if is_heard or error.code not in _UNAVAILABLE or settings.fallback in ("", *tried):
-                    raise ModelError(" ".join(errors), code=error.code, is_heard=is_heard) from None
+                    raise ModelError(
+                        " ".join(errors), code=error.code, is_heard=is_heard, status=error.status
+                    ) from None
                 ctx.log(f"Asking the fallback model. {error}", level="warn")
             tried.append(settings.fallback)
             client = cast("Client", model_client(ctx, settings.fallback))
@@ -349,26 +359,21 @@ class Client:
 
     def _check_budgets(self, ctx: Context) -> None:
         try:
-            check_budgets(ctx, self._budgets)
+            check_budgets(ctx, (model.budget for model in self._models))
         except BudgetError:
             ctx.status("red", "dot", "budget exceeded")
             raise
 
     def _record_usage(self, ctx: Context, usage: Usage) -> None:
         self._total += usage
-        if usage.requests:
-            spend(ctx, usage)
-        amounts = usage.to_json()
-        del amounts["is_estimate"]
-        platform(ctx).count({name: amount or 0 for name, amount in amounts.items()})
+        record_usage(ctx, usage)
 
     def _report(self) -> dict[str, Any]:
         return {"model": self._total.to_json(), "flow": spending(self._ctx)}
 
     def _load(self) -> Connection:
         settings, provider = self._settings, self._settings.provider
-        tokens = {"input_tokens": 1, "output_tokens": 1}
-        self._has_price = cost_of(settings, tokens) is not None or provider == "openrouter"
+        cost_of(settings, {"input_tokens": 1, "output_tokens": 1})  # loads the price list
         if provider == "other":
             return Connection(settings, self._guard)
         api = provider if provider in ("anthropic", "ollama", *_EXTRA_PROVIDERS) else "openai"
@@ -383,16 +388,19 @@ class Client:
             raise FlowError(f'Cannot load the model "{settings.model}": {detail:.400}') from None
 
     async def _check_loading(self) -> None:
-        """Raise at the start what would fail every question."""
+        """Raise at the start what would fail every question, and warn of an idle budget."""
+        if self._settings.budget.money and is_free(self._settings):
+            self._ctx.log(
+                f'The cost budget does not limit "{self._settings.model}", because a self-hosted '
+                "model counts as free. Enter its prices, or set a token budget.",
+                level="warn",
+            )
         await asyncio.shield(self._loading)
         self._need_price()
 
     def _need_price(self) -> None:
-        if not self._has_price and any(budget.money for budget in self._budgets):
-            raise FlowError(
-                f'The price of "{self._settings.model}" is unknown, but the flow has a cost '
-                "budget. Enter the prices in the chat model."
-            )
+        budgets = (model.budget for model in self._models)
+        need_price(self._settings, budgets, "Enter the prices in the chat model (0 if it is free).")
 
     async def _close(self) -> None:
         with suppress(FlowError):  # callers have already reported it

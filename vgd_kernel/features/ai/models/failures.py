@@ -20,14 +20,25 @@ MAX_DETAIL_CHARS = 300
 
 _OVERFLOW = re.compile(
     r"context.(length|size|window)|exceed_context|prompt is too long|maximum model length|"
-    r"input is too long",
+    r"input is too long|maximum (prompt|input) length|input token count|tokens \+ .max_new_tokens",
     re.I,
 )
+_TOO_LARGE = re.compile(r"request too large", re.I)
+"""OpenAI's 429 for a request that exceeds a whole minute's tokens, so that waiting cannot help."""
+
+_DELAY = re.compile(
+    r"""retry_?(?:delay|after)(?:_seconds)?\\?["']: *\\?["']?(\d+(?:\.\d+)?)"""
+    r"|(?:retry|try again) (?:in|after) ((?:\d+(?:\.\d+)? ?[hms][a-z]* ?)+)",
+    re.I,
+)
+"""A field (Google's ``RetryInfo``, OpenRouter), or a sentence (OpenAI, Azure, Groq, Gemini)."""
+
+_UNITS_S = {"ms": 0.001, "mil": 0.001, "s": 1, "m": 60, "h": 3600}
 _NO_TOOLS = re.compile(
     r"not support tools|enable-auto-tool-choice|requires --jinja|support tool use", re.I
 )
 _NO_IMAGES = re.compile(r"image.{0,30}not supported|not support.{0,30}(image|vision)", re.I)
-_NO_CREDIT = re.compile(r"insufficient_quota|credit balance", re.I)
+_NO_CREDIT = re.compile(r"insufficient_quota|credit balance|specified.{0,20} usage limits", re.I)
 _BAD_KEY = re.compile(
     r"(invalid|incorrect|missing|expired)[ _](x-)?api.?key|"
     r"api.?key.{0,20}(not valid|invalid|expired|leaked)|"
@@ -53,7 +64,7 @@ def explain(error: Exception, settings: ModelSettings) -> ModelError:
     if isinstance(error, ModelError):
         return error
     where = settings.url or "the provider"
-    status = _status(error)
+    status, unexplained = _status(error), 0
     kinds = " ".join(kind.__name__ for kind in type(error).__mro__)
     whole = f"{kinds} {error} {detail(error, settings)}"
     is_bad_key = status == 401 or (status in (400, 403) and _BAD_KEY.search(whole))
@@ -77,6 +88,8 @@ def explain(error: Exception, settings: ModelSettings) -> ModelError:
         )
     elif status == 402 or _NO_CREDIT.search(whole):
         code, text = "quota", f"The account at {where} is out of credit. Add credit to continue."
+    elif status == 413 or _TOO_LARGE.search(whole):
+        code, text = "context", f"The request is too large for {where}. Shorten the prompt."
     elif status == 429:
         code, text = (
             "rate-limit",
@@ -103,6 +116,7 @@ def explain(error: Exception, settings: ModelSettings) -> ModelError:
         code, text = "server", f"{where} failed with status {status}. Try again later."
     elif status >= 300:
         code, text = "refused", f"{where} rejected the request with status {status}."
+        unexplained = status
     elif _is_unconnected(error):
         code, text = "unreachable", f"Cannot reach {where}. Start the server, or check the URL."
     elif re.search(
@@ -112,7 +126,8 @@ def explain(error: Exception, settings: ModelSettings) -> ModelError:
         code, text = "cut", str(incomplete(settings))
     else:
         code, text = "refused", f"The request to {where} failed with {type(error).__name__}."
-    return ModelError(f"{text} ({detail(error, settings)[:MAX_DETAIL_CHARS]})", code=code)
+    text += f" ({detail(error, settings)[:MAX_DETAIL_CHARS]})"
+    return ModelError(text, code=code, status=unexplained)
 
 
 def is_bad_request(error: Exception) -> bool:
@@ -182,14 +197,27 @@ def ignores_tools(settings: ModelSettings) -> ModelError:
 
 
 def retry_after_s(error: Exception, now: float) -> float | None:
-    """Return the ``Retry-After`` delay (RFC 9110, 10.2.3), if any; ``now`` is epoch seconds."""
+    """Return the delay in ``Retry-After`` or in the body, if any; ``now`` is epoch seconds."""
     headers: Mapping[str, str] = {}
     for cause in _causes(error):
         response = getattr(cause, "response", cause)
         headers = headers or getattr(response, "headers", None) or {}
+        if isinstance(response, Mapping):  # botocore
+            headers = headers or response.get("ResponseMetadata", {}).get("HTTPHeaders", {})
     if re.fullmatch(r"\d{1,12}(\.\d+)?", headers.get("retry-after-ms", "")):
         return float(headers["retry-after-ms"]) / 1000
-    return parse_retry_after(headers.get("retry-after", ""), now)
+    if (delay_s := parse_retry_after(headers.get("retry-after", ""), now)) is not None:
+        return delay_s
+    body = " ".join(f"{cause} {getattr(cause, 'body', '')}" for cause in _causes(error))
+    delays_s = [float(field or _seconds(words)) for field, words in _DELAY.findall(body)]
+    resets_ms = re.findall(r"X-RateLimit-Reset\W+(\d{13})\b", body)  # OpenRouter
+    return max([0.0, *delays_s, *(int(ms) / 1000 - now for ms in resets_ms)]) or None
+
+
+def _seconds(duration: str) -> float:
+    """Return the seconds of a text such as ``1m30.5s``, ``20ms`` or ``45 seconds``."""
+    parts = re.findall(r"([\d.]+) ?(ms|mil|[hms])", duration.lower())
+    return sum(float(number) * _UNITS_S[unit] for number, unit in parts)
 
 
 def back_off_s(attempt: int, chance: float) -> float:

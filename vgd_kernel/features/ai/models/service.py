@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
-from vgd_kernel.features.ai.chat_models import Budget, ModelSettings
+from vgd_kernel.features.ai.chat_models import ModelSettings
 from vgd_kernel.features.ai.models.client import AnswerCache, Client
 from vgd_kernel.features.ai.models.failures import explain
 from vgd_kernel.features.ai.models.providers import CONNECT_S, NO_KEY, completed
@@ -21,7 +21,7 @@ class Models:
 
     def __init__(self) -> None:
         self._cache = AnswerCache()
-        self._budgets: dict[str, dict[str, Budget]] = {}  # by run, then by node
+        self._models: dict[str, dict[str, ModelSettings]] = {}  # by run, then by node
 
     def connect(self, ctx: Context, settings: ModelSettings) -> Client:
         """Return a client that obeys the budgets of all chat models of its run."""
@@ -37,16 +37,20 @@ class Models:
         if not settings.model and settings.provider not in ("compatible", "llamacpp"):
             raise FlowError("No model is selected. Choose one in the chat model.")
         run = platform(ctx).run_id
-        budgets = self._budgets.setdefault(run, {})
-        budgets[ctx.id] = settings.budget
+        models = self._models.setdefault(run, {})
+        models[ctx.id] = settings
 
         def forget() -> None:
-            del budgets[ctx.id]
-            if not budgets:
-                del self._budgets[run]
+            del models[ctx.id]
+            if not models:
+                del self._models[run]
 
         ctx.on_close(forget)
-        return Client(ctx, settings, self._cache, budgets.values())
+        return Client(ctx, settings, self._cache, models.values())
+
+    def in_run(self, ctx: Context) -> list[ModelSettings]:
+        """Return the settings of the chat models of a node's run."""
+        return list(self._models.get(platform(ctx).run_id, {}).values())
 
     async def names(self, settings: ModelSettings) -> list[str]:
         """Return the names of the provider's models; LangChain has no way to list them."""

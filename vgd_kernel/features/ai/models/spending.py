@@ -1,4 +1,4 @@
-"""Computes the cost of model responses, tracks a flow's spending, and enforces its budgets.
+"""Counts the tokens and cost of model responses, tracks a flow's spending, and enforces budgets.
 
 The totals are in the flow's global context, so they survive restarts and move with a deployment.
 Deleting them there resets the count.
@@ -12,7 +12,13 @@ from typing import Any
 
 from vgd_kernel.features.ai.chat_models import Budget, BudgetError, ModelSettings, Period, Usage
 from vgd_kernel.features.ai.models.providers import is_compatible
+from vgd_kernel.features.ai.models.turns import texts_of
 from vgd_kernel.model.context import Context
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.runtime.platform_context import platform
+
+CHARACTERS_PER_TOKEN = 4
+"""OpenAI's rule of thumb for English; used where a provider reports no tokens."""
 
 KEY = "modelSpending"
 _PERIODS: dict[Period, tuple[str, str]] = {
@@ -40,12 +46,25 @@ def spend(ctx: Context, usage: Usage) -> None:
     """Add to the sums."""
     sums = spending(ctx)
     for spent in sums.values():
-        spent["tokens"] += usage.input_tokens + usage.output_tokens
-        spent["cost"] += usage.cost or 0.0
+        _add(spent, usage)
     ctx.context("global").set(KEY, sums)
 
 
-def check_budgets(ctx: Context, budgets: Iterable[Budget]) -> None:
+def _add(spent: dict[str, Any], usage: Usage) -> None:
+    spent["tokens"] += usage.input_tokens + usage.output_tokens
+    spent["cost"] += usage.cost or 0.0
+
+
+def record_usage(ctx: Context, usage: Usage) -> None:
+    """Add to the sums, and to the metrics of the node."""
+    if usage.requests:
+        spend(ctx, usage)
+    amounts = usage.to_json()
+    del amounts["is_estimate"]
+    platform(ctx).count({name: amount or 0 for name, amount in amounts.items()})
+
+
+def check_budgets(ctx: Context, budgets: Iterable[Budget], *unrecorded: Usage) -> None:
     """Make sure that a model may be asked.
 
     Raises:
@@ -53,6 +72,8 @@ def check_budgets(ctx: Context, budgets: Iterable[Budget]) -> None:
     """
     for budget in budgets:
         spent = spending(ctx)[budget.period]
+        for usage in unrecorded:
+            _add(spent, usage)
         if budget.money and spent["cost"] >= budget.money:
             seen = f"spent {spent['cost']:.4g} of {budget.money:g}"
         elif budget.tokens and spent["tokens"] >= budget.tokens:
@@ -66,10 +87,81 @@ def check_budgets(ctx: Context, budgets: Iterable[Budget]) -> None:
         )
 
 
+class TokenCount:
+    """The tokens of one answer. Most APIs report running totals, and some report increments.
+
+    Attributes:
+        tokens: LangChain's ``usage_metadata`` so far.
+    """
+
+    def __init__(self) -> None:
+        self.tokens: Any = {"input_tokens": 0, "output_tokens": 0}
+        self._billed: float | None = None
+
+    def add(self, message: Any) -> None:
+        """Count what a LangChain message or chunk reports."""
+        from langchain_core.messages.ai import add_usage
+
+        before, report, metadata = self.tokens, message.usage_metadata, message.response_metadata
+        self._billed = metadata.get("cost", self._billed)
+        if not report:
+            return
+        # an increment does not count the prompt again
+        is_total = 0 < before["input_tokens"] <= report["input_tokens"]
+        if is_total or metadata.get("model_provider") in ("openai", "anthropic"):
+            written = max(before["output_tokens"], report["output_tokens"])
+            fullest = max(report, before, key=lambda tokens: tokens["input_tokens"])
+            self.tokens = {**fullest, "output_tokens": written}
+        else:
+            self.tokens = add_usage(before, report)
+
+    def usage(self, settings: ModelSettings, prompt: Iterable[Any], answer: Iterable[Any]) -> Usage:
+        """Return the usage. Tokens that were not reported are estimated from the contents."""
+        read, written = self.tokens["input_tokens"], self.tokens["output_tokens"]
+        if read:  # xAI, and Gemini behind OpenAI's API, count reasoning only in the total
+            written = max(written, self.tokens.get("total_tokens", 0) - read)
+        counts = read or _estimate(prompt), written or _estimate(answer)
+        tokens = {**self.tokens, "input_tokens": counts[0], "output_tokens": counts[1]}
+        cost = cost_of(settings, tokens, self._billed)
+        return Usage(*counts, cost, requests=1, is_estimate=counts != (read, written))
+
+
+def _estimate(contents: Iterable[Any]) -> int:
+    texts = (text for content in contents for text in texts_of(content))
+    return -(-sum(map(len, texts)) // CHARACTERS_PER_TOKEN)
+
+
 # Token costs come from the prices in the form, or else from the genai-prices list.
 
 PER_TOKENS = 1_000_000
-_LISTED_AS = {"gemini": "google", "bedrock": "aws"}
+_LISTED_AS = {
+    "gemini": "google",
+    "google_genai": "google",
+    "google_vertexai": "google",
+    "bedrock": "aws",
+    "bedrock_converse": "aws",
+    "amazon_bedrock": "aws",
+}
+_CACHE_WRITES = ("cache_creation", "ephemeral_5m_input_tokens", "ephemeral_1h_input_tokens")
+
+
+def is_free(settings: ModelSettings) -> bool:
+    """Return whether a model is self-hosted and has no prices. A server with a key may bill."""
+    may_bill = settings.provider == "compatible" and (settings.key or settings.headers)
+    has_prices = (settings.input_price, settings.output_price) != (None, None)
+    return is_compatible(settings) and not (may_bill or has_prices)
+
+
+def need_price(settings: ModelSettings, budgets: Iterable[Budget], remedy: str) -> None:
+    """Raise `FlowError` if there is a cost budget, and the model's cost cannot be computed."""
+    if (
+        any(budget.money for budget in budgets)
+        and settings.provider != "openrouter"  # it reports the cost
+        and cost_of(settings, {"input_tokens": 1, "output_tokens": 1}) is None
+    ):
+        raise FlowError(
+            f'The price of "{settings.model}" is unknown, but the flow has a cost budget. {remedy}'
+        )
 
 
 def cost_of(
@@ -85,12 +177,13 @@ def cost_of(
         billed: The cost that OpenRouter reports with an answer.
     """
     read, written = tokens["input_tokens"], tokens["output_tokens"]
-    if is_compatible(settings) or (settings.input_price, settings.output_price) != (None, None):
+    if is_free(settings) or (settings.input_price, settings.output_price) != (None, None):
         prices = read * (settings.input_price or 0.0) + written * (settings.output_price or 0.0)
         return float(prices / PER_TOKENS)
     if settings.provider == "openrouter" and isinstance(billed, (int, float)):
         return billed
-    provider, model = _LISTED_AS.get(settings.provider, settings.provider), settings.model
+    provider: str = settings.provider
+    model = settings.model
     if provider == "other":
         provider, _, model = model.partition(":")
     details = tokens.get("input_token_details") or {}
@@ -101,8 +194,13 @@ def cost_of(
             input_tokens=read,
             output_tokens=written,
             cache_read_tokens=details.get("cache_read") or 0,
-            cache_write_tokens=details.get("cache_creation") or 0,
+            cache_write_tokens=sum(details.get(name) or 0 for name in _CACHE_WRITES),
         )
-        return float(genai_prices.calc_price(usage, model, provider_id=provider).total_price)
+        if provider == "compatible":
+            price = genai_prices.calc_price(usage, model, provider_api_url=settings.url)
+        else:
+            listed = _LISTED_AS.get(provider, provider)
+            price = genai_prices.calc_price(usage, model, provider_id=listed)
+        return float(price.total_price)
     except (ImportError, LookupError, ValueError):
         return None

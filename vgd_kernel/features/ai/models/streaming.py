@@ -16,11 +16,8 @@ from vgd_kernel.features.ai.chat_models import ModelSettings, Reply, Turn, Usage
 from vgd_kernel.features.ai.models import failures
 from vgd_kernel.features.ai.models.extra_fields import DELTAS, EXTRAS, join_extras
 from vgd_kernel.features.ai.models.failures import incomplete, prompt_cut, timed_out
-from vgd_kernel.features.ai.models.spending import cost_of
+from vgd_kernel.features.ai.models.spending import TokenCount
 from vgd_kernel.features.ai.models.turns import author_of, last_question, said_with_calls, texts_of
-
-CHARACTERS_PER_TOKEN = 4
-"""OpenAI's rule of thumb for English; used where a provider reports no tokens."""
 
 _TOKEN = re.compile(r"[\u0e00-\u0e7f]{1,8}|[\u3040-\u9fff]{1,3}|[^\W\d_]{1,16}|\d{1,3}|[,.;:]\s")
 """Text that takes at least one token in common tokenizers."""
@@ -40,6 +37,7 @@ class Request:
         self._settings = settings
         self._turns = turns
         self._chunks: list[Any] = []
+        self._count = TokenCount()
         self.is_heard = False
         self.endings: list[str] = []
 
@@ -57,6 +55,9 @@ class Request:
         try:
             async with asyncio.timeout(timeout_s) as silence, aclosing(chunks):
                 async for chunk in chunks:
+                    self._count.add(chunk)
+                    for name in ("cost", "cost_details"):  # LangChain cannot merge two totals
+                        chunk.response_metadata.pop(name, None)
                     self._chunks.append(chunk)
                     if ending := ending_of(chunk.response_metadata):
                         self.endings.append(ending)
@@ -80,7 +81,7 @@ class Request:
             return False
         texts = (text for turn in turns for text in texts_of(turn["content"]))
         fewest = 0.9 * sum(len(_TOKEN.findall(text)) for text in texts)
-        read: int = (message.usage_metadata or {}).get("input_tokens", 0)
+        read: int = self._count.tokens["input_tokens"]
         return fewest > MIN_CONTEXT and 0 < read < fewest
 
     def usage(self) -> Usage:
@@ -93,17 +94,9 @@ class Request:
         return self._chunks[0]
 
     def _usage(self, message: Any) -> Usage:
-        tokens: Mapping[str, Any] = message.usage_metadata or {
-            "input_tokens": _estimate(*(turn.get("content") for turn in self._turns)),
-            "output_tokens": _estimate(message.content, *map(str, message.tool_calls)),
-        }
-        return Usage(
-            tokens["input_tokens"],
-            tokens["output_tokens"],
-            cost_of(self._settings, tokens, message.response_metadata.get("cost")),
-            requests=1,
-            is_estimate=not message.usage_metadata,
-        )
+        prompt = (turn.get("content") for turn in self._turns)
+        answer = message.content, *map(str, message.tool_calls)
+        return self._count.usage(self._settings, prompt, answer)
 
     def _reply(self) -> Reply:
         message = self._merged()
@@ -162,11 +155,6 @@ def _tool_calls(message: Any, *, is_truncated: bool) -> tuple[list[dict[str, Any
             malformed[id], parsed = str(arguments), {}
         calls.append({"id": id, "name": call["name"] or "", "args": parsed})
     return calls, malformed
-
-
-def _estimate(*contents: Any) -> int:
-    texts = (text for content in contents for text in texts_of(content))
-    return -(-sum(map(len, texts)) // CHARACTERS_PER_TOKEN)
 
 
 # Finish reasons: any reason that is not known to be good is an error.

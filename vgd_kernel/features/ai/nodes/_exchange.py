@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from itertools import chain
 from typing import Any
+from weakref import WeakKeyDictionary
 
 from vgd_kernel.features.ai.attachments import attachment_turns
 from vgd_kernel.features.ai.chat_models import ModelClient, ModelError, Reply, Turn, Usage
@@ -16,6 +17,9 @@ from vgd_kernel.features.ai.overrides import OVERRIDES, read_overrides
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.llm.streaming import Pieces
 from vgd_kernel.model.llm.tools import Tool
+
+_accepted: WeakKeyDictionary[ModelClient, int] = WeakKeyDictionary()
+"""The size of the largest prompt that each model has accepted, in characters."""
 
 
 @dataclass(slots=True)
@@ -64,11 +68,15 @@ class Exchange:
     ) -> Reply:
         """Add the model's next turn. History that does not fit is left out, oldest first.
 
+        A request that is rejected for an unknown reason may be too long as well. It is repeated
+        once, with no more history than the model is known to accept.
+
         Raises:
             ModelError: There is no answer.
             BudgetError: The flow's budget is used up.
         """
         on_text = pieces.add if pieces.is_heard else None
+        rejection = None
         while True:
             turns = [*self.system, *chain.from_iterable(self.history), *self.turns]
             try:
@@ -77,9 +85,21 @@ class Exchange:
                 )
                 break
             except ModelError as error:
-                if error.code != "context" or not self.history or error.is_heard:
+                is_unexplained = error.status in (400, 422)
+                if is_unexplained and rejection:
+                    _accepted.pop(client, None)  # so that the next question is tried alone
+                may_fit = error.code == "context" or (is_unexplained and not rejection)
+                if not may_fit or not self.history or error.is_heard:
                     raise
                 self.history = self.history[(len(self.history) + 1) // 2 :]
+                if is_unexplained:
+                    rejection = error
+                    room = _accepted.get(client, 0) - _size(self.system, self.turns)
+                    while self.history and _size(*self.history) > room:
+                        del self.history[0]
+        _accepted[client] = max(_accepted.get(client, 0), _size(turns))
+        if rejection:
+            ctx.log(f"The answer uses fewer earlier turns, because {rejection}", level="warn")
         self.turns.append(reply.turn)
         self.usage = (Usage(**self.usage) + reply.usage).to_json()
         return reply
@@ -106,3 +126,7 @@ class Exchange:
         report(ctx, msg, Usage(**self.usage), reply)
         pieces.add(msg["usage"], "usage")
         return pieces.end(msg)
+
+
+def _size(*exchanges: list[Turn]) -> int:
+    return sum(len(str(turn["content"])) for turn in chain(*exchanges))

@@ -291,7 +291,10 @@ class AgentLoop:
             if progress.sources:
                 msg["sources"] = [*sources_of(msg), *progress.sources]
             value = await self._structured(exchange, reply.text)
-            return await exchange.end(ctx, msg, reply, self._sessions, pieces, value)
+            answer = await exchange.end(ctx, msg, reply, self._sessions, pieces, value)
+            if waiting := len(self._people.open()):
+                self._show_waiting(waiting)
+            return answer
 
     async def _structured(self, exchange: Exchange, answer: str) -> Any:
         """Return the answer as an object of the schema; None without a schema.

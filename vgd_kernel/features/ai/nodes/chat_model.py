@@ -48,18 +48,20 @@ class ChatModel(NodeWithCredentials):
     The **fallback model** answers when this one is unavailable, and `msg.fallback` names it.
 
     **Timeout** is the longest wait for the first token, or between two tokens. Rate limits, server
-    errors and lost connections are **retried** with backoff, or after the provider's `Retry-After`
-    delay; all nodes that use the model wait together.
+    errors and lost connections are **retried** with backoff, or after the delay that the provider
+    asks for; all nodes that use the model wait together.
 
     **Cache**: the same question gets the same answer, at no cost, for this many seconds. The
     process remembers the last 2,000 complete answers.
 
     **Prices** are per million tokens. When they are empty, OpenAI's, Anthropic's and other known
-    models cost their list price in US dollars, and servers reached by URL cost nothing.
+    models cost their list price in US dollars, and self-hosted models cost nothing. An
+    OpenAI-compatible server with a key or headers counts as hosted.
 
-    **Budget**: once all models of the flow together have used this much, new requests fail with a
-    budget error; answers in progress are completed. The totals are in `modelSpending` in the global
-    context. Parts of a deployment that run on different workers count separately.
+    **Budget**: once all chat models of the flow, including those in *langgraph* code, have used
+    this much, new requests fail with a budget error; answers in progress are completed. A cost
+    budget needs the price of each model. The totals are in `modelSpending` in the global context.
+    Parts of a deployment that run on different workers count separately.
     """
 
     spec = NodeSpec(

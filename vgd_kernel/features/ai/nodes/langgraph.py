@@ -58,6 +58,8 @@ class LangGraph(NodeWithCredentials):
     thread, `msg.history`; the last turn is the answer.
     `msg.context` and `msg.configurable` extend the fields of the same names. A graph without a
     store gets one that is saved with the checkpoints. You can edit the code while threads wait.
+    Its LangChain models are counted in `msg.usage` and limited by the flow's budgets; a *chat
+    model* with the same model name supplies the prices.
 
     **Threads**: `msg.thread`, or else `msg.session`, selects a thread, which resumes from its last
     state; other messages get a thread each. *ask a person*, an agent's approvals and `interrupt()`

@@ -6,16 +6,27 @@ from typing import Any
 
 import anthropic
 from langchain_anthropic import ChatAnthropic
+from langchain_anthropic.chat_models import _create_usage_metadata
 
 from vgd_kernel.features.ai.models.connections import Connection, present
 from vgd_kernel.features.ai.models.parameters import Parameters
+
+
+class _Anthropic(ChatAnthropic):
+    """Keeps the usage of the first event. The last one need not repeat the input tokens."""
+
+    def _make_message_chunk_from_anthropic_event(self, event: Any, **options: Any) -> Any:
+        chunk, block = super()._make_message_chunk_from_anthropic_event(event, **options)
+        if chunk is not None and event.type == "message_start":
+            chunk.usage_metadata = _create_usage_metadata(event.message.usage)
+        return chunk, block
 
 
 class Adapter(Connection):
     """Uses langchain-anthropic."""
 
     def create(self) -> Any:
-        return ChatAnthropic(
+        return _Anthropic(
             model=self.settings.model,
             base_url=self.settings.url,
             api_key=self.settings.key,

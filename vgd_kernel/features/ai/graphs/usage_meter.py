@@ -1,0 +1,94 @@
+"""Counts the models that a written graph calls, and applies the flow's budgets to them."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from dataclasses import replace
+from typing import Any
+from uuid import UUID
+
+from langchain_core.callbacks import BaseCallbackHandler
+
+from vgd_kernel.features.ai.chat_models import ChatModels, ModelSettings, Usage
+from vgd_kernel.features.ai.models.spending import (
+    TokenCount,
+    check_budgets,
+    need_price,
+    record_usage,
+)
+from vgd_kernel.model.context import Context
+
+_REMEDY = "The graph calls it, so add a chat model with this model name and its prices to the flow."
+
+
+class UsageMeter(BaseCallbackHandler):
+    """A LangChain callback for one run of a graph. Synchronous steps call it from other threads.
+
+    Those threads never wait for the event loop, which may itself be waiting for them.
+    """
+
+    raise_error = run_inline = True
+
+    def __init__(self, ctx: Context, thread: dict[str, Any]) -> None:
+        """``thread`` is the record whose ``usage`` is the total, also across interrupts."""
+        self._ctx = ctx
+        self._thread = thread
+        self._loop = asyncio.get_running_loop()
+        self._models = ctx.service(ChatModels).in_run(ctx)  # type: ignore[type-abstract]  # protocol
+        self._calls: dict[UUID, tuple[ModelSettings, list[str], TokenCount, float]] = {}
+        self._unrecorded: list[Usage] = []
+        self._lock = threading.Lock()
+
+    def on_llm_start(
+        self, serialized: Any, prompts: list[str], *, run_id: UUID, **run: Any
+    ) -> None:
+        """Refuse a call that a budget does not allow. LangChain calls this for chat models too."""
+        settings = self._settings_of(run.get("metadata") or {})
+        budgets = [model.budget for model in self._models]
+        need_price(settings, budgets, _REMEDY)
+        with self._lock:
+            check_budgets(self._ctx, budgets, *self._unrecorded)
+        self._calls[run_id] = settings, prompts, TokenCount(), self._ctx.now()
+
+    def _settings_of(self, metadata: dict[str, Any]) -> ModelSettings:
+        """Return the chat model of the same name, or else settings that find the list price."""
+        provider, name = metadata.get("ls_provider", ""), metadata.get("ls_model_name", "")
+        listed = ModelSettings("other", f"{provider}:{name}")
+        if provider in ("ollama", "openrouter"):
+            listed = ModelSettings(provider, name)
+        return next((model for model in self._models if model.model == name), listed)
+
+    def on_llm_new_token(self, token: Any, *, run_id: UUID, chunk: Any = None, **_: Any) -> None:
+        """Count a chunk, because LangChain adds up running totals."""
+        if run_id in self._calls and hasattr(getattr(chunk, "message", None), "usage_metadata"):
+            self._calls[run_id][2].add(chunk.message)
+
+    def on_llm_end(self, response: Any, *, run_id: UUID, **_: Any) -> None:
+        """Record the usage of a call."""
+        call = self._calls.pop(run_id, None)
+        if call is None or not (answers := next(iter(response.generations), None)):
+            return
+        settings, prompts, count, began = call
+        message = getattr(answers[0], "message", None)
+        if hasattr(message, "usage_metadata") and not count.tokens["input_tokens"]:
+            count.add(message)
+        contents = answers[0].text, *map(str, getattr(message, "tool_calls", ()))
+        usage = replace(count.usage(settings, prompts, contents), seconds=self._ctx.now() - began)
+        with self._lock:
+            self._unrecorded.append(usage)
+        self._loop.call_soon_threadsafe(self.record)
+
+    def on_llm_error(self, error: BaseException, *, run_id: UUID, **run: Any) -> None:
+        """Record the part of an answer that has arrived, which is billed too."""
+        response = run.get("response")
+        if response and any(each.text for answers in response.generations for each in answers):
+            self.on_llm_end(response, run_id=run_id)
+
+    def record(self) -> None:
+        """Add the finished calls to the total and to the flow's spending, on the event loop."""
+        with self._lock:
+            for usage in self._unrecorded:
+                record_usage(self._ctx, usage)
+                self._thread["usage"] = (Usage(**self._thread.get("usage", {})) + usage).to_json()
+            self._unrecorded.clear()
