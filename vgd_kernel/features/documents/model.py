@@ -255,7 +255,7 @@ class DocumentReader(Protocol):
         encoding: str,
         columns: Sequence[str],
         guard: Guard = NO_GUARD,
-        ocr: bool = True,
+        ocr: bool | Literal["all"] = True,
         on_gap: Callable[[str], object] | None = None,
         on_progress: Callable[[str], object] | None = None,
     ) -> list[Document]:
@@ -267,7 +267,8 @@ class DocumentReader(Protocol):
             guard: Checks a URL and each redirect.
             encoding: The encoding of text files; detected if empty.
             columns: Table columns whose values also become metadata.
-            ocr: Whether to recognize text in images, if that extra is installed.
+            ocr: Whether to recognize text in images, if that extra is installed; ``all`` includes
+                those on PDF pages that have text.
             on_gap: Called for each visible part that was not read.
             on_progress: Called for each page; may raise `asyncio.CancelledError` to stop.
         """

@@ -18,7 +18,8 @@ from vgd_kernel import VectorStore
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.documents.nodes.chunk import split_text
 from vgd_kernel.features.documents.nodes.retrieve import Retrieve
-from vgd_kernel.model.errors import CallError, FlowError
+from vgd_kernel.features.documents.vectors.encoders import LocalEmbedder
+from vgd_kernel.model.errors import CallError, FlowError, PeerError
 
 pytestmark = pytest.mark.integration
 
@@ -290,3 +291,34 @@ def test_an_upload_can_be_named_without_its_folder(folder, chain):
     with pytest.raises(CallError, match="Include its folder"):
         remove("upload:lease.txt")
     assert [remove("upload:north/lease.txt"), remove("upload:lease.txt")] == [1, 0]
+
+
+@pytest.mark.parametrize("embed", [(), ("embed",)])
+@pytest.mark.parametrize(("name", "word"), [("house.md", "Lunch"), ("pump.pdf", "pump")])
+def test_a_file_that_cannot_be_embedded_is_named(folder, chain, monkeypatch, embed, name, word):
+    passages = LocalEmbedder.passages
+
+    def limited(self, texts):
+        if word in " ".join(texts):
+            raise PeerError("The rate limit was reached.")
+        return passages(self, texts)
+
+    monkeypatch.setattr(LocalEmbedder, "passages", limited)
+    with chain(LOAD, "chunk", *embed, "vector store").run() as run:
+        run.send("load", {})
+        run.send("load", {"event": "update", "filename": str(folder / "office")})
+        assert run.wait(60)
+        first, second = run.values("debug")
+        assert [line for line in run.logs() if f"index docs/{name}" in line.text]
+        assert (first["added"], list(first["skipped"])) == (2, [f"docs/{name}"])
+        assert "rate limit" in second["skipped"][f"docs/{name}"]
+        monkeypatch.setattr(LocalEmbedder, "passages", passages)
+        assert run.call()["payload"]["skipped"] == {}
+        fills = [e.fill for e in run.events() if "passages" in getattr(e, "text", "")]
+    assert fills == ["yellow", "yellow", "green"]
+
+
+def test_a_file_that_is_lost_on_the_way_is_named(folder, chain):
+    code = "return None if 'Lunch' in str(msg['payload']) else msg"
+    summary = chain(LOAD, ("python", {"code": code}), "vector store").call()["payload"]
+    assert "did not reach" in summary["skipped"]["docs/house.md"]

@@ -13,7 +13,7 @@ import pytest
 from openpyxl.comments import Comment
 from pypdf import PdfReader, PdfWriter
 from pypdf.annotations import Text
-from pypdf.generic import ArrayObject, DictionaryObject, NameObject, TextStringObject
+from pypdf.generic import ArrayObject, DictionaryObject, NameObject, StreamObject, TextStringObject
 from sample_documents import compound_file, pdf, scan, workbook
 
 from vgd_kernel.features.documents.model import citation
@@ -442,3 +442,30 @@ def test_invalid_json_reports_that_filters_will_miss_it():
     Reader().read(b'{"a": 1}\ntorn', name="a.jsonl", encoding="", columns=["a"], on_gap=gaps.append)
     assert "metadata columns were not read" in gaps[0]
     assert "line 2" in gaps[0]
+
+
+def test_ocr_skips_a_page_that_has_its_text_unless_it_is_set_to_all(monkeypatch):
+    places = []
+    monkeypatch.setattr(ocr, "recognize", lambda image, place, reading: places.append(place) or [])
+    writer = PdfWriter(io.BytesIO(pdf("The photo below shows the house as it was in May of 2024.")))
+    writer.pages[0].merge_page(PdfReader(io.BytesIO(scan("Sold"))).pages[0])
+    read("a.pdf", saved(writer), gaps=["page 1 has unread images"], ocr=True)
+    assert places == []
+    read("a.pdf", saved(writer), ocr="all")
+    assert places == ["page 1"]
+
+
+@pytest.mark.parametrize(
+    ("shapes", "text"),
+    [(["ا", "ل", "س", "لا", "م"], "السلام"), (["ا", "لم", "ا", "ء"], "الماء"), (["ﻷ", "ن"], "لأن")],
+)
+def test_arabic_ligatures_are_in_reading_order(shapes, text):
+    codes = "abcde"[: len(shapes)]
+    pairs = zip(codes, shapes, strict=True)
+    lines = " ".join(f"<{ord(code):x}> <{each.encode('utf-16-be').hex()}>" for code, each in pairs)
+    characters = StreamObject()
+    characters.set_data(f"{len(shapes)} beginbfchar {lines} endbfchar".encode())
+    writer = PdfWriter(io.BytesIO(pdf(codes[::-1])))
+    font = writer.pages[0]["/Resources"]["/Font"]["/F1"]
+    font[NameObject("/ToUnicode")] = writer._add_object(characters)
+    assert read("a.pdf", saved(writer)) == {"page 1": text}

@@ -6,7 +6,9 @@ from collections.abc import Sized
 from typing import Any
 
 from vgd_kernel.features.documents.model import DEFAULT_COLLECTION
-from vgd_kernel.model import config_field, text_field
+from vgd_kernel.features.documents.nodes._questions import part_of
+from vgd_kernel.model import Context, Message, clone, config_field, text_field
+from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.form import Form, hint
 
 COLOR = "#9FD3D6"
@@ -32,6 +34,21 @@ def embeddings_field() -> Any:
 
 
 VECTOR_STORE: Form = {"file": hint(), "collection": hint(widget="collection")}
+
+
+def skip_file(ctx: Context, msg: Message, error: VgdError) -> None:
+    """Report an error with the name of its file, and mark the message so that indexing continues.
+
+    Raises:
+        VgdError: The message is not a file from a *load* node, so there is no summary to wait for.
+    """
+    loaded = part_of(msg, "loaded")
+    if "source" in loaded:
+        error.args = (f"Could not index {loaded['source']}: {error}",)
+    if not loaded.get("are_files") or "source" not in loaded:
+        raise error
+    ctx.error(error, clone(msg))
+    msg |= {"payload": [], "loaded": {**loaded, "error": str(error)}}
 
 
 def unread_status(skipped: Sized, gaps: Sized) -> str:

@@ -4,8 +4,14 @@ from __future__ import annotations
 
 from vgd_kernel.features.documents.model import documents_of
 from vgd_kernel.features.documents.nodes._library import Library
-from vgd_kernel.features.documents.nodes._specs import COLOR, MODEL_MODULES, embeddings_field
+from vgd_kernel.features.documents.nodes._specs import (
+    COLOR,
+    MODEL_MODULES,
+    embeddings_field,
+    skip_file,
+)
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
+from vgd_kernel.model.errors import VgdError
 
 
 class Embed(Node):
@@ -16,7 +22,8 @@ class Embed(Node):
     **Output**: a string is passed on unchanged, with its vector (a list of numbers) in
     `msg.vector`. Anything else becomes a list of documents, each with its `vector`. `msg.embedding`
     names the `model` and says how many vectors were `computed`; the others were found in a vector
-    store of the flow.
+    store of the flow. A file from *load* that cannot be embedded causes an error, and is passed on
+    without documents, so that *vector store* can name it.
 
     The default model is downloaded once (23 MB) and reads the first 512 tokens of its input, so put
     *chunk* before this node. *vector store* and *retrieve* compute embeddings themselves if you
@@ -42,14 +49,19 @@ class Embed(Node):
 
         async def work(msg: Message) -> Message:
             documents = documents_of(msg.get("payload"))
-            computed = await library.embed(documents, as_lists=True)
+            try:
+                computed = await library.embed(documents, as_lists=True)
+                model = await library.model()
+            except VgdError as error:
+                ctx.status("red", "ring", "failed")
+                skip_file(ctx, msg, error)
+                return msg
             if isinstance(msg["payload"], str):
                 msg["vector"] = documents[0]["vector"]
             else:
                 msg["payload"] = documents
-            msg["embedding"] = {"model": await library.model(), "computed": computed}
-            if len(documents) > 1:
-                ctx.status("green", "dot", f"{computed:,} of {len(documents):,} computed")
+            msg["embedding"] = {"model": model, "computed": computed}
+            ctx.status("green", "dot", f"{computed:,} of {len(documents):,} computed")
             return msg
 
         return ctx.parallel(work, at_once=1)

@@ -99,10 +99,13 @@ class Load(Node):
     metadata: dict[str, str | int | float | bool] = Field(
         default={}, title="Metadata", description="Added to every document, for use in filters."
     )
-    ocr: Literal["auto", "off"] = Field(
+    ocr: Literal["auto", "all", "off"] = Field(
         default="auto",
         title="OCR",
-        description="With auto, scans and images are read if visualgriddev[ocr] is installed.",
+        description=(
+            "With auto, scans and images are read if visualgriddev[ocr] is installed. With all, "
+            "so are the images on PDF pages that have text."
+        ),
     )
 
     def input_files(self) -> Iterable[Input]:
@@ -174,6 +177,8 @@ class LoadHandler:
                 outer = {"parts": msg["parts"]} if "parts" in msg else {}
                 result["parts"] = {"id": id, "type": "array", "index": sent, **count, **outer}
             loaded = {"id": id, "are_files": bool(plan.path), **last}
+            if documents:
+                loaded["source"] = documents[0]["metadata"]["source"]
             return result | {"payload": documents, "loaded": loaded, "untrusted": True}
 
         for number, item in enumerate(plan.items, 1):
@@ -248,7 +253,7 @@ class LoadHandler:
             encoding=config.encoding.strip(),
             columns=_listed(config.columns),
             guard=self._guard,
-            ocr=config.ocr == "auto",
+            ocr="all" if config.ocr == "all" else config.ocr == "auto",
             on_gap=gaps.append,
             on_progress=progress,
         )

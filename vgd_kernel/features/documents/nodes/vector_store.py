@@ -22,9 +22,11 @@ from vgd_kernel.features.documents.nodes._specs import (
     collection_field,
     embeddings_field,
     file_field,
+    skip_file,
     unread_status,
 )
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive
+from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.form import Browse
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.runtime.folders import Input, absolute_file, inputs_named
@@ -33,6 +35,8 @@ from vgd_kernel.model.security.guard import guard_of
 COUNTS = ("added", "updated", "unchanged", "removed", "embedded")
 MAX_OPEN = 64
 """The limit of folders with pending counts; a canceled load never sends its last message."""
+
+_LOST = "It was read, but did not reach the vector store. Check the nodes in between."
 
 
 class VectorStore(Node):
@@ -50,7 +54,8 @@ class VectorStore(Node):
 
     **Output**: one message when a whole folder is done. Its `payload` counts the sources that were
     `added`, `updated`, `unchanged` and `removed`, the passages `embedded`, and all `chunks` of the
-    collection; `skipped` says which files could not be read, and `gaps` which parts of the others.
+    collection; `skipped` says which files could not be read or embedded, and `gaps` which parts of
+    the others were not read. The collection keeps the earlier version of a skipped file.
 
     Up to 10,000 passages, a collection is searched exactly, by sqlite-vec. Above that an index is
     stored next to the file, and rebuilt when it is missing or damaged. In Python,
@@ -91,7 +96,8 @@ class VectorStore(Node):
     def start(self, ctx: Context) -> Receive:
         """Return the handler; the counts of a folder add up until its last message."""
         library = Library(ctx, file=self.file, embeddings=self.embeddings, writes=True)
-        folders: dict[Any, Counter[str]] = {}
+        folders: dict[Any, tuple[Counter[str], dict[str, str]]] = {}
+        failed: dict[str, str] = {}  # also of earlier loads, until the file is loaded again
 
         def exists(folder: str) -> bool:
             if guard_of(ctx.service).is_active:  # a sandbox may not look at other folders
@@ -100,16 +106,20 @@ class VectorStore(Node):
 
         async def work(msg: Message) -> Message | None:
             loaded = part_of(msg, "loaded")
-            counts = folders.pop(loaded.get("id"), Counter())
+            counts, arrived = folders.pop(loaded.get("id"), (Counter(), {}))
             if remove := msg.get("remove"):
                 sources = list(map(str, remove if isinstance(remove, list) else [remove]))
                 counts["removed"] += await library.in_store(
                     lambda store: self._remove(store, sources)
                 )
-            else:
-                counts.update(await self._write(library, msg))
+            elif "error" not in loaded:
+                try:
+                    counts.update(await self._write(library, msg))
+                except VgdError as error:
+                    skip_file(ctx, msg, error)
+            arrived |= _arrivals(msg)
             if "id" in loaded and "sources" not in loaded:
-                folders[loaded["id"]] = counts
+                folders[loaded["id"]] = counts, arrived
                 if len(folders) > MAX_OPEN:
                     del folders[next(iter(folders))]
                 ctx.status("blue", "dot", f"{counts['embedded']:,} embedded")
@@ -122,7 +132,9 @@ class VectorStore(Node):
             counts["removed"] += removed
             for warning in warnings.values():
                 ctx.log(warning, level="warn", msg=msg)
-            skipped, gaps = {**loaded.get("skipped", {}), **warnings}, loaded.get("gaps", {})
+            _update_failures(failed, loaded, arrived)
+            skipped = {**failed, **loaded.get("skipped", {}), **warnings}
+            gaps = loaded.get("gaps", {})
             unread = unread_status(skipped, gaps)
             ctx.status("yellow" if unread else "green", "dot", f"{chunks:,} passages{unread}")
             summary = {name: counts[name] for name in COUNTS}
@@ -171,6 +183,27 @@ def _documents(msg: Message) -> list[Document]:
     if isinstance(msg["payload"], str):
         documents[0]["vector"] = msg.get("vector")
     return [each for each in documents if each["text"].strip() or each.get("vector") is not None]
+
+
+def _arrivals(msg: Message) -> dict[str, str]:
+    """Return the error of each source in a message, or an empty string. *join* merges several."""
+    loaded = part_of(msg, "loaded")
+    if "source" not in loaded:
+        return {}
+    documents = [] if msg.get("remove") else documents_of(msg.get("payload"))
+    sources = {str(each["metadata"].get("source")): "" for each in documents}
+    return sources | {loaded["source"]: loaded.get("error", "")}
+
+
+def _update_failures(
+    failed: dict[str, str], loaded: Mapping[str, Any], arrived: Mapping[str, str]
+) -> None:
+    """Replace the failures below a loaded path with those of its latest load."""
+    for source in [each for each in failed if loaded.get("path") in _with_parents([each])]:
+        del failed[source]
+    for source in loaded.get("sources", ()):
+        if source not in loaded.get("skipped", ()) and (reason := arrived.get(source, _LOST)):
+            failed[source] = reason
 
 
 # Pruning: finds the indexed files that a load node's last message no longer lists.

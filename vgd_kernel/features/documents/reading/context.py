@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
+from typing import Literal
 
 from vgd_kernel.features.documents.model import Document
 
@@ -35,7 +36,7 @@ class ReadContext:
     progress: Callable[[str], object]
     encoding: str = ""
     columns: Sequence[str] = ()
-    ocr: bool = True
+    ocr: bool | Literal["all"] = True
     depth: int = 0
     gaps: list[str] = field(default_factory=list)
     usage: ReadTotals = field(default_factory=ReadTotals)

@@ -9,6 +9,7 @@ import threading
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import closing
+from itertools import groupby
 from typing import Any, NamedTuple
 
 import pypdfium2 as pdfium
@@ -31,10 +32,17 @@ MIN_PICTURE_SHARE = 0.05
 _TEXT_LAYER = 300
 """Characters on top of a picture that make it a background, rather than a stamped scan."""
 
+_STAMP = 50
+"""Characters that make a page a text page, unless images cover most of it."""
+
 _OUTLINE_SEGMENTS = 100
 """Path segments on a page without text that may be letters converted to outlines."""
 
 _LIGATURES = str.maketrans({"ﬀ": "ff", "ﬁ": "fi", "ﬂ": "fl", "ﬃ": "ffi", "ﬄ": "ffl"})
+_RIGHT_TO_LEFT = re.compile("[\u0591-\u05ea\u0621-\u065f\u066e-\u06d3]+")
+_IN_ORDER = re.compile("الله|ريال|(?!هللا|لاير).+[اأإآدذرزوةى]")
+"""Ligatures whose order is certain, because their last letter never joins a following one."""
+
 _NO_TEXT, _PICTURES, _UNDECODED = "no text", "unread images", "text that cannot be decoded"
 _lock = threading.Lock()
 """PDFium is not thread-safe, even across documents."""
@@ -46,6 +54,7 @@ class Page(NamedTuple):
     lines: list[Line]
     notes: list[str]
     missing: str = ""
+    has_own_text: bool = False
     image: Any = None
 
 
@@ -96,7 +105,7 @@ def _pages(pdf: Any, count: int, files: list[Any], reading: ReadContext) -> list
         reading.progress(f"page {number:,} of {count:,}")
         try:
             with _lock, closing(pdf[number - 1]) as source:
-                page = _page(source, files, can_recognize=not remedy)
+                page = _page(source, files, False if remedy else reading.ocr)
         except pdfium.PdfiumError:
             gaps["damaged content"].append(number)
             continue
@@ -110,7 +119,8 @@ def _pages(pdf: Any, count: int, files: list[Any], reading: ReadContext) -> list
             if not recognized and page.missing != _PICTURES:
                 gaps[f"{page.missing}, and OCR found none"].append(number)
         elif page.missing:
-            gaps[f"{page.missing}. {remedy}"].append(number)
+            advice = "Set OCR to all to read them" if page.has_own_text else ""
+            gaps[f"{page.missing}. {'. '.join(filter(None, (remedy, advice)))}"].append(number)
         texts.append("\n\n".join([layout.text(lines + recognized), *page.notes]).strip())
         places.append({"page": number} | ({"ocr": True} if recognized else {}))
     for what, numbers in gaps.items():
@@ -126,31 +136,34 @@ def _letters(line: Line) -> str:
     return re.sub(r"\W", "", "".join(span.text for span in line)).lower()
 
 
-def _page(page: Any, files: list[Any], *, can_recognize: bool) -> Page:
+def _page(page: Any, files: list[Any], mode: bool | str) -> Page:
     objects = list(page.get_objects())
     with closing(page.get_textpage()) as text:
         lines, undecoded = _lines(text.raw)
-        missing = _UNDECODED if undecoded > 0.2 else _unread(page, text, objects, bool(lines))
+        missing, share = _unread(page, text, objects, bool(lines))
+        length = text.count_chars()
+    missing = _UNDECODED if undecoded > 0.2 else missing
+    has_own_text = missing == _PICTURES and length >= (_STAMP if share < 0.5 else _TEXT_LAYER)
     notes = list(dict.fromkeys(_annotations(page, files)))
-    if not missing or not can_recognize:
-        return Page(lines, notes, missing)
+    if not missing or not mode or (has_own_text and mode != "all"):
+        return Page(lines, notes, missing, has_own_text and mode != "all")
     for each in objects:
         if each.type == raw.FPDF_PAGEOBJ_TEXT and missing == _PICTURES:
             raw.FPDFPageObj_SetIsActive(each, False)
     scale = ocr.SIDE_PIXELS / max(page.get_size())
     with closing(page.render(scale, may_draw_forms=False, draw_annots=not notes)) as bitmap:
-        return Page(lines, notes, missing, bitmap.to_pil().convert("RGB"))
+        return Page(lines, notes, missing, image=bitmap.to_pil().convert("RGB"))
 
 
-def _unread(page: Any, text: Any, objects: list[Any], has_text: bool) -> str:
-    """Return what a page shows besides its text."""
+def _unread(page: Any, text: Any, objects: list[Any], has_text: bool) -> tuple[str, float]:
+    """Return what a page shows besides its text, and the share of the page that this covers."""
     pictures = [each for each in objects if each.type == raw.FPDF_PAGEOBJ_IMAGE]
     if not has_text:
         segments = sum(max(0, raw.FPDFPath_CountSegments(each)) for each in objects)
-        return _NO_TEXT if pictures or segments > _OUTLINE_SEGMENTS else ""
+        return _NO_TEXT if pictures or segments > _OUTLINE_SEGMENTS else "", 1.0
     modes = map(raw.FPDFTextObj_GetTextRenderMode, objects)
     if not pictures or raw.FPDF_TEXTRENDERMODE_INVISIBLE in modes:  # a scanner's own OCR
-        return ""
+        return "", 0.0
     area = 0.0
     for picture in pictures:
         box, form = picture.get_bounds(), picture.container
@@ -158,7 +171,8 @@ def _unread(page: Any, text: Any, objects: list[Any], has_text: bool) -> str:
             box, form = form.get_matrix().on_rect(*box), form.container
         if len(text.get_text_bounded(*box)) < _TEXT_LAYER:
             area += (box[2] - box[0]) * (box[3] - box[1])
-    return _PICTURES if area >= MIN_PICTURE_SHARE * math.prod(page.get_size()) else ""
+    share = area / math.prod(page.get_size())
+    return _PICTURES if share >= MIN_PICTURE_SHARE else "", share
 
 
 class Glyph(NamedTuple):
@@ -199,13 +213,40 @@ def _glyphs(text: Any) -> Iterator[tuple[Glyph, bool]]:
         space = ""
 
 
+def _in_reading_order(glyphs: list[Glyph]) -> Iterator[Glyph]:
+    """Correct PDFium's order of Arabic and Hebrew letters.
+
+    It reverses the letters of ligatures, unless a file has presentation forms or /ActualText, and
+    it leaves some words of the files that Chromium prints in left-to-right order.
+    """
+    if not _RIGHT_TO_LEFT.search("".join(glyph.text for glyph in glyphs)):
+        yield from glyphs
+        return
+    words: list[list[Glyph]] = []
+    for _, group in groupby(glyphs, lambda glyph: glyph[1:4]):  # a ligature's letters share a box
+        first, *others = letters = list(group)
+        shape = first._replace(text="".join(each.text for each in letters)) if others else first
+        if not _RIGHT_TO_LEFT.fullmatch(shape.text):
+            words += ([letter] for letter in letters)
+        elif words and not shape.space and _RIGHT_TO_LEFT.fullmatch(words[-1][0].text):
+            words[-1].append(shape)
+        else:
+            words.append([shape])
+    are_reversed = not any(_IN_ORDER.fullmatch(shape.text) for word in words for shape in word)
+    for word in words:
+        is_backward = word[0].right < word[-1].right and word[0].baseline == word[-1].baseline
+        for at, shape in enumerate(reversed(word) if is_backward else word):
+            is_doubtful = (are_reversed or is_backward) and not _IN_ORDER.fullmatch(shape.text)
+            step = -1 if is_doubtful or _IN_ORDER.fullmatch(shape.text[::-1]) else 1
+            yield shape._replace(text=shape.text[::step], space="" if at else word[0].space)
+
+
 def _lines(text: Any) -> tuple[list[Line], float]:
     """Return the lines in the order of the file, and the share of undecodable characters."""
     lines: list[Line] = []
     base = last = Glyph("", 0, 0, math.inf, 0, "")
-    total = unknown = 0
-    for glyph, is_unknown in _glyphs(text):
-        total, unknown = total + 1, unknown + is_unknown
+    glyphs = list(_glyphs(text))
+    for glyph in _in_reading_order([glyph for glyph, _ in glyphs]):
         size, rise = max(base.size, glyph.size), glyph.baseline - base.baseline
         gap, letter = glyph.left - last.right, glyph.text
         is_vertical = not glyph.space and letter >= "\u3000" and abs(glyph.left - last.left) < size
@@ -233,7 +274,7 @@ def _lines(text: Any) -> tuple[list[Line], float]:
         for span in line:
             paired = span.text.encode("utf-16", "surrogatepass").decode("utf-16", "replace")
             span.text = paired.translate(_LIGATURES)
-    return lines, unknown / max(total, 1)
+    return lines, sum(is_unknown for _, is_unknown in glyphs) / max(len(glyphs), 1)
 
 
 def _annotations(page: Any, files: list[Any]) -> Iterator[str]:

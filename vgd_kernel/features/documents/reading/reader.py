@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
 from pkgutil import resolve_name
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from vgd_kernel.features.documents.model import Document, Listing
 from vgd_kernel.features.documents.reading import pages, tables, text_formats
@@ -155,7 +155,7 @@ class Reader:
         encoding: str,
         columns: Sequence[str],
         guard: Guard = NO_GUARD,
-        ocr: bool = True,
+        ocr: bool | Literal["all"] = True,
         on_gap: Callable[[str], object] | None = None,
         on_progress: Callable[[str], object] | None = None,
     ) -> list[Document]:

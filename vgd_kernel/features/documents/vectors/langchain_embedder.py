@@ -14,6 +14,12 @@ from vgd_kernel.model.errors import FlowError, PeerError
 TIMEOUT_S = 120
 """For one batch of a provider that speaks OpenAI's protocol; a local server may load its model."""
 
+_ADVICE = {
+    "429": "The provider's rate limit or quota was reached. Try again later",
+    **dict.fromkeys(("400", "413", "422"), "Check its name, or use smaller chunks"),
+    **dict.fromkeys(("500", "502", "503", "504"), "Try again later"),
+}
+
 
 class LangChainEmbedder:
     """Implements `documents.model.Embedder` by any of LangChain's ``Embeddings``."""
@@ -84,9 +90,12 @@ class LangChainEmbedder:
             return method(texts)
         except Exception as error:  # noqa: BLE001 - each provider has errors of its own
             place = f" at {self._choice.base_url}" if self._choice.base_url else ""
+            cause = error if hasattr(error, "status_code") else error.__cause__
+            status = getattr(cause, "status_code", None) or getattr(cause, "code", None)
+            advice = _ADVICE.get(str(status), "Check its URL, name and API key")
             raise PeerError(
                 f"The embedding model {self.model}{place} returned no vectors: "
-                f"{_reason(error, self._choice)}. Check its URL, name and API key."
+                f"{_reason(error, self._choice)}. {advice}."
             ) from None
 
 
