@@ -24,7 +24,7 @@ from vgd_kernel.features.agents.routing.link import RouterLink
 from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.system.tasks import cancel_and_wait
 
-MAX_PAGES = 100
+MAX_PAGES = 10_000
 """Limit for one listing, in case a server paginates forever."""
 
 CLOSE_S = 0.8
@@ -233,14 +233,24 @@ async def _fill_in(
 
 
 async def listing(fetch: Callable[..., Awaitable[Any]], name: str) -> list[dict[str, Any]]:
-    """Return the items of all pages as JSON data."""
-    items, cursor = [], None
+    """Return the items of all pages as JSON data.
+
+    Raises:
+        CallFailedError: The pages do not end.
+    """
+    items, cursor, page = [], None, None
     for _ in range(MAX_PAGES):
-        page = await fetch(cursor=cursor)
+        previous, page = page, await fetch(cursor=cursor)
+        if page == previous:
+            break
         items += [as_data(item) for item in getattr(page, name)]
         if not (cursor := page.next_cursor):
-            break
-    return items
+            return items
+    raise CallFailedError(
+        f"The server's list of {name} does not end after {len(items):,} entries. Check the "
+        "server's pagination.",
+        "EPROTO",
+    )
 
 
 def as_data(model: Any) -> dict[str, Any]:
