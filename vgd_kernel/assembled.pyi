@@ -41,9 +41,9 @@ class ExtendedClient(
     vgd_kernel.features.hub.client.HubCalls,
     vgd_kernel.features.healing.client.HealingCalls,
     vgd_kernel.features.devices.client.DeviceCalls,
+    vgd_kernel.features.assistants.client.CanvasCalls,
     vgd_kernel.features.monitoring.client.MonitoringCalls,
     vgd_kernel.features.history.client.HistoryCalls,
-    vgd_kernel.features.assistants.client.CanvasCalls,
     vgd_kernel.features.servers.client.ServerCalls,
     vgd_kernel.features.mesh.client.MeshCalls,
     vgd_kernel.features.jobs.client.JobCalls,
@@ -62,8 +62,8 @@ class ExtendedDeployment(
 
 class ExtendedFlow(
     vgd_kernel.features.hub.notebook.flow_methods.FlowSharing,
-    vgd_kernel.features.history.notebook.flow_methods.FlowHistory,
     vgd_kernel.features.assistants.notebook.flow_methods.FlowAssistant,
+    vgd_kernel.features.history.notebook.flow_methods.FlowHistory,
     vgd_kernel.features.jobs.notebook.flow_methods.FlowJobs,
     vgd_kernel.features.deployments.notebook.flow_methods.FlowDeployments,
     vgd_kernel.features.environments.notebook.flow_methods.FlowPackages,

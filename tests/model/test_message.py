@@ -104,3 +104,9 @@ def test_a_debug_message_with_a_value_that_has_no_json_form_brings_an_error_besi
     assert (error["level"], error["node"], error["msgid"]) == ("error", "d", "m")
     assert error["text"].startswith("msg.payload is a _thread.lock, which cannot")
     assert len(to_records(DebugMessage("d", "", {"payload": 1}, 1, "payload", 1.0))) == 1
+
+
+@pytest.mark.parametrize("shown", ["payload", "msg"])
+def test_the_http_response_of_a_debug_message_is_no_error(shown) -> None:
+    msg = {"payload": 1, "res": object()}
+    assert len(to_records(DebugMessage("d", "", msg, msg.get(shown, msg), shown, 1.0))) == 1

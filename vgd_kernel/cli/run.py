@@ -182,12 +182,12 @@ class Printer:
     def _debug(self, event: DebugMessage) -> None:
         name = display_name(event.node, event.name, "debug")
         try:
-            msg = to_jsonable(event.msg, strict=True, numbers=self._numbers)
+            event.check_shown(whole=self._as_json)
         except MessageError as error:
             self.failed = True
             say(f'vgd: error: node "{name}" {error}', error=True)
-            msg = to_jsonable(event.msg, numbers=self._numbers)
         if self._as_json:
+            msg = to_jsonable(event.msg, numbers=self._numbers)
             line = json.dumps({"node": event.node, "msg": msg}, ensure_ascii=False)
             print(well_formed(line), flush=True)
         else:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import sys
+from types import SimpleNamespace
 
 import pytest
 from counterparts import calling, error_of, result_of
@@ -12,7 +13,12 @@ from mcp import Client as McpClient
 from waiting import wait_until
 
 from vgd_kernel.cli.main import main
+from vgd_kernel.features.assistants import tools
+from vgd_kernel.features.assistants.flow_tools import describe_node_type
 from vgd_kernel.features.assistants.tools import PlatformServer
+from vgd_kernel.model import installed
+from vgd_kernel.model.catalog.palette import describe
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.client import Client
 
 pytestmark = pytest.mark.integration
@@ -74,15 +80,64 @@ def test_an_assistant_writes_checks_runs_deploys_and_reads(home):
             assert [each["desired"] for each in use("list_deployments")] == ["stopped"]
 
 
+CODE = """
+import vgd_kernel as vgd
+
+def double(msg):
+    return {"payload": msg["payload"] * 2}
+
+flow = vgd.Flow("code")
+flow.inject(4).python(double).debug(name="doubled")
+"""
+
+
+@pytest.mark.defaults("assistants")
+def test_an_assistant_writes_python_and_sees_failures_and_questions(home):
+    with Client.embedded(home) as platform:
+        built = tools.build_flow(platform, "a.flow.json", CODE)
+        assert built["problems"] == []
+        with pytest.raises(FlowError, match=r"(?s)line 8.*Did you mean"):
+            tools.build_flow(platform, "b.flow.json", CODE.replace("debug", "debugg"))
+        assert ([each["path"] for each in platform.flows()], platform.jobs()) == (
+            ["a.flow.json"],
+            [],
+        )
+        assert tools.run_flow(platform, "a.flow.json")["results"] == {"doubled": 8}
+
+        ask = {"id": "ask", "type": "ask a person", "z": "t", "question": "Pay?", "wires": [[]]}
+        start = FLOW[1] | {"wires": [["f", "g", "ask"]]}
+        failing = [FLOW[2] | {"id": id, "code": f"raise KeyError({id!r})"} for id in "fg"]
+        tools.save_flow(platform, "c.flow.json", [FLOW[0], start, *failing, FLOW[3], ask])
+        nodes = tools.run_flow(platform, "c.flow.json")["nodes"]
+        assert [f"'{id}'" in nodes[id]["errors"][0] for id in "fg"] == [True, True]
+        tools.save_flow(platform, "d.flow.json", [FLOW[0], start | {"wires": [["ask"]]}, ask])
+        ran = tools.run_flow(platform, "d.flow.json")
+        assert (ran["state"], "Pay?" in ran["error"]) == ("failed", True), ran
+        tools.deploy_flow(platform, "d", "d.flow.json")
+        tools.send_message(platform, "d", "ask", 1)
+        waiting = wait_until(lambda: tools.deployment_status(platform, "d")["questions"])
+        assert waiting[0]["text"] == "Pay?"
+
+
+def test_a_description_has_its_help_once_and_no_layout():
+    workspace = SimpleNamespace(palette=lambda: [describe(installed().get("mqtt in"))])
+    for full in (False, True):
+        facts = describe_node_type(workspace, "mqtt in", full)
+        text = json.dumps(facts)
+        assert (text.count("Subscribes to"), "x-vgd" in text, "title" in text) == (1, False, full)
+        assert facts["schema"]["properties"]["broker"]["node"] == "mqtt-broker"
+    assert "broker:" in tools.describe_python_method(None, "mqtt in")["signature"]
+
+
 def test_a_viewer_is_offered_no_more_and_gets_no_more_than_a_viewer_may(home, monkeypatch):
     monkeypatch.setenv("VGD_DEFAULT_ROLES", "viewer")
 
     async def visit(place, **options):
         server = PlatformServer(lambda: Client(place.url, place.token), **options)
         async with McpClient(server) as client:
-            tools = (await client.list_tools()).tools
+            offered = (await client.list_tools()).tools
             result = await client.call_tool("deploy_flow", {"name": "a", "flow": FLOW})
-        return {tool.annotations.read_only_hint for tool in tools}, result.content[0].text
+        return {tool.annotations.read_only_hint for tool in offered}, result.content[0].text
 
     with Client.embedded(home) as platform:
         only_read, refusal = asyncio.run(visit(platform.place))

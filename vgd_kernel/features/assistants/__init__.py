@@ -7,6 +7,7 @@ acceptance merges it into the flow. All that a model reads about a draft passes 
 - `conversation`: runs an *agent* node with these tools, and has it repair what the check finds.
 - `observations`: the columns, types and errors of nodes.
 - `tools`: the MCP server. Each tool calls the REST API with the user's token and permissions.
+- `notebook.python_flows`: lets an MCP client write a flow in Python, which a job executes.
 - `routes`: relays the tools for an open flow to its page, which asks its kernel (`notebook`).
 
 Flows that call or offer MCP tools belong to the feature ``agents``.
@@ -14,4 +15,4 @@ Flows that call or offer MCP tools belong to the feature ``agents``.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("ai", "deployments", "jobs", "tables"))
+FEATURE = Feature(requires=("ai", "deployments", "history", "jobs", "tables"))

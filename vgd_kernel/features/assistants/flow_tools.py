@@ -15,6 +15,8 @@ CanvasId = Annotated[
     str, Field(description="An id from list_open_flows; not needed if only one flow is open.")
 ]
 
+_ESSENTIAL = ("$defs", "$ref", "anyOf", "const", "default", "enum", "items", "properties", "type")
+
 
 class Workspace(Protocol):
     """The backend of the tools: a server's client or a draft."""
@@ -36,15 +38,21 @@ def list_node_types(client: Workspace) -> Any:
     return {kind["type"]: kind["help"].partition("\n")[0] for kind in client.palette()}
 
 
-def describe_node_type(client: Workspace, type: str) -> Any:
+def describe_node_type(client: Workspace, type: str, full: bool = False) -> Any:
     """Return the help, the ports and the JSON Schema of the fields of a node type.
 
-    A field that an entry leaves out has its default, except for those in "when_omitted".
+    A field that an entry leaves out has its default, except for those in "when_omitted". A field
+    with "node" takes the ID of a config node of that type. A field without a default is empty,
+    and takes a string unless it says otherwise. Every node may have a name. With full, the schema
+    also has each field's label, description and limits.
     """
     palette = client.palette()
     for kind in palette:
         if kind["type"] == type:
-            facts = {key: kind[key] for key in ("help", "inputs", "outputs", "config", "schema")}
+            facts = {key: kind[key] for key in ("help", "inputs", "outputs", "config")}
+            fields = {k: v for k, v in kind["schema"].get("properties", {}).items() if k != "name"}
+            schema = {"properties": fields, "$defs": kind["schema"].get("$defs")}
+            facts["schema"] = _without_layout(schema, full=full)
             omitted = _when_omitted(type, kind["defaults"])
             return facts | ({"when_omitted": omitted} if omitted else {})
     types = {snake_case(kind["type"]): repr(kind["type"]) for kind in palette}
@@ -53,6 +61,35 @@ def describe_node_type(client: Workspace, type: str) -> Any:
         f"Unknown node type {type!r:.80}. Use list_node_types to see the available types. "
         f"{advice}".strip()
     )
+
+
+def _without_layout(schema: Any, *, full: bool) -> Any:
+    """Return a JSON Schema without form hints; unless ``full``, only what a valid entry needs."""
+    if isinstance(schema, list):
+        return [_without_layout(each, full=full) for each in schema]
+    if not isinstance(schema, dict):
+        return schema
+    hints, lean = schema.get("x-vgd", {}), {}
+    for key, value in schema.items():
+        if value is None or key == "x-vgd" or not (full or key in _ESSENTIAL):
+            continue
+        if key in ("properties", "$defs"):
+            lean[key] = {name: _without_layout(each, full=full) for name, each in value.items()}
+        else:
+            lean[key] = value if key == "default" else _without_layout(value, full=full)
+    if hints.get("widget") == "config":
+        return {"node": hints["type"]} | (lean if full else {})
+    if hints.get("widget") == "choice":
+        lean.setdefault("enum", list(hints.get("labels", ())))
+    if not full and lean.keys() & {"default", "enum", "properties", "items"}:
+        lean.pop("type", None)  # these imply it
+    if not full and lean.get("default") in ("", []):
+        del lean["default"]
+    options = [each for each in lean.get("anyOf", ()) if each != {"type": "null"}]
+    if not full and len(options) == 1:
+        del lean["anyOf"]
+        return options[0] | lean
+    return lean
 
 
 def _when_omitted(type: str, defaults: dict[str, Any]) -> dict[str, Any]:

@@ -12,8 +12,11 @@ import functools
 import inspect
 import json
 from collections.abc import Callable
+from contextlib import ExitStack, suppress
 from importlib.metadata import version
 from typing import Annotated, Any, TypeVar
+from urllib.parse import quote
+from uuid import uuid4
 
 from mcp.server import MCPServer
 from mcp.server.mcpserver.exceptions import ToolError
@@ -22,20 +25,26 @@ from pydantic import Field
 
 from vgd_kernel.features.assistants.flow_tools import TOOLS
 from vgd_kernel.features.jobs.model import ENDED
-from vgd_kernel.model.errors import FlowError, VgdError
+from vgd_kernel.model.errors import FlowError, ServerError, VgdError
 from vgd_kernel.model.rights import PERMISSIONS
 from vgd_kernel.services.client import Client
 
 MAX_CHARS = 400_000
 """The limit for one response: about 100,000 tokens, more than an assistant should get."""
 
+MAX_LOG_CHARS = 10_000
+
 INSTRUCTIONS = (
     "VisualGridDev runs flows: Node-RED flow JSON, an array of entries with id, type, z (the id "
     "of the\ntab), x, y, wires and the fields of their type. To build one, look up node types, "
-    "check the flow,\nsave it, then run it once or deploy it to keep it running. Never put "
+    "check the flow,\nsave it, then run it once or deploy it to keep it running. It is usually "
+    "easier to write the flow in Python, with describe_python_method and build_flow. Never put "
     "secrets in a flow. If the user has the flow open, use read_open_flow and edit_open_flow: "
     "the user then reviews your change on the canvas."
 )
+
+BUILD_S = 120.0
+"""The time for a job that executes the code of a flow, including its imports."""
 
 Entries = Annotated[list[dict[str, Any]], Field(description="Node-RED flow JSON.")]
 FlowPath = Annotated[
@@ -76,10 +85,70 @@ def list_open_flows(client: Client) -> Any:
 
 @_needs("flows:read")
 def check_flow(client: Client, path: FlowPath = "", flow: Entries | None = None) -> Any:
-    """Return what is wrong with a flow file or with flow JSON; nothing is started."""
-    folder = path.strip("/").rpartition("/")[0] if flow is None else ""
-    problems = client.check_flow(_entries(client, path, flow), folder=folder)
-    return {"problems": [each["text"] for each in problems]}
+    """Return what is wrong with a flow file or with flow JSON; nothing is started.
+
+    "details" has the severity (error or warning), node ID, field and code of each problem.
+    """
+    entries, folder = _entries(client, path, flow), path.strip("/").rpartition("/")[0]
+    problems = client.check_flow(entries, folder=folder)
+    problems += [
+        each | {"text": f"In run_flow, {each['text']}"}
+        for each in client.check_flow(entries, folder=folder, as_job=True)
+        if each not in problems
+    ]
+    keys = "severity", "node", "field", "code"
+    details = [{key: each[key] for key in keys} for each in problems]
+    return {"problems": [each["text"] for each in problems], "details": details}
+
+
+@_needs("flows:read")
+def describe_python_method(client: Client, type: str) -> Any:
+    """Return the signature and the help of the Python method for a node type, for build_flow."""
+    from vgd_kernel.features.assistants.notebook.python_flows import describe_method
+
+    return describe_method(type)
+
+
+@_needs("jobs:change")
+def build_flow(client: Client, path: FlowPath, code: str, revision: str | None = None) -> Any:
+    """Save the flow that Python code assigns to the variable flow, and return its problems.
+
+    The code runs on the server as a job. It should only build the flow; use run_flow or deploy_flow
+    afterward. To replace a file, give its revision. Each node type is a method of the flow and of
+    every node, and calling it on a node wires the two. node[1] is a node's second output.
+
+        import vgd_kernel as vgd
+        from vgd_kernel import col
+
+        def count(msg):
+            return {**msg, "payload": len(msg["payload"])}
+
+        flow = vgd.Flow("late")
+        late = flow.inject().read_table("trips.csv").filter_rows(col("minutes") > 45)
+        late.write_table("late.csv")
+        late.python(count).debug(name="count")
+    """
+    call = f"from {__package__}.notebook.python_flows import execute\n"
+    call += f"return {{'payload': execute({code!r})}}"
+    builder = [
+        {"id": "tab", "type": "tab"},
+        {"id": "start", "type": "inject", "z": "tab", "wires": [["build"]]},
+        {"id": "build", "type": "python", "z": "tab", "code": call, "wires": [["built"]]},
+        {"id": "built", "type": "debug", "z": "tab", "name": "built", "wires": []},
+    ]
+    temporary = f"{path.removesuffix('.flow.json')}.build-{uuid4().hex[:8]}.flow.json"
+    with ExitStack() as cleanup:
+        client.save_flow(temporary, builder)
+        cleanup.callback(client._call, "DELETE", f"flows/{quote(temporary)}")
+        job = client.create_job(temporary)["id"]
+        cleanup.callback(client.remove_job, job)
+        run = _run_job(client, job, None, BUILD_S)
+    built = run["results"].get("built", {"error": run["error"]})
+    if "error" in built:
+        raise FlowError(f"The flow was not saved, because its code failed:\n{built['error']}")
+    nodes = {entry["id"]: entry["type"] for entry in built["flow"]}
+    saved = save_flow(client, path, built["flow"], revision)
+    return saved | {"nodes": nodes} | check_flow(client, path)
 
 
 @_needs("flows:change")
@@ -100,15 +169,34 @@ def run_flow(
 
     The results are the last values of its named debug nodes. Parameters: payload (what the inject
     nodes send), run_for_s, and the environment values of its tabs. The run is that of a job of the
-    flow, which is added if there is none, and is cancelled after the time-out.
+    flow, which is added if there is none, and is canceled after the timeout. "nodes" has each
+    node's outcome, message counts, status, errors and warnings, and "problems" is check_flow's.
     """
     job = next((job for job in client.jobs() if job["target"] == path), None)
     id = (job or client.create_job(path))["id"]
+    run = _run_job(client, id, parameters, timeout_s)
+    log = client.run_log(id, run["id"])["text"]
+    if len(log) > MAX_LOG_CHARS:
+        log = f"[{len(log) - MAX_LOG_CHARS:,} earlier characters omitted]\n{log[-MAX_LOG_CHARS:]}"
+    outcome = {key: run[key] for key in ("state", "results", "error")} | {"log": log}
+    with suppress(ServerError):  # a run that could not start has no history
+        nodes = client.run_history(id, run["id"], "latest")["nodes"]
+        outcome["nodes"] = {id: _node_outcome(node) for id, node in nodes.items()}
+    return outcome | check_flow(client, path)
+
+
+def _run_job(client: Client, id: str, parameters: Any, timeout_s: float) -> dict[str, Any]:
     run = client.wait_run(id, client.run_job(id, parameters)["id"], timeout_s=timeout_s)
-    if run["state"] not in ENDED:
-        run = client.cancel_run(id, run["id"]) | {"error": f"did not finish within {timeout_s:g} s"}
-    log = client.run_log(id, run["id"])["text"][-10_000:]
-    return {key: run[key] for key in ("state", "results", "error")} | {"log": log}
+    if run["state"] in ENDED:
+        return run
+    return client.cancel_run(id, run["id"]) | {"error": f"did not finish within {timeout_s:g} s"}
+
+
+def _node_outcome(node: dict[str, Any]) -> dict[str, Any]:
+    facts = {key: node[key] for key in ("state", "received", "sent", "status", "warnings")}
+    for key, is_caught in (("errors", False), ("caught_errors", True)):
+        facts[key] = [each["text"] for each in node["errors"] if each["is_caught"] == is_caught]
+    return {key: value for key, value in facts.items() if value}
 
 
 @_needs("deployments:change")
@@ -128,8 +216,18 @@ def list_deployments(client: Client) -> Any:
 
 @_needs("deployments:read")
 def deployment_status(client: Client, name: Name) -> Any:
-    """Return the state of a deployment, with the counters and the status of each node."""
-    return client.status(name)
+    """Return the state of a deployment, with the counters and the status of each node.
+
+    "questions" lists the approvals and other questions that messages are waiting for. A person
+    answers them, on the deployment's canvas or with its answer() method in Python.
+    """
+    status = client.status(name)
+    if status["nodes"]:
+        try:
+            status["questions"] = client.ask(name, "", "person.questions", {})
+        except ServerError as error:
+            status["questions_error"] = str(error)
+    return status
 
 
 @_needs("deployments:run")
@@ -198,7 +296,8 @@ class PlatformServer(MCPServer[Any]):
 
         def call(arguments: dict[str, Any]) -> str:
             with self._connect() as client:
-                return json.dumps(function(client, **arguments), ensure_ascii=False)
+                result = function(client, **arguments)
+            return json.dumps(result, ensure_ascii=False, separators=(",", ":"))
 
         async def tool(**arguments: Any) -> str:
             try:

@@ -13,7 +13,7 @@ from typing import Any, Literal
 from vgd_kernel.model.document.node_names import display_name
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.js.values import to_text
-from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.message import SHARED_KEYS, UNDEFINED
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.telemetry.tracing import TRACE_KEY, TraceContext
 from vgd_kernel.model.values.serialize import Numbers, to_jsonable
@@ -119,6 +119,14 @@ class DebugMessage:
             **(Origin.of(self.msg).to_json() if TRACE_KEY in self.msg else {}),
         }
 
+    def check_shown(self, *, whole: bool = False) -> None:
+        """Raise `MessageError` if the shown value, or the ``whole`` message, has no JSON form.
+
+        The HTTP request and response of a message are not data, and are exempt.
+        """
+        shown = self.msg if whole or self.property == "msg" else {self.property: self.value}
+        to_jsonable({key: shown[key] for key in shown if key not in SHARED_KEYS}, strict=True)
+
 
 @dataclass(frozen=True, slots=True)
 class LogRecord:
@@ -219,18 +227,20 @@ Event = StatusChanged | DebugMessage | LogRecord | Displayed | BreakpointHit
 def to_records(event: Event, *, numbers: Numbers = "null") -> list[dict[str, Any]]:
     """Return an event as JSON objects for a journal or a canvas.
 
-    A debug message with values that have no JSON form is followed by an error in the log that
+    A debug message whose shown value has no JSON form is followed by an error in the log that
     names the node, the path and the Python type; the message itself shows their ``repr``.
     """
     if not isinstance(event, DebugMessage):
         return [event.to_json()]
+    record = event.to_json(numbers=numbers)
     try:
-        return [event.to_json(strict=True, numbers=numbers)]
+        event.check_shown()
     except MessageError as error:
         msgid = str(event.msg.get("_msgid", ""))
         name = display_name(event.node, event.name, "debug")
         lost = LogRecord("error", event.node, str(error), msgid, event.time_s, name=name)
-        return [event.to_json(numbers=numbers), lost.to_json()]
+        return [record, lost.to_json()]
+    return [record]
 
 
 _WORDS = {

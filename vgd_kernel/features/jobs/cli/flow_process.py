@@ -232,11 +232,18 @@ async def _run(
         else:
             await run.wait_started()
             await run.idle()
+        questions = run.commons.open_questions() if is_final else []
     finally:
         reporter.cancel()
         if not stop.is_interrupted.is_set():
             await run.stop()
-    return run.verdict(is_final=is_final)
+    verdict = run.verdict(is_final=is_final)
+    if questions and not verdict.failures:
+        raise TargetError(
+            f'Node "{graph.name(questions[0].node)}" is still waiting for an answer to '
+            f"{questions[0].text!r:.200}. A job cannot wait for a person; deploy the flow instead."
+        )
+    return verdict
 
 
 def _trigger_injects(
