@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterator
 from contextlib import contextmanager
 from email import message_from_bytes, policy
@@ -21,6 +22,8 @@ class Mailbox:
         url: For ``VGD_MAIL_SERVER``.
         port: Where it listens.
         mails: The envelope's recipients and the message, of each email.
+        envelopes: Each email's bytes and ``MAIL`` options.
+        delay_s: How long the server takes to confirm an email that it has stored.
         logins: The passwords that were sent.
         replies: For an address, the replies to its next ``RCPT`` commands; then it is accepted.
     """
@@ -30,6 +33,8 @@ class Mailbox:
         self.port = port
         self.url = f"smtp://reports:{PASSWORD}@127.0.0.1:{port}"
         self.mails: list[tuple[list[str], Any]] = []
+        self.envelopes: list[Any] = []
+        self.delay_s = 0.0
         self.logins: list[str] = []
         self.replies: dict[str, list[str]] = {}
 
@@ -47,8 +52,10 @@ class Mailbox:
 
     async def handle_DATA(self, _: Any, __: Any, envelope: Any) -> str:  # noqa: N802 - aiosmtpd's name
         """Keep an email."""
-        message = message_from_bytes(envelope.content, policy=policy.default)
+        message = message_from_bytes(envelope.original_content, policy=policy.default)
         self.mails.append((envelope.rcpt_tos, message))
+        self.envelopes.append(envelope)
+        await asyncio.sleep(self.delay_s)
         return "250 OK"
 
 

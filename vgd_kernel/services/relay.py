@@ -18,7 +18,7 @@ TIMEOUT_S = 600.0
 """The relay limits its own waits; this only ends the wait for one that hangs."""
 
 
-def ask_relay(address: str, body: Mapping[str, Any]) -> dict[str, Any]:
+def ask_relay(address: str, body: Mapping[str, Any], wait_s: float = TIMEOUT_S) -> dict[str, Any]:
     """Post a request to the relay, and return its answer. Blocks.
 
     Raises:
@@ -28,7 +28,7 @@ def ask_relay(address: str, body: Mapping[str, Any]) -> dict[str, Any]:
     try:
         response = httpx.post(
             url.copy_with(userinfo=b""), auth=(url.username, url.password),
-            json=well_formed(dict(body)), timeout=TIMEOUT_S, trust_env=False,
+            json=well_formed(dict(body)), timeout=wait_s, trust_env=False,
         )  # fmt: skip
     except httpx.HTTPError as error:
         raise PlatformError(

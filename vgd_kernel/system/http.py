@@ -9,6 +9,7 @@ whose own name was pointed at this machine (DNS rebinding) by its ``Host`` heade
 from __future__ import annotations
 
 import ipaddress
+import ssl
 import sys
 from collections import OrderedDict, deque
 from collections.abc import AsyncIterable, Awaitable, Callable, Iterable, Iterator, Mapping
@@ -17,6 +18,7 @@ from urllib.parse import urlsplit
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.net.loopback import is_loopback
+from vgd_kernel.model.net.tls import relax_x509_checks
 
 LOOPBACK = "127.0.0.1"
 
@@ -27,6 +29,13 @@ MAX_CLIENTS = 10_000
 """The number of clients that a `RateLimiter` tracks before it evicts the least recent."""
 
 _DEFAULT_PORTS = {"http": 80, "https": 443}
+
+
+def httpx_tls() -> ssl.SSLContext:
+    """Return httpx's default TLS context, which accepts the same authorities on every Python."""
+    import httpx
+
+    return relax_x509_checks(httpx.create_ssl_context())
 
 
 def origin_of(host: str, port: int, scheme: str = "http") -> str:

@@ -1,10 +1,12 @@
 """Email against a real SMTP server: what readers get, who is refused, and where passwords go."""
 
+import gzip
 import json
 
 import pytest
 from mail_server import PASSWORD, mail_server
 from nbformat.v4 import new_code_cell, new_notebook, new_output
+from private_authority import server_context
 from waiting import until
 
 from vgd_kernel.features.jobs import mail
@@ -13,7 +15,7 @@ from vgd_kernel.features.jobs.run_page import notebook_page, results_page
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.runs import RunTable
-from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.errors import PeerError, PlatformError
 
 CODE = "connect(password='in-the-code')"
 TRACEBACK = (
@@ -64,6 +66,106 @@ async def test_only_recipients_that_were_refused_temporarily_are_tried_again(mai
     ]
     assert ["late@" in reason for reason in reasons] == [True, True, False]
     assert reasons[-1] == "The mail server refused gone@a.example: 550 gone"
+
+
+def send(mailbox, text="text", files=(), to="a@plant.example"):
+    attachments = [mail.Attachment(*each) for each in files]
+    settings = ScheduleSettings(mail_server=mailbox.url)
+    assert mail.send_by_smtp(settings, mail.Mail(to, "subject", text, attachments)) == []
+    return mailbox.mails[-1][1], mailbox.envelopes[-1]
+
+
+def test_a_confirmation_may_take_longer_than_a_command(mailbox, monkeypatch):
+    timeouts, read = [], mail._Client.getreply
+
+    def getreply(client):
+        return (timeouts.append(client.sock.gettimeout()), read(client))[1]
+
+    monkeypatch.setattr(mail._Client, "getreply", getreply)
+    send(mailbox)
+    assert timeouts[-3:] == [20, 600, 20]  # DATA, the content, QUIT
+
+
+def test_a_failure_after_the_confirmation_does_not_count(mailbox):
+    async def refuse(*_):
+        return "421 shutting down"
+
+    mailbox.handle_QUIT = refuse
+    send(mailbox)
+
+
+@pytest.mark.asyncio
+async def test_an_email_that_is_never_confirmed_is_not_sent_again(mailbox, monkeypatch, caplog):
+    monkeypatch.setattr(mail, "CONTENT_TIMEOUT_S", 0.05)
+    mailbox.delay_s, mailbox.replies = 600, {"late@a.example": ["450 greylisted"]}
+    sender = NotificationSender(ScheduleSettings(mail_server=mailbox.url), None, waits_s=(0,) * 5)
+    to, reasons = "mailto:now@a.example,late@a.example", []
+    assert not await sender.deliver(Notification(to, "subject", "text", "", {}), reasons.append)
+    await until(lambda: len(mailbox.mails) >= 2)
+    assert sorted(to for to, _ in mailbox.mails) == [["late@a.example"], ["now@a.example"]]
+    assert len({message["Message-ID"] for _, message in mailbox.mails}) == 1
+    assert "The email to now@a.example may have been delivered" in reasons[-1]
+    assert "may not have been notified" in caplog.text
+
+
+def test_the_id_of_an_email_passes_through_a_relay():
+    sent = mail.Mail("a@plant.example", "subject", "text", [mail.Attachment("a", b"1")], id="0f")
+    assert mail.MailBody(**sent.to_json()).to_mail() == sent
+
+
+def test_only_a_loopback_relay_needs_no_trusted_certificate(tmp_path, monkeypatch):
+    with mail_server(tls_context=server_context(tmp_path), require_starttls=True) as box:
+        send(box)
+        monkeypatch.setattr(mail, "is_loopback", lambda host: False)
+        with pytest.raises(PeerError, match="CERTIFICATE_VERIFY_FAILED"):
+            send(box)
+    assert box.logins == [PASSWORD]
+
+
+def test_attachments_are_labeled_as_what_they_are(mailbox):
+    files = {
+        "a.csv.gz": (gzip.compress(b"a\n1\n"), "application/gzip", None),
+        "a.csv": ("Köln\n".encode(), "text/csv", "utf-8"),
+        "wide.txt": ("Köln".encode("utf-16"), "text/plain", "utf-16"),
+        "western.csv": ("Köln\n".encode("cp1252"), "text/csv", None),
+        "long.eml": (b"Subject: a\n\n" + b"a" * 999, "application/octet-stream", None),
+    }
+    message, _ = send(mailbox, files=[(name, file[0]) for name, file in files.items()])
+    assert files == {
+        part.get_filename(): (
+            part.get_payload(decode=True), part.get_content_type(), part.get_content_charset(),
+        )
+        for part in message.iter_attachments()
+    }  # fmt: skip
+
+
+@pytest.mark.parametrize("word", ["Cologne", "Köln"])
+def test_an_attached_email_arrives_unchanged(mailbox, word):
+    email = f"Subject:\n\t{'long ' * 30}\n\n{word}\n.\nFrom here\n".encode()
+    message, envelope = send(mailbox, files=[("a.eml", email)])
+    (part,) = message.iter_attachments()
+    assert part.get_content_type() == "message/rfc822"
+    assert part["Content-Transfer-Encoding"] == ("7bit" if word.isascii() else "8bit")
+    assert email.replace(b"\n", b"\r\n") in envelope.content
+    assert ("BODY=8BITMIME" in envelope.mail_options) != word.isascii()
+
+
+@pytest.mark.parametrize("has_8bit", [True, False])
+def test_8_bit_text_is_declared_or_encoded(has_8bit):
+    with mail_server(decode_data=not has_8bit) as box:
+        email = "Subject: a\n\nKöln".encode()
+        message, envelope = send(box, "Grüße\nFrom Köln", [("a.eml", email)])
+    assert message.get_body().get_content().splitlines() == ["Grüße", "From Köln"]
+    assert ("BODY=8BITMIME" in envelope.mail_options) == has_8bit
+    assert envelope.original_content.isascii() != has_8bit
+
+
+def test_an_international_address_needs_a_server_that_supports_it(mailbox):
+    _, envelope = send(mailbox, to="jörg@plant.example")
+    assert envelope.rcpt_tos == ["jörg@plant.example"]
+    assert "SMTPUTF8" in envelope.mail_options
+    with mail_server(enable_SMTPUTF8=False) as box, pytest.raises(PeerError, match="SMTPUTF8 not"):
+        send(box, to="jörg@plant.example")
 
 
 def test_a_password_goes_to_another_machine_without_tls_only_by_setting(mailbox, monkeypatch):

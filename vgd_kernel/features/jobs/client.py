@@ -22,7 +22,7 @@ ASK_AGAIN, ASK_AGAIN_S = 10, 0.5
 """Number and interval of retries for a run's status during a server failover."""
 
 
-MAILING_S = 600.0
+MAILING_S = 1800.0
 """Extra timeout for an email, which may be queued at a hub's relay."""
 
 PRINTING_S = 120.0

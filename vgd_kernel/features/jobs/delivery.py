@@ -6,14 +6,16 @@ import asyncio
 import html
 import logging
 from collections.abc import Awaitable, Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any
 from urllib.parse import quote, unquote
+from uuid import uuid4
 
 from vgd_kernel.features.jobs.apprise_urls import MAX_CHARACTERS, Destination, is_apprise_receiver
 from vgd_kernel.features.jobs.mail import Attachment, Mail, Rejection, send_by_smtp
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.model.errors import PeerError, VgdError
+from vgd_kernel.system.http import httpx_tls
 
 WAITS_S = (0.0, 10.0, 60.0, 600.0, 3600.0)
 """Delay before each attempt. After the last one, the failure is only logged."""
@@ -41,6 +43,7 @@ class Notification:
         level: The log level.
         shown_to: The name that errors use for a secret URL.
         attachments: Files, for email only.
+        id: Hexadecimal digits that identify its email in every attempt.
     """
 
     to: str
@@ -51,6 +54,7 @@ class Notification:
     level: int = logging.INFO
     shown_to: str = ""
     attachments: Sequence[Attachment] = ()
+    id: str = field(default_factory=lambda: uuid4().hex)
 
 
 class NotificationSender:
@@ -79,6 +83,7 @@ class NotificationSender:
         incomplete attempt, ``failed`` gets the remaining problems.
         """
         to, final, reason = notification.shown_to or notification.to, [], ""
+        is_unconfirmed = False
         for wait_s in self._waits_s:
             await asyncio.sleep(wait_s)
             try:
@@ -86,6 +91,7 @@ class NotificationSender:
             except VgdError as error:
                 temporary = [str(error)]
             else:
+                is_unconfirmed |= any(not each.code for each in rejections)
                 final += [str(each) for each in rejections if not each.is_temporary]
                 temporary = [str(each) for each in rejections if each.is_temporary]
                 rest = ",".join(each.address for each in rejections if each.is_temporary)
@@ -96,7 +102,8 @@ class NotificationSender:
                 await pending
             if not temporary:
                 break
-        logger.error("%s, and %s was not notified: %s", notification.subject, to, reason)
+        outcome = "may not have been" if is_unconfirmed else "was not"
+        logger.error("%s, and %s %s notified: %s", notification.subject, to, outcome, reason)
         return False
 
     async def _try(self, notification: Notification) -> list[Rejection]:
@@ -114,8 +121,9 @@ class NotificationSender:
                 )
             case "mailto":
                 mail = Mail(
-                    unquote(rest), notification.subject, notification.text, notification.attachments
-                )
+                    unquote(rest), notification.subject, notification.text,
+                    notification.attachments, id=notification.id,
+                )  # fmt: skip
                 return await asyncio.to_thread(send_mail, self._settings, mail)
             case "slack":  # unescaped, a node named <!channel> would call everybody
                 await _post(
@@ -141,7 +149,7 @@ async def _post(url: str, body: dict[str, Any], shown_url: str) -> None:
     import httpx
 
     try:
-        async with httpx.AsyncClient(timeout=TIMEOUT_S) as client:
+        async with httpx.AsyncClient(timeout=TIMEOUT_S, verify=httpx_tls()) as client:
             response = await client.post(url, json=body)
     except (httpx.HTTPError, httpx.InvalidURL) as error:
         reason = str(error) or type(error).__name__
@@ -163,7 +171,8 @@ def send_mail(settings: ScheduleSettings, mail: Mail) -> list[Rejection]:
     """
     if settings.mail_relay is None:
         return send_by_smtp(settings, mail)
-    from vgd_kernel.services.relay import ask_relay  # brings an HTTP client
+    from vgd_kernel.features.jobs.client import MAILING_S  # both bring an HTTP client
+    from vgd_kernel.services.relay import ask_relay
 
-    answer = ask_relay(settings.mail_relay.get_secret_value(), mail.to_json())
+    answer = ask_relay(settings.mail_relay.get_secret_value(), mail.to_json(), MAILING_S)
     return [Rejection(**each) for each in answer["rejections"]]

@@ -8,12 +8,15 @@ import smtplib
 import ssl
 from base64 import b64encode
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from email import policy
 from email.header import Header
 from email.message import EmailMessage
-from email.utils import formataddr, formatdate, getaddresses, make_msgid, parseaddr
+from email.utils import formataddr, formatdate, getaddresses, parseaddr
 from typing import Any, Literal
 from urllib.parse import unquote, urlsplit
+from uuid import uuid4
 
 from pydantic import Base64Bytes, BaseModel, Field
 
@@ -23,7 +26,10 @@ from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.model.net.tls import relax_x509_checks
 
 TIMEOUT_S = 20.0
-"""Timeout for the mail server."""
+"""Timeout for the connection, and for each command."""
+
+CONTENT_TIMEOUT_S = 600.0
+"""Timeout for the upload, and again for its confirmation (RFC 5321, 4.5.3.2.6)."""
 
 MAX_BYTES = 15_000_000
 """Limit for all attachments. Encoding adds a third, and many servers stop at 25 MB."""
@@ -32,6 +38,8 @@ MAX_CHARACTERS = 1_000_000
 """Limit for the body."""
 
 _ADDRESS = re.compile(r'[^\s@<>,;"]+@[^\s@<>,;"]+')
+_COMPRESSED = {"gzip": "application/gzip", "bzip2": "application/x-bzip2", "xz": "application/x-xz"}
+_BINARY = "application/octet-stream"
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +63,7 @@ class Mail:
         is_html: The body is HTML.
         cc: Further addresses.
         bcc: Addresses that no header names.
+        id: Its ``Message-ID`` up to the ``@``, by which mailboxes recognize copies; empty: random.
     """
 
     to: str
@@ -65,6 +74,7 @@ class Mail:
     is_html: bool = False
     cc: str = ""
     bcc: str = ""
+    id: str = ""
 
     def recipients(self) -> dict[str, str]:
         """Return the display name of each address."""
@@ -97,7 +107,7 @@ class Mail:
             {"name": each.name, "content": b64encode(each.content).decode()}
             for each in self.attachments
         ]
-        fields = ("to", "cc", "bcc", "subject", "text", "is_html")
+        fields = ("to", "cc", "bcc", "subject", "text", "is_html", *["id"] * bool(self.id))
         return {name: getattr(self, name) for name in fields} | {"attachments": files}
 
 
@@ -116,16 +126,20 @@ class MailBody(BaseModel):
     text: str = Field(max_length=MAX_CHARACTERS)
     is_html: bool = False
     attachments: list[_File] = Field(default=[], max_length=1000)
+    id: str = Field(default="", pattern="^[0-9a-f]{0,64}$")
 
     def to_mail(self, space: str = "") -> Mail:
         """Return the email, as sent by a space."""
         files = [Attachment(each.name, each.content) for each in self.attachments]
-        return Mail(self.to, self.subject, self.text, files, space, self.is_html, self.cc, self.bcc)
+        return Mail(**dict(self) | {"attachments": files, "space": space})
 
 
 @dataclass(frozen=True, slots=True)
 class Rejection:
-    """A recipient that the mail server refused, with the code and the text of its reply."""
+    """A recipient that the mail server refused, with the code and the text of its reply.
+
+    The code is 0 if the server got the whole email and never replied.
+    """
 
     address: str
     code: int
@@ -137,6 +151,8 @@ class Rejection:
         return 400 <= self.code < 500
 
     def __str__(self) -> str:
+        if not self.code:
+            return f"The email to {self.address} may have been delivered: {self.reason}"
         return f"The mail server refused {self.address}: {self.code} {self.reason}"
 
 
@@ -172,13 +188,43 @@ def send_by_smtp(settings: ScheduleSettings, mail: Mail) -> list[Rejection]:
     ).send(mail)  # fmt: skip
 
 
+class _Client(smtplib.SMTP):
+    """An SMTP client that reports no failure once the server may have the email."""
+
+    is_unconfirmed = _awaits_confirmation = False
+
+    def send(self, s: Any) -> None:
+        is_content = isinstance(s, bytes)  # commands are strings
+        if self.sock:
+            self.sock.settimeout(CONTENT_TIMEOUT_S if is_content else TIMEOUT_S)
+        super().send(s)
+        self._awaits_confirmation = is_content
+
+    def getreply(self) -> tuple[int, bytes]:
+        try:
+            return super().getreply()
+        except smtplib.SMTPServerDisconnected:
+            if not self._awaits_confirmation:
+                raise
+            self.is_unconfirmed = True
+            return 250, b""  # so that `sendmail` returns the recipients that were refused
+
+    def __exit__(self, *_: object) -> None:
+        with suppress(OSError):
+            super().__exit__(None, None, None)
+
+
+class _TlsClient(_Client, smtplib.SMTP_SSL):
+    """The client for implicit TLS."""
+
+
 @dataclass(frozen=True, slots=True)
 class SmtpServer:
     """A mail server, and how to log in to it.
 
     Attributes:
         security: ``tls`` from the start, ``starttls`` or fail, ``auto`` for STARTTLS if the server
-            offers it, or ``none``.
+            offers it (unverified on loopback, where certificates are self-signed), or ``none``.
         allows_plaintext: The password may go to another machine without TLS.
         advice: Ends the error when the server fails.
         plaintext_advice: Ends the error when the password is withheld.
@@ -198,15 +244,19 @@ class SmtpServer:
         """Send an email; see `send_by_smtp`."""
         recipients = list(mail.recipients())
         context = relax_x509_checks(ssl.create_default_context())
+        if self.security == "auto" and is_loopback(self.host):  # which would accept no TLS too
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         try:
-            message = _message(self.sender, mail)
             with (
-                smtplib.SMTP_SSL(self.host, self.port, timeout=TIMEOUT_S, context=context)
+                _TlsClient(self.host, self.port, timeout=TIMEOUT_S, context=context)
                 if self.security == "tls"
-                else smtplib.SMTP(self.host, self.port, timeout=TIMEOUT_S)
+                else _Client(self.host, self.port, timeout=TIMEOUT_S)
             ) as client:
                 self._log_in(client, context)
-                refused = client.send_message(message, to_addrs=recipients)
+                refused = self._transfer(client, mail, recipients)
+            if client.is_unconfirmed:
+                silence = (0, b"the mail server received it, but did not confirm it")
+                refused = {address: refused.get(address, silence) for address in recipients}
         except smtplib.SMTPRecipientsRefused as error:
             # after a 421 the server hangs up, and the recipients that it did not refuse get nothing
             unsent = (421, b"the server closed the connection")
@@ -220,6 +270,16 @@ class SmtpServer:
                 f"{self.advice}"
             ) from None
         return [Rejection(to, code, _reply(reply)) for to, (code, reply) in refused.items()]
+
+    def _transfer(self, client: _Client, mail: Mail, to: list[str]) -> dict[str, tuple[int, bytes]]:
+        client.ehlo_or_helo_if_needed()  # STARTTLS resets the extensions
+        sender = parseaddr(self.sender)[1]
+        is_utf8 = not "".join([sender, *to]).isascii()
+        bits = "8bit" if client.has_extn("8bitmime") else "7bit"
+        rules = policy.SMTP.clone(utf8=is_utf8, cte_type=bits)
+        content = _message(self.sender, mail, rules).as_bytes()
+        options = ["SMTPUTF8"] * is_utf8 + ["BODY=8BITMIME"] * (not content.isascii())
+        return client.sendmail(sender, to, content, options)
 
     def _log_in(self, client: smtplib.SMTP, context: ssl.SSLContext) -> None:
         client.ehlo_or_helo_if_needed()
@@ -260,8 +320,8 @@ def _addresses(text: str) -> dict[str, str]:
     return {address: name for name, address in getaddresses([_one_line(text)]) if address}
 
 
-def _message(sender: str, mail: Mail) -> EmailMessage:
-    message, subject = EmailMessage(), _one_line(mail.subject)
+def _message(sender: str, mail: Mail, rules: policy.EmailPolicy[Any]) -> EmailMessage:
+    message, subject = EmailMessage(rules), _one_line(mail.subject)
     if "=?" in subject:  # the usual way would decode it as an encoded word, line breaks included
         message.set_raw("Subject", Header(subject, "utf-8", header_name="Subject").encode())
     else:
@@ -274,18 +334,42 @@ def _message(sender: str, mail: Mail) -> EmailMessage:
                 for address, name in addresses.items()
             )
     message["Date"] = formatdate(localtime=True)
-    message["Message-ID"] = make_msgid(domain=parseaddr(sender)[1].rpartition("@")[2])
+    message["Message-ID"] = f"<{mail.id or uuid4().hex}@{parseaddr(sender)[1].rpartition('@')[2]}>"
     message["Auto-Submitted"] = "auto-generated"  # RFC 3834: no vacation responder answers
     if mail.space:
         message["X-VGD-Space"] = mail.space
     message.set_content(mail.text, subtype="html" if mail.is_html else "plain")
     for each in mail.attachments:
-        kind = mimetypes.guess_type(each.name)[0] or "application/octet-stream"
-        maintype, subtype = kind.split("/")
-        message.add_attachment(
-            each.content, maintype=maintype, subtype=subtype, filename=_literal(each.name)
-        )
+        _attach(message, _literal(each.name), each.content)
     return message
+
+
+def _attach(message: EmailMessage, name: str, content: bytes) -> None:
+    kind, compression = mimetypes.guess_type(name)
+    kind = _COMPRESSED.get(compression, _BINARY) if compression else kind or _BINARY
+    if kind == "message/rfc822":  # it must not be encoded (RFC 2046, 5.2.1), so SMTP's limits apply
+        lines, bits = content.splitlines(), "7bit" if content.isascii() else "8bit"
+        fits = bits in ("7bit", message.policy.cte_type) and b"\0" not in content
+        if fits and all(len(line) <= 998 for line in lines):
+            message.add_attachment(b"", "message", "rfc822", cte=bits, filename=name)
+            text = b"\r\n".join([*lines, b""]).decode("ascii", "surrogateescape")
+            [*message.iter_parts()][-1].set_payload(_Verbatim(text))
+            return
+    maintype, subtype = (_BINARY if kind.startswith(("message", "multipart")) else kind).split("/")
+    params = {}
+    if maintype == "text":
+        with suppress(UnicodeError):  # any other charset would be a guess
+            is_wide = content.startswith((b"\xff\xfe", b"\xfe\xff"))  # a byte order mark
+            content.decode(charset := "utf-16" if is_wide else "utf-8")
+            params = {"charset": charset}
+    message.add_attachment(content, maintype, subtype, filename=name, params=params)
+
+
+class _Verbatim(str):
+    """An attached email, whose 8-bit bytes the standard library would refuse to write."""
+
+    def encode(self, encoding: str = "ascii", errors: str = "") -> bytes:
+        return super().encode(encoding, "surrogateescape")
 
 
 def _reply(reply: bytes | str) -> str:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import hashlib
 import logging
 import sqlite3
 from collections.abc import Iterable, Sequence
@@ -70,6 +71,7 @@ class Notifier:
                 body=as_json(notice, self._settings),
                 level=logging.ERROR if notice.on == "failure" else logging.INFO,
                 attachments=attachments,
+                id=hashlib.sha256(notice.model_dump_json().encode()).hexdigest()[:32],
             )
             record = partial(self._record, notice)
             if await self.sender.deliver(notification, record):

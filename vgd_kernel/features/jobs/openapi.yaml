@@ -440,6 +440,7 @@ paths:
                 subject: {type: string}
                 text: {type: string}
                 is_html: {type: boolean}
+                id: {type: string, pattern: "^[0-9a-f]{0,64}$", description: The Message-ID up to the @. Random by default.}
                 attachments:
                   type: array
                   items:
@@ -464,7 +465,7 @@ paths:
                       required: [address, code, reason]
                       properties:
                         address: {type: string}
-                        code: {type: integer}
+                        code: {type: integer, description: "The SMTP reply, or 0 if the email may have been delivered."}
                         reason: {type: string}
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Refused"}

@@ -316,7 +316,7 @@ class MailHandler(RelayHandler):
         grant, body = await self.admit(space, "mail"), self.body(MailBody)
         mail = body.to_mail(space)
         rejections = await self.relay.send(grant, mail)
-        if sent := mail.recipients().keys() - {each.address for each in rejections}:
+        if sent := mail.recipients().keys() - {each.address for each in rejections if each.code}:
             audit: AuditLog = self.settings["vgd_spaces"].audit
             change = {"kind": "email", "name": mail.subject[:200], "action": "sent"}
             after = {"to": ", ".join(sorted(sent))}

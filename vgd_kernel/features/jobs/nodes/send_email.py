@@ -15,6 +15,7 @@ from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, code_fi
 from vgd_kernel.model.errors import FlowError, PeerError, VgdError
 from vgd_kernel.model.fields import Text, has_environment
 from vgd_kernel.model.form import Browse, hint
+from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.model.runtime.folders import Input, inputs_named
 from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
 from vgd_kernel.model.security.credentials import NodeWithCredentials
@@ -163,6 +164,8 @@ class SendEmail(NodeWithCredentials):
             if rejections := deliver(mail):
                 others = mail.recipients().keys() - {each.address for each in rejections}
                 outcome = f"It was sent to {', '.join(sorted(others))}" if others else "Not sent"
+                if not all(each.code for each in rejections):
+                    outcome = "Check the mail server's log before you send it again"
                 raise PeerError(f"{'; '.join(map(str, rejections))}. {outcome}.")
             return len(mail.recipients())
 
@@ -201,8 +204,10 @@ class SendEmail(NodeWithCredentials):
         guard.check_host(host, self._port())
         if "@" not in (sender := self.sender.strip() or user):
             raise FlowError("The email has no sender. Fill in From under SMTP server.")
+        is_local_tls = is_loopback(host) and self.security == "starttls"
         return SmtpServer(
             host, self._port(), self.security, address_list(sender), user, password,
-            advice="Check the SMTP server and the credentials of this node.",
+            advice="Check the SMTP server and the credentials of this node."
+            + " A relay on this machine also works with the security None." * is_local_tls,
             plaintext_advice="Choose STARTTLS or SSL/TLS.",
         ).send  # fmt: skip
