@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 from environments import call, install, make_environment
-from sample_workflow import RESULTS, sample_flow
+from sample_workflow import ODD, RESULTS, row, sample_flow, write_notebook
 
 from vgd_kernel.features.jobs.running.results import notebook_results
 
@@ -45,7 +45,7 @@ for name, dag in bag.dags.items():
     )
     facts[name] = {"next": first and first.run_after.isoformat()}
 dag = bag.dags["weekly_report"]
-run = dag.test(run_conf={"site": "south"})
+run = dag.test(run_conf={"site": "south", "note": None, "sizes": [3, 4.5], "tags": None})
 facts["run"] = {
     "state": run.state,
     "tries": {each.task_id: each.try_number for each in run.get_task_instances()},
@@ -63,6 +63,14 @@ def test_airflow_runs_the_notebooks_in_order_with_their_values_and_retries(tmp_p
     dags = tmp_path / "dags"
     dags.mkdir()
     flow = sample_flow(dags, first_of_report=FAILS_ONCE)
+    defaults = {"site": "north", "remark": ODD, "note": "", "sizes": [1, 2], "tags": []}
+    rows = [{"name": k, "type": "json", "value": json.dumps(v)} for k, v in defaults.items()]
+    flow.update("tab", {"env": rows})
+    flow["count"].set(parameters=[row(name, name, "env") for name in ("note", "sizes", "tags")])
+    write_notebook(
+        dags / "count {x}.ipynb", "rows = 0\nnote = 'x'\nsizes = []\ntags = ['x']",
+        {"total": "rows * 2"}, "assert (note, sizes, tags) == ('', [3, 4.5], [])",
+    )  # fmt: skip
     codes = {
         "weekly": flow.to_airflow(
             "0 7 * * 1-5", timezone="Europe/Berlin", timeout_s=600,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import json
 import subprocess
 import sys
 from pathlib import Path
@@ -74,6 +75,30 @@ def test_the_dag_has_the_order_the_values_and_the_retries_of_the_workflow(tmp_pa
         '"retries": 1,',
         '"execution_timeout": timedelta(minutes=10),',
     } <= set(map(str.strip, code.splitlines()))
+
+
+ANY_ITEMS = 'items={"type": ["number", "string", "boolean", "array", "object", "null"]}'
+
+
+@pytest.mark.parametrize(
+    ("default", "schema", "fallback"),
+    [
+        ("", 'type=["string", "null"]', ' or ""'),
+        ({}, 'type=["object", "null"]', " or {}"),
+        ([], f'type=["array", "null"], {ANY_ITEMS}', " or []"),
+        ([1, 2.5], f'type="array", {ANY_ITEMS}', ""),
+        (["a\nb"], f'type="array", {ANY_ITEMS}', ""),
+        (["a"], 'type="array"', ""),
+        (0, 'type="integer"', ""),
+    ],
+)
+def test_the_trigger_form_can_send_a_default_unchanged(default, schema, fallback, tmp_path) -> None:
+    flow = sample_flow(tmp_path)
+    site = {"name": "site", "type": "json", "value": json.dumps(default)}
+    flow.update("tab", {"env": [site, {"name": "remark", "type": "str", "value": "a"}]})
+    code = flow.to_airflow()
+    assert f'"site": Param({literal(default)}, {schema}),' in code
+    assert f'"site": params["site"]{fallback},' in code
 
 
 @pytest.mark.parametrize(

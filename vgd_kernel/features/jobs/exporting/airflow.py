@@ -47,6 +47,7 @@ def results(task_ids, /, **names):
 _SCHEMA_TYPES = {
     bool: "boolean", int: "integer", float: "number", str: "string", list: "array", dict: "object",
 }  # fmt: skip
+_EMPTY: tuple[Any, ...] = ("", [], {})
 
 
 def to_airflow(workflow: Workflow, today: date) -> Export:
@@ -64,7 +65,7 @@ def to_airflow(workflow: Workflow, today: date) -> Export:
     times = ["UTC", "datetime"] * ("start_date" in options)
     if "default_args" in options or isinstance(plan.trigger, IntervalTrigger):
         times.append("timedelta")
-    tasks = [_task(step, names) for step in workflow.steps]
+    tasks = [_task(step, names, workflow.parameters) for step in workflow.steps]
     code = Template(files(__package__).joinpath("airflow.py.in").read_text("utf-8")).substitute(
         notes=comment(notes) + "\n" * bool(notes),
         datetime_import=f"from datetime import {', '.join(times)}\n" if times else "",
@@ -140,8 +141,15 @@ def _notes(plan: JobPlan) -> Iterator[str]:
 
 
 def _param(default: Any) -> str:
-    kind = _SCHEMA_TYPES.get(type(default))
-    return f'Param({literal(default)}, type="{kind}")' if kind else "Param(None)"
+    """Return a parameter; the trigger form requires a value unless its type allows null."""
+    if not (kind := _SCHEMA_TYPES.get(type(default))):
+        return "Param(None)"
+    schema = f"type={literal([kind, 'null'] if default in _EMPTY else kind)}"
+    if kind == "array" and (not default or "\n".join(map(str, default)).splitlines() != default):
+        # without the types of its items, the form edits an array as lines of text
+        items = ["number", "string", "boolean", "array", "object", "null"]
+        schema += f", items={literal({'type': items})}"
+    return f"Param({literal(default)}, {schema})"
 
 
 def _duration(seconds: float) -> str:
@@ -154,9 +162,12 @@ def _mapping(items: Mapping[str, str]) -> str:
     return f"{{\n{rows}    }}"
 
 
-def _task(step: Step, names: Mapping[str, str]) -> str:
+def _task(step: Step, names: Mapping[str, str], defaults: Mapping[str, Any]) -> str:
     rows = [*_results(step, names)]
-    rows += [f"{literal(k)}: params[{literal(v)}]" for k, v in step.from_workflow.items()]
+    for parameter, source in step.from_workflow.items():
+        # the form sends None for an empty field
+        empty = f" or {literal(defaults[source])}" if defaults[source] in _EMPTY else ""
+        rows.append(f"{literal(parameter)}: params[{literal(source)}]{empty}")
     rows += [f"{literal(k)}: {literal(v)}" for k, v in step.constants.items()]
     parameters = "".join(f"            {row},\n" for row in rows)
     name = names[step.id]
