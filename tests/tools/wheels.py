@@ -8,13 +8,14 @@ from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 
-def wheel(folder, name, version, files=None, requires=(), tag="py3-none-any"):
+def wheel(folder, name, version, files=None, requires=(), tag="py3-none-any", python=""):
     """Write a wheel; by default it has one module of its name, with ``VERSION``."""
     stem = name.replace("-", "_")
     info = f"{stem}-{version}.dist-info"
     files = dict(files or {f"{stem}/__init__.py": f"VERSION = {version!r}\n"})
     files[f"{info}/METADATA"] = f"Metadata-Version: 2.1\nName: {name}\nVersion: {version}\n"
     files[f"{info}/METADATA"] += "".join(f"Requires-Dist: {each}\n" for each in requires)
+    files[f"{info}/METADATA"] += python and f"Requires-Python: {python}\n"
     files[f"{info}/WHEEL"] = f"Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: {tag}\n"
     files[f"{info}/RECORD"] = "".join(f"{each},,\n" for each in (*files, f"{info}/RECORD"))
     folder.mkdir(parents=True, exist_ok=True)

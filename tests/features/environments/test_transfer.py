@@ -11,7 +11,8 @@ from wheels import serve_index, wheel
 
 from vgd_kernel.features.environments import worker_part
 from vgd_kernel.features.environments.cache import Cache
-from vgd_kernel.features.environments.index import download, resolve
+from vgd_kernel.features.environments.index import _credentials, download, resolve
+from vgd_kernel.features.environments.locks import Lock
 from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.features.environments.transfer import send_file, send_wheel, send_wheels
 from vgd_kernel.features.environments.uv import PackageError
@@ -81,6 +82,65 @@ async def test_a_wheel_that_changed_after_locking_is_refused(tmp_path, server):
         await download(locked, server)
     with pytest.raises(PackageError, match="does not match its locked"):
         await send_file(Device(tmp_path / "device"), changed, locked.sha256)
+
+
+@pytest.mark.integration
+async def test_a_lock_starts_at_the_oldest_python_that_its_packages_support(tmp_path, server):
+    wheel(tmp_path, "gauge", "1.0", requires=["pins"], python=">=3.12")
+    wheel(tmp_path, "pins", "1.0", python=">=3.12.2,<4")
+    wheel(tmp_path, "pins", "2.0", python=">=3.14")
+    lock = Lock.from_json((await resolve(["gauge"], server)).to_json())
+    selected = lock.select(markers={"python_full_version": "3.12.2"})
+    assert list(map(str, selected)) == ["gauge==1.0", "pins==1.0"]
+    with pytest.raises(PackageError, match=r"Python 3\.12\.2 or newer, and this machine has 3"):
+        lock.select(markers={"python_full_version": "3.11.9"})
+    assert Lock().to_json() == {"requirements": (), "packages": ()}  # as earlier releases hash it
+
+
+NAMED = {"UV_INDEX_MY_CORP_USERNAME": "ann", "UV_INDEX_MY_CORP_PASSWORD": "s3cret"}
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("config", "variables"),
+    [
+        ('[[index]]\nurl = "{url}"\ndefault = true', {"PIP_INDEX_URL": "{bare}/other"}),
+        ('[[index]]\nname = "my-corp"\nurl = "{bare}"\ndefault = true', NAMED),
+        ('[pip]\nindex-url = "{url}"', {"PIP_INDEX_URL": "{bare}/other"}),
+        ('index-url = "{bare}"', {"UV_INDEX": "corp={url}"}),
+        ("", {"UV_DEFAULT_INDEX": "my-corp={bare}", **NAMED}),
+        ("", {"PIP_INDEX_URL": "{url}"}),
+        ('index-url = "{bare}"', {"UV_CREDENTIALS_DIR": "{folder}"}),
+    ],
+)
+async def test_wheels_come_from_the_index_of_uv_with_its_login(
+    tmp_path, server, monkeypatch, config, variables
+):
+    url = server.settings.package_index
+    urls = {"url": url, "bare": url.replace("ann:s3cret@", ""), "folder": tmp_path}
+    stored = '[[credential]]\nservice = "{bare}"\nusername = "ann"\npassword = "s3cret"'
+    (tmp_path / "credentials.toml").write_text(stored.format(**urls).replace("/simple", "/"))
+    (tmp_path / "config/uv").mkdir(parents=True)
+    (tmp_path / "config/uv/uv.toml").write_text(config.format(**urls))
+    for name in [name for name in os.environ if name.startswith("UV_")]:
+        monkeypatch.delenv(name)
+    for name, value in {"XDG_CONFIG_HOME": str(tmp_path / "config"), **variables}.items():
+        monkeypatch.setenv(name, value.format(**urls))
+    file, cache = wheel(tmp_path, "gauge", "1.0"), Cache(server.folder, EnvironmentSettings())
+    (locked,) = (await resolve(["gauge"], cache)).wheels.values()
+    assert (await download(locked, cache)).read_bytes() == file.read_bytes()
+    assert "s3cret" not in locked.url
+
+
+async def test_a_login_goes_only_to_its_host_and_the_closest_index_wins(tmp_path, monkeypatch):
+    monkeypatch.setenv(
+        "UV_INDEX", "https://a:1@corp.test/a/simple b=https://b:%402@corp.test/b/simple"
+    )
+    cache = Cache(tmp_path, EnvironmentSettings())
+    assert _credentials("https://corp.test/b/files/x.whl", cache) == ("b", "@2")
+    assert _credentials("https://corp.test/files/x.whl", cache) == ("a", "1")
+    assert _credentials("http://corp.test/b/x.whl", cache) is None
+    assert _credentials("https://other.test/b/x.whl", cache) is None
 
 
 async def test_an_interrupted_transfer_continues(tmp_path):

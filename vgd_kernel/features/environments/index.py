@@ -4,45 +4,53 @@ from __future__ import annotations
 
 import asyncio
 import netrc
+import os
 import re
 import shutil
 import sys
 import tomllib
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from functools import partial
 from pathlib import Path
+from posixpath import commonpath
 from typing import Any
-from urllib.parse import unquote, urlsplit
+from urllib.parse import quote, unquote, urlsplit
 from urllib.request import url2pathname
 from weakref import WeakValueDictionary
 
+from msgspec import UNSET, ValidationError, convert
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
+from packaging.version import Version
 
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.locks import Lock, Package, Wheel
 from vgd_kernel.features.environments.uv import PackageError, run_uv
 from vgd_kernel.settings import process_environment
-from vgd_kernel.system.http import save_limited
+from vgd_kernel.system.http import httpx_tls, save_limited
 
 OLDEST_PYTHON = "3.11"
-"""A lock covers every version of Python that a worker can have."""
+"""A lock covers every version of Python that a worker can have, if its packages do."""
 
 RESOLVE_LIMIT_S = 300.0
 MAX_WHEEL_BYTES = 8 << 30
 
-_DEFAULT_INDEXES = ("UV_DEFAULT_INDEX", "UV_INDEX_URL", "PIP_INDEX_URL")
+_DEFAULT_INDEXES = ("UV_DEFAULT_INDEX", "UV_INDEX_URL")
+_REQUIRED_PYTHON = re.compile(r"Python ?[>=]=(\d+(?:\.\d+)*)")
 _UNKNOWN_EXTRA = re.compile(r"`(([\w.-]+)==[^`]+)` does not have an extra named `([^`]+)`")
 _downloads: WeakValueDictionary[tuple[int, Path], asyncio.Lock] = WeakValueDictionary()
 
 
 def index_options(cache: Cache) -> tuple[list[str], dict[str, str]]:
     """Return uv's arguments and variables for this machine's index; arguments have no password."""
-    named = (cache.settings.package_index, *map(process_environment().get, _DEFAULT_INDEXES))
-    index = next(filter(None, named), "")
-    if index and "://" not in index and index == named[0]:
+    index, variables = cache.settings.package_index, process_environment()
+    if index and "://" not in index:
         return ["--no-index", "--find-links", str(Path(index).expanduser().absolute())], {}
+    is_configured = any(map(variables.get, _DEFAULT_INDEXES)) or any(
+        table.get("index-url") or any(each.get("default") for each in table.get("index", ()))
+        for table in _uv_settings()
+    )
+    index = index or ("" if is_configured else variables.get("PIP_INDEX_URL", ""))
     return [], {"UV_DEFAULT_INDEX": index} if index else {}
 
 
@@ -50,7 +58,6 @@ async def resolve(
     requirements: Sequence[str],
     cache: Cache,
     *,
-    find_links: Path | None = None,
     constraints: Sequence[str] = (),
     with_dependencies: bool = True,
     check_extras: bool = True,
@@ -60,7 +67,6 @@ async def resolve(
     Args:
         requirements: Lines of a requirements file, which the caller has validated.
         cache: Has the settings.
-        find_links: A folder with further wheels.
         constraints: Limits on the versions of whatever is needed.
         with_dependencies: Whether to lock what they require, too.
         check_extras: Whether to refuse an extra that its package does not have.
@@ -71,19 +77,15 @@ async def resolve(
     if not requirements:
         return Lock()
     options, variables = index_options(cache)
-    options += ["--find-links", str(find_links)] if find_links else []
+    options += ["--constraints", "constraints.in"] if constraints else []
     options += [] if with_dependencies else ["--no-deps"]
     with cache.workspace() as folder:
         (folder / "requirements.in").write_text("\n".join(requirements), "utf-8", newline="\n")
         (folder / "constraints.in").write_text("\n".join(constraints), "utf-8", newline="\n")
         try:
-            await run_uv(
-                "pip", "compile", "requirements.in", "--constraints", "constraints.in",
-                "--universal", "--python", sys.executable, "--python-version", OLDEST_PYTHON,
-                "--only-binary", ":all:", "--output-file", "pylock.toml", *options,
-                folder=folder, variables=variables, timeout_s=RESOLVE_LIMIT_S,
-                on_messages=partial(_refuse_unknown_extras, requirements) if check_extras else None,
-            )  # fmt: skip
+            python, messages = await _compile(folder, options, variables)
+            if check_extras:
+                _refuse_unknown_extras(requirements, messages)
         except PackageError as error:
             raise PackageError(
                 f"The Python packages cannot be locked: {error} Check their names and versions, "
@@ -94,7 +96,28 @@ async def resolve(
             files = row.get("wheels") or filter(None, [row.get("archive")])
             wheels = tuple([await _wheel(file, folder, cache) for file in files])
             packages.append(Package(row["name"], row["version"], wheels, row.get("marker", "")))
-    return Lock(tuple(requirements), tuple(packages))
+    return Lock(tuple(requirements), tuple(packages), UNSET if python == OLDEST_PYTHON else python)
+
+
+async def _compile(
+    folder: Path, options: list[str], variables: dict[str, str], python: str = OLDEST_PYTHON
+) -> tuple[str, str]:
+    """Write ``pylock.toml``; return the oldest Python that has a solution, and uv's messages."""
+    messages: list[str] = []
+    try:
+        await run_uv(
+            "pip", "compile", "requirements.in", "--universal",
+            "--python", sys.executable, "--python-version", python,
+            "--only-binary", ":all:", "--output-file", "pylock.toml", *options,
+            folder=folder, variables=variables, timeout_s=RESOLVE_LIMIT_S,
+            on_messages=messages.append,
+        )  # fmt: skip
+    except PackageError:
+        required = map(Version, _REQUIRED_PYTHON.findall("".join(messages)))
+        if not (newer := [each for each in required if each > Version(python)]):
+            raise
+        return await _compile(folder, options, variables, str(min(newer)))
+    return python, "".join(messages)
 
 
 def _refuse_unknown_extras(requirements: Sequence[str], messages: str) -> None:
@@ -141,8 +164,8 @@ async def _fetch(wheel: Wheel, cache: Cache) -> str:
             else:
                 auth = _credentials(wheel.url, cache)
                 async with (
-                    httpx.AsyncClient(follow_redirects=True, timeout=60, auth=auth) as client,
-                    client.stream("GET", wheel.url) as response,
+                    httpx.AsyncClient(timeout=60, auth=auth, verify=httpx_tls()) as client,
+                    client.stream("GET", wheel.url, follow_redirects=True) as response,
                 ):
                     if not response.is_success:
                         raise OSError(f"HTTP status {response.status_code}")
@@ -158,14 +181,50 @@ async def _fetch(wheel: Wheel, cache: Cache) -> str:
 
 
 def _credentials(url: str, cache: Cache) -> tuple[str, str] | None:
-    """Return the login for a host, from the URL of an index there or from ``.netrc``."""
-    address, variables = urlsplit(url), process_environment()
-    names = (*_DEFAULT_INDEXES, "UV_INDEX", "UV_EXTRA_INDEX_URL")
-    urls = " ".join([cache.settings.package_index, *(variables.get(name, "") for name in names)])
-    for index in map(urlsplit, urls.split()):
-        if index.username and (index.scheme, index.netloc.rpartition("@")[2]) == address[:2]:
-            return unquote(index.username), unquote(index.password or "")
+    """Return the login of the index on a URL's host with the closest path, or that of .netrc."""
+    address, variables, logins = urlsplit(url), process_environment(), []
+    for name, text in _indexes(cache):
+        index, prefix = urlsplit(text), f"UV_INDEX_{re.sub('[^A-Z0-9]', '_', name.upper())}"
+        user = variables.get(f"{prefix}_USERNAME") or unquote(index.username or "")
+        password = variables.get(f"{prefix}_PASSWORD") or unquote(index.password or "")
+        if (user or password) and (index.scheme, index.netloc.rpartition("@")[2]) == address[:2]:
+            logins.append((len(commonpath([index.path or "/", address.path])), (user, password)))
+    if logins:
+        return max(logins, key=lambda each: each[0])[1]
     with suppress(OSError, netrc.NetrcParseError):
         if login := netrc.netrc(variables.get("NETRC")).hosts.get(address.hostname or ""):
             return login[0], login[2]
     return None
+
+
+def _indexes(cache: Cache) -> Iterator[tuple[str, str]]:
+    """Yield the name and the URL of each index that uv uses, in order of precedence."""
+    names = (*_DEFAULT_INDEXES, "UV_INDEX", "UV_EXTRA_INDEX_URL", "UV_FIND_LINKS")
+    variables = process_environment()
+    texts = [*index_options(cache)[1].values(), *(variables.get(name, "") for name in names)]
+    yield from re.findall(r"(?:([\w.-]+)=)?(https?://\S+?)(?=,https?://|\s|$)", " ".join(texts))
+    for table in _uv_settings():
+        yield from ((each.get("name", ""), each.get("url", "")) for each in table.get("index", ()))
+        urls = [table.get("index-url", ""), *table.get("extra-index-url", ())]
+        yield from (("", url) for url in [*urls, *table.get("find-links", ())])
+    data = variables.get("XDG_DATA_HOME") or os.path.expanduser("~/.local/share")  # noqa: PTH111 - never raises
+    store = Path(variables.get("UV_CREDENTIALS_DIR") or f"{data}/uv/credentials")
+    with suppress(OSError, ValueError, KeyError):  # the logins of `uv auth login`
+        for each in tomllib.loads((store / "credentials.toml").read_text("utf-8"))["credential"]:
+            login = ":".join(quote(each.get(key, ""), safe="") for key in ("username", "password"))
+            yield "", each["service"].replace("://", f"://{login}@", 1)
+
+
+def _uv_settings() -> Iterator[dict[str, Any]]:
+    """Yield the tables of the account's and the system's ``uv.toml``, as uv finds them."""
+    variables = process_environment()
+    user = variables.get("XDG_CONFIG_HOME") or os.path.expanduser("~/.config")  # noqa: PTH111 - never raises
+    system = [*(variables.get("XDG_CONFIG_DIRS") or "/etc/xdg").split(":"), "/etc"]
+    files = [Path(folder, "uv/uv.toml") for folder in (user, *system)]
+    is_disabled = variables.get("UV_NO_CONFIG", "").lower() in ("1", "true", "yes", "on")
+    files = [] if is_disabled else [files[0], *[f for f in files[1:] if os.access(f, os.R_OK)][:1]]
+    for file in [Path(name)] if (name := variables.get("UV_CONFIG_FILE")) else files:
+        with suppress(OSError, ValueError, ValidationError):  # uv reports a damaged file
+            table = tomllib.loads(file.read_text("utf-8"))
+            convert(table.get("index", []), list[dict[str, Any]])
+            yield from convert([table.get("pip", {}), table], list[dict[str, Any]])

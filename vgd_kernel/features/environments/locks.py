@@ -37,10 +37,11 @@ class Package(msgspec.Struct, frozen=True):
 
 
 class Lock(msgspec.Struct, frozen=True):
-    """The packages that satisfy some requirements."""
+    """The packages that satisfy some requirements, on ``python`` and newer; unset means any."""
 
     requirements: tuple[str, ...] = ()
     packages: tuple[Package, ...] = ()
+    python: str | msgspec.UnsetType = msgspec.UNSET  # unset is not encoded, so hashes stay the same
 
     def to_json(self) -> dict[str, Any]:
         """Return it as a JSON object."""
@@ -75,8 +76,13 @@ class Lock(msgspec.Struct, frozen=True):
             markers: Its values of environment markers.
 
         Raises:
-            PackageError: A package has no wheel for it.
+            PackageError: Its Python is too old, or a package has no wheel for it.
         """
+        if self.python and not Marker(f"python_full_version >= '{self.python}'").evaluate(markers):
+            raise PackageError(
+                f"The locked packages require Python {self.python} or newer, and this machine has "
+                f"{platform.python_version()}. Use a newer Python, or older packages."
+            )
         ranks = {tag: rank for rank, tag in enumerate(tags or sys_tags())}
         present: dict[str, str] = {canonicalize_name(k): v for k, v in (skip or {}).items()}
         selected = {}

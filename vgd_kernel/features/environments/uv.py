@@ -61,7 +61,7 @@ async def run_uv(
         variables: Further environment variables.
         is_configured: Whether this machine's ``uv.toml`` and ``UV_*`` variables apply.
         timeout_s: When to give up.
-        on_messages: Gets its warnings and other messages, if it succeeds.
+        on_messages: Gets its warnings and other messages in full.
 
     Raises:
         PackageError: It failed; the text has no passwords.
@@ -83,12 +83,12 @@ async def run_uv(
         raise PackageError(f"uv did not finish within {timeout_s:g} s.") from None
     finally:
         await process.stop()
+    if on_messages:
+        on_messages(errors.decode(errors="replace"))
     if process.returncode:
         words = re.sub(r"[×╰├│─▶]|^error:|(?<=://)[^/\s]*@", "", errors.decode(errors="replace"))
         text = (
             " ".join(words.split())[:MAX_ERROR_LENGTH] or f"uv {describe_exit(process.returncode)}"
         )
         raise PackageError(f"{text.rstrip('.')}.")
-    if on_messages:
-        on_messages(errors.decode(errors="replace"))
     return output.decode()

@@ -109,7 +109,8 @@ async def lock_for(release: Release, needs: Mapping[str, Sequence[str]], cache: 
     except PackageError:
         lock = await index.resolve(requirements, cache, constraints=constraints, check_extras=False)
     own = Package(PROJECT, release.version, (Wheel(release.file, release.sha256, release.url),))
-    return Lock(packages=(own, *(each for each in lock.packages if each.name != PROJECT)))
+    others = (each for each in lock.packages if each.name != PROJECT)
+    return Lock(packages=(own, *others), python=lock.python)
 
 
 def _plain(line: str) -> str:
