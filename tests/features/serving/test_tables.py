@@ -5,8 +5,9 @@ import pandas as pd
 import pytest
 import skops.io
 from serving.graphs import network
+from sklearn.calibration import CalibratedClassifierCV
 from sklearn.compose import make_column_selector, make_column_transformer
-from sklearn.ensemble import HistGradientBoostingClassifier
+from sklearn.ensemble import HistGradientBoostingClassifier, VotingClassifier
 from sklearn.impute import SimpleImputer
 from sklearn.linear_model import LogisticRegression
 from sklearn.model_selection import GridSearchCV
@@ -15,6 +16,7 @@ from sklearn.preprocessing import OneHotEncoder
 
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.equipment import runtime_services
+from vgd_kernel.features.serving.errors import DataError
 from vgd_kernel.features.serving.model import Predictions
 from vgd_kernel.features.serving.nodes.predict import Predict
 from vgd_kernel.features.serving.onnx_model import OnnxModel
@@ -37,6 +39,8 @@ def pipeline(*text_steps, numbers=None):
     ("estimator", "table"),
     [
         (pipeline(), TABLE),
+        (make_pipeline("passthrough", pipeline()), TABLE),
+        (GridSearchCV(make_pipeline(None, pipeline()), {}, cv=2), TABLE.to_numpy()),
         (pipeline(), TABLE.to_numpy()),
         (pipeline(SimpleImputer(strategy="constant", fill_value="none")), TABLE),
         (GridSearchCV(pipeline(SimpleImputer(strategy="most_frequent")), {}, cv=2), TABLE),
@@ -55,6 +59,27 @@ def test_a_row_gets_the_answer_of_scikit_learn_alone_and_in_a_batch(estimator, t
     np.testing.assert_allclose(model(rows)["probabilities"], expected, rtol=1e-12)
     alone = [model([row])["probabilities"][0] for row in rows]
     np.testing.assert_allclose(alone, expected, rtol=1e-12)
+
+
+@pytest.mark.parametrize("is_array", [False, True])
+@pytest.mark.parametrize(
+    "wrap",
+    [
+        lambda inner: make_pipeline("passthrough", inner),
+        lambda inner: GridSearchCV(inner, {}, cv=2),
+        lambda inner: CalibratedClassifierCV(inner, cv=2),
+        lambda inner: VotingClassifier([("only", inner)], voting="soft"),
+    ],
+)
+def test_a_row_needs_only_the_columns_that_the_model_uses(wrap, is_array):
+    table = TABLE.assign(customer="c1")
+    data = table.to_numpy() if is_array else table
+    estimator = wrap(pipeline()).fit(data, LABELS)
+    model = SklearnModel(*saved(estimator), tuple(table))
+    for rows in (plain(TABLE.head(4)), plain(table.head(4)), plain(table.head(4).to_numpy())):
+        np.testing.assert_allclose(model(rows)["probabilities"], estimator.predict_proba(data)[:4])
+    with pytest.raises(DataError, match=r"missing age; expected plan, age\."):
+        model([{"plan": "pro"}])
 
 
 @pytest.mark.parametrize("quantized", [False, True])

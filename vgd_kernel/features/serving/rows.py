@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.features.serving.errors import DataError, TooLargeError
@@ -73,8 +73,12 @@ def rows_of(data: Any, signature: Signature) -> tuple[Rows, bool]:
     return (data, False) if are_several else ([data], True)
 
 
-def features_of(row: Any, names: Sequence[str], count: int) -> list[Any]:
+def features_of(
+    row: Any, names: Sequence[str], count: int, unused: Collection[str] = ()
+) -> list[Any]:
     """Return the values of a row in the order of a model's columns; further keys are left out.
+
+    An object does not need the keys in ``unused``, whose values become None.
 
     Raises:
         DataError: Some are missing, or there are too many.
@@ -85,11 +89,10 @@ def features_of(row: Any, names: Sequence[str], count: int) -> list[Any]:
                 "Got an object as a row, but this model has no feature names. Send a list of "
                 f"{count} values, or add the model with --features"
             )
-        if missing := [name for name in names if name not in row]:
-            raise DataError(
-                f"The row is missing {', '.join(missing)}; expected {', '.join(names)}."
-            )
-        return [row[name] for name in names]
+        if missing := [name for name in names if name not in row and name not in unused]:
+            expected = ", ".join(name for name in names if name not in unused)
+            raise DataError(f"The row is missing {', '.join(missing)}; expected {expected}.")
+        return [None if name in unused else row[name] for name in names]
     values = row if isinstance(row, list) else [row]
     if len(values) != count:
         named = f": {', '.join(names)}" if names else ""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from typing import Any
 
 import numpy as np
@@ -25,6 +26,11 @@ _WRAPPED = (
 )
 """Attributes that hold nested estimators with the same input columns."""
 
+_FORWARDS_INPUT = re.compile(
+    "SearchCV|TransformedTarget|Calibrated|ThresholdClassifier|Frozen|Voting|MultiOutput|OneVsRest"
+)
+"""Names of the classes that only pass their input on; bagging, for example, reorders columns."""
+
 
 class SklearnModel:
     """A fitted estimator or pipeline; a classifier gives its ``probabilities`` too."""
@@ -36,8 +42,12 @@ class SklearnModel:
             FlowError: It is damaged, not fitted, or holds types that are not trusted.
         """
         self._estimator = estimator = _load(content, trusted)
-        self._columns = tuple(map(str, getattr(estimator, "feature_names_in_", ())))
-        self._count = int(getattr(estimator, "n_features_in_", 0))  # 0: it takes strings
+        first = estimator if hasattr(estimator, "n_features_in_") else _first_steps(estimator)[0]
+        self._columns = tuple(map(str, getattr(first, "feature_names_in_", ())))
+        self._count = int(getattr(first, "n_features_in_", 0))  # 0: it takes strings
+        names = list(self._columns or features)
+        is_named = len(names) == self._count > 0
+        self._unused = set(names) - _used_columns(estimator, names) if is_named else set()
         self._text_columns = _text_columns(estimator, list(range(self._count)))
         label = "INT64" if hasattr(estimator, "cluster_centers_") else "FP64"
         classes = getattr(estimator, "classes_", None)
@@ -57,7 +67,7 @@ class SklearnModel:
         cells = [
             [
                 np.nan if cell is None else cell
-                for cell in features_of(row, self.signature.features, self._count)
+                for cell in features_of(row, self.signature.features, self._count, self._unused)
             ]
             for row in rows
         ]
@@ -104,6 +114,28 @@ class SklearnModel:
 
 def _is_missing(cell: Any) -> bool:
     return isinstance(cell, float) and math.isnan(cell)
+
+
+def _first_steps(estimator: Any) -> list[Any]:
+    """Return the nested estimators that get an estimator's input unchanged, or else itself."""
+    parts = [step for _, step in getattr(estimator, "steps", ()) if hasattr(step, "fit")][:1]
+    if _FORWARDS_INPUT.search(type(estimator).__name__):
+        # not getattr: FrozenEstimator would answer for the estimator inside it
+        inner = next((vars(estimator)[name] for name in _WRAPPED if name in vars(estimator)), None)
+        parts = inner if isinstance(inner, list) else [] if inner is None else [inner]
+    return [step for part in parts for step in _first_steps(part)] or [estimator]
+
+
+def _used_columns(estimator: Any, names: list[str]) -> set[str]:
+    """Return an estimator's input columns, except those that a ``ColumnTransformer`` drops."""
+    used: set[str] = set()
+    for step in _first_steps(estimator):
+        if not hasattr(step, "_transformer_to_input_indices"):
+            return set(names)
+        for name, part, _ in step.transformers_:
+            if part != "drop" and (indices := step._transformer_to_input_indices[name]):
+                used |= _used_columns(part, [names[at] for at in indices])
+    return used
 
 
 def _text_columns(estimator: Any, names: list[Any]) -> set[Any]:
