@@ -52,7 +52,7 @@ LOWEST = {
         features/agents/nodes/test_a2a_send.py features/agents/nodes/test_mcp_tool.py
         integration/test_kubernetes.py
     """,
-    "gateway hub": "integration/test_gateway.py",
+    "gateway hub s3": "integration/test_gateway.py",
     "rtc scheduler": """
         features/jobs/routes/test_scheduler_adapter.py
         e2e/test_together.py::test_a_file_that_changes_under_live_co_editing_is_followed

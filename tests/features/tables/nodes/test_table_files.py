@@ -246,6 +246,27 @@ def test_a_folder_of_fsspec_is_read(folder: Path) -> None:
         system.rm(root, recursive=True)
 
 
+@pytest.mark.parametrize(
+    ("name", "files"),
+    [
+        ("*", 2), ("**", 5), ("**/*.csv", 5), ("a[1].csv", 1), ("a[12].csv", 1), ("b[x]", 2),
+        ("b[x]/*.csv", 2),
+    ],
+)  # fmt: skip
+def test_remote_names_and_patterns_mean_what_local_ones_do(folder: Path, name, files) -> None:
+    system, root = fsspec.filesystem("memory"), f"memory://{folder.name}"
+    for key in ("a[1].csv", "a1.csv", "b[x]/1.csv", "b[x]/2.csv", "bx/3.csv", ".old/4.csv"):
+        system.pipe(f"{root}/{key}", content := f"key,n\n{key},1\n".encode())
+        (folder / "t" / key).parent.mkdir(parents=True, exist_ok=True)
+        (folder / "t" / key).write_bytes(content)
+    try:
+        remote, local = (ReadTable(path=f"{at}/{name}").preview([]) for at in (root, folder / "t"))
+    finally:
+        system.rm(root, recursive=True)
+    assert len(remote.table) == files
+    assert remote.table.equals(local.table)
+
+
 def test_s3_gets_the_keys_of_the_node_and_those_of_the_machine_only_when_asked() -> None:
     assert ReadTable().storage() == {"anon": True}
     assert ReadTable(ownKeys=True).storage() == {"anon": False}

@@ -84,7 +84,7 @@ class ReadTable(TableFileNode):
     """Reads a table from CSV, Excel, Parquet, Feather, JSON, JSON Lines or SQLite.
 
     **File** is a file, a folder, a pattern such as `sales-*.csv`, a URL or `s3://bucket/key` (needs
-    `pip install s3fs`). Several files are concatenated; gz and zip are unpacked, up to 4 GiB.
+    the `s3` extra). Several files are concatenated; gz and zip are unpacked, up to 4 GiB.
 
     Empty settings are detected automatically, and the form shows the result. Titles above the table
     and totals and notes below it are skipped. Codes such as `01067` stay text. A column that could

@@ -48,7 +48,7 @@ class WriteTable(TableFileNode):
 
     The extension of **File** determines the format; `{date}` in it is replaced with today's date
     (`2024-01-31`), or with the scheduled date in a job run, so a backfill writes a file for each
-    day. The name may be `s3://bucket/key` (needs `pip install s3fs`). A file is replaced
+    day. The name may be `s3://bucket/key` (needs the `s3` extra). A file is replaced
     atomically. In a workbook or an SQLite file, only the named **Sheet or table** is replaced, so
     several nodes can write to one file. **Append** adds the rows below the existing ones, matching
     the columns by name.

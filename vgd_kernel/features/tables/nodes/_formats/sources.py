@@ -19,10 +19,11 @@ from urllib.parse import unquote, urlsplit
 
 from vgd_kernel.features.tables.nodes._formats.options import Format, Options, TableError, listed
 from vgd_kernel.features.tables.nodes._formats.script_reading import in_order
+from vgd_kernel.model.python.libraries import install_command
 from vgd_kernel.model.runtime.folders import current
 from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
 from vgd_kernel.model.security.guard import Guard
-from vgd_kernel.system.http import limited
+from vgd_kernel.system.http import httpx_tls, limited
 from vgd_kernel.system.live_files import first_bytes, is_side_file
 
 SUFFIXES: dict[str, Format] = {
@@ -163,10 +164,10 @@ def _in_order(names: Iterable[str]) -> list[str]:
 def _download(url: str, scratch: Path, options: Options) -> Source:
     import httpx
 
-    shown = without_secrets(url)
+    shown, hooks = without_secrets(url), {"request": [options.guard.check_request]}
     try:
         with (
-            httpx.Client(event_hooks={"request": [options.guard.check_request]}) as client,
+            httpx.Client(verify=httpx_tls(), event_hooks=hooks) as client,
             client.stream("GET", url, follow_redirects=True, timeout=TIMEOUT_S) as response,
         ):
             if not response.is_success:
@@ -199,7 +200,7 @@ def file_system(url: str, protocol: str, options: Options) -> tuple[Any, str]:
     try:
         system, path = fsspec.core.url_to_fs(url, skip_instance_cache=True, **arguments)
     except (ImportError, ValueError) as error:
-        action = "install s3fs with pip install s3fs" if arguments else str(error).rstrip(".")
+        action = f"run {install_command('s3')}" if arguments else str(error).rstrip(".")
         raise TableError(
             f"This Python environment cannot open {protocol}:// URLs; {action}."
         ) from None
@@ -222,13 +223,7 @@ def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterato
     shown = without_secrets(url)
     try:
         system, path = file_system(url, protocol, options)
-        if glob.has_magic(path):
-            names = _in_order(system.glob(path))
-        elif system.info(path)["type"] == "directory":
-            names = _tables(system.find(path, maxdepth=1))
-        else:
-            names = [path]
-        if not names:
+        if not (names := _remote_names(system, path)):
             raise FileNotFoundError(path)
         for name in names:
             with system.open(name, "rb") as file:
@@ -243,6 +238,23 @@ def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterato
         raise TableError(
             f"Could not read {shown} ({error}). Check the URL, the endpoint and the credentials."
         ) from error
+
+
+def _remote_names(system: Any, path: str) -> list[str]:
+    """Return the files that `_local` would: a name is a pattern only if nothing has that name."""
+    if not glob.has_magic(path) or system.isfile(path) or system.isdir(path):
+        is_folder = system.info(path)["type"] == "directory"
+        return _tables(system.find(path, maxdepth=1)) if is_folder else [path]
+    parents = filter(glob.has_magic, map(str, PurePosixPath(path).parents))
+    base = next(filter(system.isdir, parents), "")
+    matches = system.glob(glob.escape(base) + path.removeprefix(base), detail=True)
+    return _in_order(
+        name
+        for name, info in matches.items()
+        if info["type"] != "directory"
+        and not name.endswith("/")  # the empty object with which S3's console creates a folder
+        and name.count("/.") <= path.count("/.")  # wildcards skip hidden folders
+    )
 
 
 def _chunks(file: IO[bytes] | Any) -> Iterator[bytes]:
