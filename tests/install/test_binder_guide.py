@@ -5,6 +5,7 @@ import re
 import shutil
 import sys
 from contextlib import ExitStack, asynccontextmanager, suppress
+from importlib.metadata import distribution
 
 import httpx
 import nbformat
@@ -18,6 +19,11 @@ from servers import TOKEN, Jupyter
 NOTEBOOKS = sorted(file.name for file in ROOT.glob("notebooks/[0-9]*.ipynb"))
 MEMORY_LIMIT_MB = 2000
 CELL_TIMEOUT_S = 300
+PREINSTALLED = (
+    "ipykernel", "ipywidgets", "jupyter-resource-usage", "jupyter_client", "jupyter_server",
+    "jupyterhub-singleuser", "jupyterlab", "nodejs", "notebook", "pip", "python",
+)  # fmt: skip
+"""These get the versions of repo2docker's lock; mirrors of conda-forge lack some of its builds."""
 
 pytestmark = [
     pytest.mark.install,
@@ -29,11 +35,25 @@ pytestmark = [
 
 @pytest.fixture(scope="module")
 def image(checkout, tmp_path_factory):
-    """Return the programs of the recipe's environment; as on Binder, no lock applies."""
+    """Return the programs of repo2docker's own environment, updated by the recipe.
+
+    These are the steps of its conda build pack. As on Binder, our lock does not apply.
+    """
     folder = tmp_path_factory.mktemp("binder") / "env"
-    recipe = ("--override-channels", "-c", "conda-forge", "-f", "binder/environment.yml")
-    call("micromamba", "create", "-yq", "-p", folder, *recipe, cwd=checkout)
+    (python,) = re.findall(r"python=(\S+)", (ROOT / "binder/environment.yml").read_text("utf-8"))
+    name = f"repo2docker/buildpacks/conda/environment.py-{python}-linux-64.lock"
+    lock = distribution("jupyter-repo2docker").locate_file(name)
+    versions = dict(re.findall(r"/([\w-]+)-([^-/]+)-[^-/]+#", lock.read_text("utf-8")))
+    pins = [f"{name}={versions[name]}" for name in PREINSTALLED]
+    channel = ("--override-channels", "-c", "conda-forge")
+    call("micromamba", "create", "-yq", "-p", folder, *channel, *pins, cwd=checkout)
+    (folder / "conda-meta/history").write_text("\n", "utf-8")
+    recipe = ("-f", "binder/environment.yml")
+    call("micromamba", "env", "update", "-yq", "-p", folder, *recipe, cwd=checkout)
     call(checkout / "binder/postBuild", cwd=checkout, programs=folder / "bin")
+    call(folder / "bin/pip", "check", cwd=folder)
+    for program in ("jupyterhub-singleuser", "jupyter-notebook"):  # a BinderHub may start either
+        call(folder / "bin" / program, "--version", cwd=folder)
     return folder / "bin"
 
 
