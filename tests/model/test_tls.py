@@ -1,48 +1,22 @@
 """Private authorities that Node.js and older Pythons take are taken by every Python."""
 
+import asyncio
 import ssl
-from datetime import UTC, datetime, timedelta
+from urllib.parse import urlsplit
 
 import pytest
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
+from private_authority import server_context
 
+from vgd_kernel.features.deployments.uplink.dialer import _secure
 from vgd_kernel.model.net.tls import relax_x509_checks
-from vgd_kernel.services.security.certificates import key_to_pem, new_key
-
-
-@pytest.fixture
-def plant(tmp_path):
-    """Write an authority that only says it is one, and a machine's certificate and key."""
-    authority_key, key, now = new_key(), new_key(), datetime.now(UTC)
-
-    def write(file, name, public_key, extension):
-        certificate = (
-            x509.CertificateBuilder()
-            .subject_name(x509.Name.from_rfc4514_string(f"CN={name}"))
-            .issuer_name(x509.Name.from_rfc4514_string("CN=ca"))
-            .public_key(public_key)
-            .serial_number(x509.random_serial_number())
-            .not_valid_before(now - timedelta(days=1))
-            .not_valid_after(now + timedelta(days=1))
-            .add_extension(extension, critical=False)
-            .sign(authority_key, hashes.SHA256())
-        )
-        (tmp_path / file).write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
-
-    write("ca.pem", "ca", authority_key.public_key(), x509.BasicConstraints(True, None))
-    write(
-        "own.pem", "plant", key.public_key(), x509.SubjectAlternativeName([x509.DNSName("plant")])
-    )
-    (tmp_path / "own.key").write_bytes(key_to_pem(key))
-    return tmp_path
+from vgd_kernel.system.http import httpx_tls
 
 
 def shake_hands(client: ssl.SSLContext, server: ssl.SSLContext) -> None:
     """Let two ends of a connection in memory greet each other."""
     there, back = ssl.MemoryBIO(), ssl.MemoryBIO()
     ends = [
-        client.wrap_bio(back, there, server_hostname="plant"),
+        client.wrap_bio(back, there, server_hostname="localhost"),
         server.wrap_bio(there, back, server_side=True),
     ]
     while ends:
@@ -54,15 +28,38 @@ def shake_hands(client: ssl.SSLContext, server: ssl.SSLContext) -> None:
                 continue
 
 
-def test_a_plain_private_authority_is_trusted_also_where_python_is_strict(plant):
-    server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    server.load_cert_chain(plant / "own.pem", plant / "own.key")
+def test_a_plain_private_authority_is_trusted_also_where_python_is_strict(tmp_path):
+    server = server_context(tmp_path)
 
     def client() -> ssl.SSLContext:
-        context = ssl.create_default_context(cafile=plant / "ca.pem")
+        context = ssl.create_default_context(cafile=tmp_path / "ca.pem")
         context.verify_flags |= ssl.VERIFY_X509_STRICT  # the default since Python 3.13
         return context
 
     with pytest.raises(ssl.SSLCertVerificationError):
         shake_hands(client(), server)
     shake_hands(relax_x509_checks(client()), server)
+
+
+@pytest.mark.asyncio
+async def test_devices_and_downloads_trust_such_an_authority_by_ssl_cert_file(
+    tmp_path, monkeypatch
+):
+    server, create = server_context(tmp_path), ssl.create_default_context
+
+    def as_in_python_3_13(**arguments):
+        context = create(**arguments)
+        context.verify_flags |= ssl.VERIFY_X509_STRICT
+        return context
+
+    monkeypatch.setattr(ssl, "create_default_context", as_in_python_3_13)
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "ca.pem"))
+    shake_hands(httpx_tls(), server)
+    listener = await asyncio.start_server(lambda _, end: end.close(), "127.0.0.1", ssl=server)
+    async with listener:
+        _, writer = await asyncio.open_connection(*listener.sockets[0].getsockname())
+        try:
+            await _secure(writer, urlsplit("https://localhost/devices"))
+            assert writer.get_extra_info("peercert")["subjectAltName"] == (("DNS", "localhost"),)
+        finally:
+            writer.transport.abort()

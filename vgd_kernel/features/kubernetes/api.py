@@ -13,6 +13,7 @@ from typing import Any, Self
 import httpx
 
 from vgd_kernel.model.errors import PeerError, PlatformError
+from vgd_kernel.model.net.tls import relax_x509_checks
 from vgd_kernel.system.retry import backoff_s, parse_retry_after
 
 Json = dict[str, Any]
@@ -97,7 +98,8 @@ def log_in() -> Access:
     """Return the access that `connection_info` finds."""
     info = connection_info()
     namespace = info.default_namespace or "default"
-    return Access(info.server, namespace, info.as_http_headers(), info.as_ssl_context())
+    tls = relax_x509_checks(info.as_ssl_context())
+    return Access(info.server, namespace, info.as_http_headers(), tls)
 
 
 class KubernetesApi:

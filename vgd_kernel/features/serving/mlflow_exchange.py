@@ -17,7 +17,7 @@ from vgd_kernel.features.serving.registration import MAX_FILE_BYTES, add_content
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.versions import Version
 from vgd_kernel.model.errors import FlowError, RequestError
-from vgd_kernel.system.http import limited
+from vgd_kernel.system.http import httpx_tls, limited
 
 EXPERIMENT = "VisualGridDev"
 """Holds a run for each exported version, since MLflow keeps files and metrics with runs."""
@@ -93,9 +93,9 @@ def _client(url: str, environment: Mapping[str, str]) -> httpx.Client:
         environment.get(f"MLFLOW_TRACKING_{name}", "") for name in ("TOKEN", "USERNAME", "PASSWORD")
     )
     headers = {"Authorization": f"Bearer {token}"} if token else {}
-    auth = (user, password) if user else None
+    auth, tls = (user, password) if user else None, httpx_tls()
     try:
-        return httpx.Client(base_url=url, headers=headers, auth=auth, timeout=120)
+        return httpx.Client(base_url=url, headers=headers, auth=auth, timeout=120, verify=tls)
     except httpx.InvalidURL as error:
         raise FlowError(f"Invalid MLflow server URL: {error}.") from None
 

@@ -12,6 +12,7 @@ from vgd_kernel.features.serving.errors import DataError, brief
 from vgd_kernel.features.serving.model import Prediction
 from vgd_kernel.features.serving.rows import plain
 from vgd_kernel.model.errors import RequestError
+from vgd_kernel.services.network.http_client import default_tls
 from vgd_kernel.system.http import read_limited
 from vgd_kernel.system.retry import backoff_s
 
@@ -62,11 +63,12 @@ class RemoteModel:
 
     async def _post(self, body: bytes) -> tuple[int, bytes]:
         """Return status and body; status 0 and the reason when there was no connection."""
+        tls = default_tls()
         if self._session is None:
             self._session = aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(TIMEOUT_S))
         try:
             async with self._session.post(
-                self._url, data=body, headers=self._headers, allow_redirects=False
+                self._url, data=body, headers=self._headers, allow_redirects=False, ssl=tls
             ) as response:
                 too_large = RequestError(f"The response from {self._url} is larger than 256 MiB.")
                 chunks = response.content.iter_any()

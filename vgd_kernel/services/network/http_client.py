@@ -54,12 +54,12 @@ _TRIED = re.compile(r"Connect call failed \('([^']+)', (\d+)")
 async def _loaded() -> None:
     if (loading := import_in_background("aiohttp")).is_alive():
         await asyncio.to_thread(loading.join)
-    if not _default_tls.cache_info().currsize:
-        await asyncio.to_thread(_default_tls)
+    if not default_tls.cache_info().currsize:
+        await asyncio.to_thread(default_tls)
 
 
 @cache
-def _default_tls() -> ssl.SSLContext:
+def default_tls() -> ssl.SSLContext:
     """Return the default TLS context, cached because creating one takes 30 ms."""
     return relax_x509_checks(ssl.create_default_context())
 
@@ -128,7 +128,7 @@ class AiohttpSession:
         if self._connector is None:
             # use the system resolver even if aiodns is installed, so error codes match Node.js
             resolver = aiohttp.ThreadedResolver()
-            self._connector = aiohttp.TCPConnector(limit=0, resolver=resolver, ssl=_default_tls())
+            self._connector = aiohttp.TCPConnector(limit=0, resolver=resolver, ssl=default_tls())
         jar = aiohttp.CookieJar(unsafe=True, quote_cookie=False)
         if cookies:
             jar.update_cookies(cookies, url)

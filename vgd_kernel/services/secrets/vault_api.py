@@ -26,6 +26,7 @@ import httpx
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.net.loopback import is_loopback
+from vgd_kernel.model.net.tls import relax_x509_checks
 from vgd_kernel.model.security.confinement import listed
 from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.secrets.files import MAX_BYTES, read_secret
@@ -155,7 +156,7 @@ class VaultApi:
             "X-Vault-Namespace": settings.vault_namespace,
         }
         try:
-            trust = ssl.create_default_context(cafile=settings.vault_ca_file)
+            trust = relax_x509_checks(ssl.create_default_context(cafile=settings.vault_ca_file))
         except OSError as error:
             raise PlatformError(
                 f"Cannot use {settings.vault_ca_file}: {error}. Set VGD_VAULT_CA_FILE to a file "

@@ -20,6 +20,7 @@ import httpx2
 
 from vgd_kernel.features.agents.calls import CallFailedError, Site, Target, too_large
 from vgd_kernel.features.agents.routing.statuses import network_failure, status_failure
+from vgd_kernel.model.net.tls import relax_x509_checks
 from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.model.security.guard import NO_GUARD, Guard
 
@@ -129,10 +130,11 @@ async def open_client(
         response.stream = _LimitedStream(response.stream, target, has_events=has_events)
 
     def make() -> httpx2.AsyncClient:  # reads certificates
+        default = httpx2.create_ssl_context(trust_env=not target.address.is_local)
         return httpx2.AsyncClient(
             auth=auth,
             headers={"Accept-Encoding": "identity"},
-            verify=target.tls() if target.tls else True,
+            verify=target.tls() if target.tls else relax_x509_checks(default),
             timeout=None,
             limits=httpx2.Limits(max_connections=None, max_keepalive_connections=32),
             event_hooks={"request": [before], "response": [after]},

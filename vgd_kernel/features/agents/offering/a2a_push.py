@@ -22,6 +22,7 @@ from yarl import URL
 
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.model.context import Context
+from vgd_kernel.services.network.http_client import default_tls
 from vgd_kernel.system.retry import backoff_s
 
 ATTEMPTS = 4
@@ -89,7 +90,7 @@ class Pusher:
     def __init__(self, ctx: Context, guard: PushGuard) -> None:
         self._ctx = ctx
         self._guard = guard
-        connector = aiohttp.TCPConnector(resolver=guard, use_dns_cache=False)
+        connector = aiohttp.TCPConnector(resolver=guard, use_dns_cache=False, ssl=default_tls())
         self._session = aiohttp.ClientSession(
             connector=connector,
             timeout=aiohttp.ClientTimeout(total=TIMEOUT_S),

@@ -15,6 +15,7 @@ from urllib.parse import SplitResult, unquote, urlsplit
 from vgd_kernel.features.deployments.uplink.carrier import JOIN, Streams, upgrade
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.net.loopback import is_loopback
+from vgd_kernel.model.net.tls import relax_x509_checks
 from vgd_kernel.services.cluster.mesh_config import join_address
 from vgd_kernel.system.tasks import awake_timeout, cancel_and_wait
 
@@ -153,7 +154,7 @@ async def dial_any(
 
 async def _secure(writer: asyncio.StreamWriter, url: SplitResult) -> None:
     if url.scheme == "https":
-        context = await asyncio.to_thread(ssl.create_default_context)
+        context = relax_x509_checks(await asyncio.to_thread(ssl.create_default_context))
         try:
             await writer.start_tls(context, server_hostname=url.hostname)
         except ssl.SSLCertVerificationError as error:

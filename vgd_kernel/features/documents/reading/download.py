@@ -8,7 +8,7 @@ from typing import NamedTuple
 import httpx
 
 from vgd_kernel.model.security.guard import NO_GUARD, Guard
-from vgd_kernel.system.http import limited
+from vgd_kernel.system.http import httpx_tls, limited
 
 TIMEOUT_S = 60.0
 
@@ -30,8 +30,10 @@ def download(url: str, max_bytes: int, guard: Guard = NO_GUARD) -> Download:
     deadline_s, data = time.monotonic() + TIMEOUT_S, bytearray()
     try:
         with (
-            httpx.Client(event_hooks={"request": [guard.check_request]}) as client,
-            client.stream("GET", url, follow_redirects=True, timeout=TIMEOUT_S / 2) as response,
+            httpx.Client(
+                verify=httpx_tls(), event_hooks={"request": [guard.check_request]}
+            ) as http,
+            http.stream("GET", url, follow_redirects=True, timeout=TIMEOUT_S / 2) as response,
         ):
             if not response.is_success:
                 raise ValueError(

@@ -23,10 +23,11 @@ from vgd_kernel.features.hub.web_service.owners import HubUser
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.server_discovery import ServerPlace
+from vgd_kernel.system.http import httpx_tls
 
 ANSWER_S = 30.0
 
-_ssl_context = cache(httpx.create_ssl_context)
+_ssl_context = cache(httpx_tls)
 """Cached, because loading certificates costs more than all of a client's requests."""
 
 logger = logging.getLogger("vgd_server.hub.lost_roles")  # logging configurations name it

@@ -15,7 +15,7 @@ import httpx
 
 from vgd_kernel.features.kubernetes.operator.document import too_large
 from vgd_kernel.features.kubernetes.operator.spec import GitFile, ResourceError
-from vgd_kernel.system.http import read_limited
+from vgd_kernel.system.http import httpx_tls, read_limited
 from vgd_kernel.system.process import PIPE, kill_group, start
 
 MAX_REDIRECTS = 5
@@ -51,7 +51,8 @@ class Fetcher:
         if authorization:
             headers["Authorization"] = authorization
         try:
-            async with asyncio.timeout(self.limit_s), httpx.AsyncClient(timeout=None) as http:  # noqa: S113 - the limit is around it
+            http = httpx.AsyncClient(timeout=None, verify=httpx_tls())  # noqa: S113 - limited below
+            async with asyncio.timeout(self.limit_s), http:
                 request = http.build_request("GET", first, headers=headers)
                 for _ in range(MAX_REDIRECTS + 1):
                     answer = await http.send(request, stream=True)
