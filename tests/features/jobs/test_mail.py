@@ -126,6 +126,7 @@ def test_attachments_are_labeled_as_what_they_are(mailbox):
     files = {
         "a.csv.gz": (gzip.compress(b"a\n1\n"), "application/gzip", None),
         "a.csv": ("Köln\n".encode(), "text/csv", "utf-8"),
+        "excel.csv": ("Köln".encode("utf-8-sig"), "text/csv", "utf-8"),
         "wide.txt": ("Köln".encode("utf-16"), "text/plain", "utf-16"),
         "western.csv": ("Köln\n".encode("cp1252"), "text/csv", None),
         "long.eml": (b"Subject: a\n\n" + b"a" * 999, "application/octet-stream", None),

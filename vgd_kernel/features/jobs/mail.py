@@ -24,6 +24,7 @@ from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.model.errors import FlowError, PeerError, PlatformError
 from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.model.net.tls import relax_x509_checks
+from vgd_kernel.system.encodings import marked_encoding
 
 TIMEOUT_S = 20.0
 """Timeout for the connection, and for each command."""
@@ -359,9 +360,8 @@ def _attach(message: EmailMessage, name: str, content: bytes) -> None:
     params = {}
     if maintype == "text":
         with suppress(UnicodeError):  # any other charset would be a guess
-            is_wide = content.startswith((b"\xff\xfe", b"\xfe\xff"))  # a byte order mark
-            content.decode(charset := "utf-16" if is_wide else "utf-8")
-            params = {"charset": charset}
+            content.decode(codec := marked_encoding(content) or "utf-8")
+            params = {"charset": codec.removesuffix("-sig")}
     message.add_attachment(content, maintype, subtype, filename=name, params=params)
 
 
