@@ -320,6 +320,19 @@ def test_tables_of_several_wires_are_matched_by_round(memory):
         assert list(live.values("out")) == [[{"n": 2}], [{"n": 60}]]
 
 
+def test_an_input_table_follows_the_steps_after_its_node(memory):
+    flow = Flow()
+    node = flow.add("sql", **memory.entry("SELECT a.n - b.n AS n FROM a, b", tables="a, b"))
+    node.debug(id="out")
+    a = flow.add("change", name="a", rules=[])
+    a.change(payload=[{"n": 50}]).add_column(m=1) >> node
+    a.change(payload=[{"n": 8}], name="b").add_column(m=1) >> node
+    with flow.run() as live:
+        live.send("a", {"payload": [{"n": 1}]})
+        assert live.wait(PATIENCE_S)
+        assert list(live.values("out")) == [[{"n": 42}]]
+
+
 def test_a_table_is_appended_by_name_or_replaced_whole(desk):
     to = {"table": desk.table}
     desk.rows("", [{"name": "bolt", "id": 1}], **to)

@@ -100,7 +100,7 @@ class InputTables:
         labels = dict(platform(self._ctx).senders).get(sender), sender, msg.get("topic")
         name = next(
             (each for each in labels if isinstance(each, str) and each in self._waiting), ""
-        )
+        ) or self._inherited_name(sender)
         if not name:
             raise MessageError(
                 f"The message is none of the input tables ({', '.join(self._waiting)}). Give the "
@@ -109,6 +109,23 @@ class InputTables:
         if not is_table(msg.get("payload")):
             raise MessageError(f"The payload for {name} must be a table or a list of objects.")
         return name
+
+    def _inherited_name(self, sender: str) -> str:
+        """Return the name of the input table that a sender continues, if that is unambiguous."""
+        nodes = platform(self._ctx).upstream()
+
+        def nearest(start: str) -> set[str]:
+            names, reached = set[str](), [start]
+            for id in reached:
+                own = {id, getattr(nodes[id].config, "name", "")} & self._waiting.keys()
+                names |= own
+                reached += [each for each in nodes[id].senders if not own and each not in reached]
+            return names
+
+        by_sender = {id: nearest(id) for id in nodes[self._ctx.id].senders}
+        names = by_sender.pop(sender, set())
+        names -= {name for each in by_sender.values() if len(each) == 1 for name in each}
+        return names.pop() if len(names) == 1 else ""
 
 
 async def typed_payload(

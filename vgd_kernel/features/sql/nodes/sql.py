@@ -115,9 +115,9 @@ class Sql(NodeWithCredentials):
 
     **Tables**: `SELECT * FROM payload` queries the incoming table. For several, send an object of
     tables, or wire them to the input and list the names of their nodes (or their `msg.topic`) in
-    **Input tables**. A name that a stored table also has is an error. **Write to table** stores the
-    payload in bulk instead of running SQL, and creates the table if needed. Both work in SQLite,
-    DuckDB and PostgreSQL.
+    **Input tables**. Further steps may follow such a node. A name that a stored table also has is
+    an error. **Write to table** stores the payload in bulk instead of running SQL, and creates the
+    table if needed. Both work in SQLite, DuckDB and PostgreSQL.
 
     **Output**: `payload` has the rows of the last statement; `msg.sql` has `columns`, `count` and
     `changed`. In a list of rows, decimals are numbers, dates are ISO strings and intervals are
