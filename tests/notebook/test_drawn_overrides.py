@@ -8,7 +8,7 @@ import papermill
 import pytest
 from drawing import Hand
 
-from vgd_kernel import Flow
+from vgd_kernel import Flow, col
 from vgd_kernel.notebook.drawn.record import FLOW_MIME
 from vgd_kernel.notebook.output import saved_output
 
@@ -19,7 +19,7 @@ long.group_rows("station", revenue=col("fare").sum(), name="totals")
 flow"""
 
 CHANGED = "long rides: minutes > 45 (code: minutes > 20)"
-ADDED = "filter rows: added after long rides before totals (rules = status == completed)"
+ADDED = 'filter rows: added after long rides before totals (rules = [col("status") == "completed"])'
 
 
 def build(source=SOURCE):
@@ -53,6 +53,18 @@ def test_canvas_output_picture_and_text_name_the_overrides(kernel):
     for picture in (output["image/svg+xml"], hand.flow.svg()):
         assert CHANGED.replace(">", "&gt;") in picture
         assert picture.count('stroke-width="3"') == 2
+
+
+def test_rows_of_settings_read_as_python(kernel):
+    def cell():
+        flow = Flow("x")
+        flow.group_rows("city", n=col("units").sum(), name="totals")
+        return flow
+
+    flow = kernel.cell(cell, "a")
+    (summary,) = flow.entry("totals")["summaries"]
+    Hand(flow).set("totals", summaries=[summary | {"function": "mean"}])
+    assert repr(flow).endswith('summaries = n=col("units").mean() (code: n=col("units").sum())')
 
 
 def test_a_move_is_an_override_only_if_it_reorders_inputs(kernel):

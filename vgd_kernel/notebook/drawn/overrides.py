@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.convert.svg import OVERRIDES_HEADING
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import Registry, has_role
@@ -33,7 +34,7 @@ def overrides(
     changes = differences(code.values(), canvas.values())
     ids = {change.id for change in changes}
     old, new = (
-        {id: without_secrets(e, registry) if id in ids else e for id, e in side.items()}
+        {id: _readable(e, registry) if id in ids else e for id, e in side.items()}
         for side in (code, canvas)
     )
     names = EntryNames(old | new)
@@ -81,6 +82,22 @@ def listing(changes: Sequence[tuple[str, str]]) -> str:
     return lines and f"\n{OVERRIDES_HEADING}{lines}"
 
 
+def _readable(entry: Entry, registry: Registry) -> Entry:
+    """Return an entry without secrets, and with its rules and other rows as Python code."""
+    entry = dict(without_secrets(entry, registry))
+    if (cls := registry.get(entry["type"])) is None:
+        return entry
+    signature = signature_of(cls)
+    arguments = signature.arguments(entry) or {}
+    for name in arguments.keys() & signature.parameters.keys():
+        key = next(iter(signature.parameters[name].keys), "")
+        rows = None if key in arguments.get("raw", ()) else entry.get(key)
+        if isinstance(rows, list) and any(isinstance(row, dict) for row in rows):
+            pieces = signature.code({name: arguments[name]}, by_position=False)
+            entry[key] = ", ".join(code.removeprefix(f"{name}=") for _, code in pieces)
+    return entry
+
+
 def _inputs(id: str, wires: set[Wire], flow: Mapping[str, Entry]) -> list[str]:
     sources = sorted(wire.source for wire in wires if wire.target == id)
     return sorted(sources, key=lambda each: (flow[each].get("y", 0), flow[each].get("x", 0)))
@@ -119,13 +136,14 @@ def _setting(field: str, value: Any) -> str:
 
 
 def _words(value: Any) -> str:
-    """Return a value on one line. A rule reads as its parts: ``status == completed``."""
+    """Return a value on one line."""
     if value is MISSING or value is None or value in ("", [], {}):
         return "not set"
     if isinstance(value, list):
         return ", ".join(map(_words, value))
     if isinstance(value, dict):
-        return " ".join(_words(part) for part in value.values() if part not in ("", [], None))
+        parts = (f"{key}: {_words(v)}" for key, v in value.items() if v not in ("", [], None))
+        return f"({', '.join(parts)})"
     return " ".join(str(value).split())
 
 
