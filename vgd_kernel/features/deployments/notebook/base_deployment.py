@@ -161,11 +161,11 @@ class BaseDeployment(ExtendedRun):
         """
         if msg is not None and not isinstance(msg, dict):
             msg = {"payload": msg}
-        self._server().send(self.name, id_or_name(node), dict(msg or {}), device=device)
+        self._server().send(self.name, _deployed_id(node), dict(msg or {}), device=device)
 
     def ask(self, node: str | NodeId, question: str, /, **args: Any) -> Any:
         """Query a node and return its response. The node's help lists the available queries."""
-        return self._server().ask(self.name, id_or_name(node), question, args)
+        return self._server().ask(self.name, _deployed_id(node), question, args)
 
     def offer(self, name: str | None = None) -> Offer:
         """Return the published tools at the server's URL, optionally by name; see `Flow.offer`.
@@ -194,7 +194,7 @@ class BaseDeployment(ExtendedRun):
         from vgd_kernel.features.ai.notebook.chat import Chat
         from vgd_kernel.features.ai.notebook.chat_wiring import chat_in_of
 
-        id = chat_in_of(self._deployed_flow(), id_or_name(node) if node else None)
+        id = chat_in_of(self._deployed_flow(), _deployed_id(node) if node else None)
         return Chat(lambda question, args: self.ask(id, question, **args), height=height)
 
     def _deployed_flow(self) -> FlowDocument:
@@ -238,7 +238,7 @@ class BaseDeployment(ExtendedRun):
         """Fetch the messages, and warn the public method's caller about truncated values."""
         deadline = time.monotonic() + timeout_s
         arrived, cuts, after = ShownMessages(), list[str](), 0
-        node, is_checked = id_or_name(node) if node else None, False
+        node, is_checked = _deployed_id(node) if node else None, False
         while True:
             left = max(0.0, deadline - time.monotonic()) if is_checked else 0.0
             answer = self._server().messages(
@@ -480,3 +480,9 @@ def _table(value: Mapping[str, Any], on_cut: Callable[[int, int], None]) -> Any:
     if len(value["data"]) < value["rows"]:
         on_cut(len(value["data"]), value["rows"])
     return pd.DataFrame(value["data"], columns=value["columns"])
+
+
+def _deployed_id(node: str | NodeId) -> str:
+    """Return the ID that a node has in a deployment, which differs if it was drawn or renamed."""
+    program, id = getattr(getattr(node, "flow", None), "_program", None), id_or_name(node)
+    return id if program is None else str(program.fresh_ids().get(id, id))

@@ -33,6 +33,18 @@ if TYPE_CHECKING:
 RECONNECT_S = 1.0
 """The delay before a deployment's stream is reopened."""
 
+_NAME_NODES = (
+    "events",
+    "debugger",
+    "breakpoints",
+    "held",
+    "problems",
+    "delivery",
+    "given",
+    "expect",
+)
+"""The parts of frames and answers in which nodes are named."""
+
 _following: WeakValueDictionary[tuple[str, str], DeploymentView] = WeakValueDictionary()
 """The canvas that follows each deployment: the newest, because rerunning a cell leaves old ones."""
 
@@ -322,9 +334,9 @@ def _renamed(value: Any, ids: Mapping[str, str]) -> Any:
     for key, item in value.items():
         if key in ("node", "source") and isinstance(item, str):
             renamed[key] = ids.get(item, item)
-        elif key in ("nodes", "metrics") and isinstance(item, dict):
+        elif key in ("nodes", "metrics", "received", "last") and isinstance(item, dict):
             renamed[key] = {ids.get(id, id): facts for id, facts in item.items()}
-        elif key in ("events", "debugger", "breakpoints", "problems"):
+        elif key in _NAME_NODES:
             renamed[key] = _renamed(item, ids)
     return renamed
 
