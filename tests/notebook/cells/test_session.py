@@ -239,6 +239,23 @@ one, two = flow.read_table("1.csv", name="one"), flow.read_table("2.csv", name="
     assert flow.entry("one")["y"] < flow.entry("two")["y"]
 
 
+def test_removing_a_written_order_swaps_the_rows_of_whole_branches(lab):
+    source = """from vgd_kernel import Flow
+flow = Flow("a")
+one = flow.read_table("1.csv", name="read").unique_rows(name="one")
+flow.gather(one, flow.read_table("2.csv", name="two")).append_tables(name="all")
+"""
+    view = View(lab, lab.run(source))
+    for id in ("read", "one"):
+        view.set(id, y=900)
+    assert "order=" in lab.sources["c"]
+    read, one, two = (view.entry(id) for id in ("read", "one", "two"))
+    flow = lab.run(source)
+    assert [(flow.entry(id)["x"], flow.entry(id)["y"]) for id in ("read", "one", "two")] == [
+        (read["x"], two["y"]), (one["x"], two["y"]), (two["x"], 900),
+    ]  # fmt: skip
+
+
 def test_an_edit_from_python_is_written_into_the_cell_or_reverted(lab):
     flow = lab.run(FLOW)
     edit = "with flow.drawing():\n    flow.update('out', {'name': 'drawn'})"

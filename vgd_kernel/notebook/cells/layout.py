@@ -7,15 +7,18 @@ adds the viewport of each tab as ``views``.
 
 from __future__ import annotations
 
+import math
+from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.builder.defaults import free_position
-from vgd_kernel.model.document.layout import STEP_X
+from vgd_kernel.model.document.layout import STEP_X, STEP_Y
 from vgd_kernel.model.document.pins import pins_of, without_pin
+from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.flow import Change, Entry
 from vgd_kernel.model.security.secret_stripping import without_secrets
-from vgd_kernel.notebook.cells.comparison import PLACES
+from vgd_kernel.notebook.cells.comparison import PLACES, wires_in
 from vgd_kernel.notebook.drawn.identity import Fingerprint, fingerprint, follow
 
 if TYPE_CHECKING:
@@ -121,7 +124,7 @@ class Layout:
 
         Args:
             input_orders: Returns the groups of nodes whose order from top to bottom affects the
-                result, as the code alone orders them. They swap places to keep that order.
+                result, as the code alone orders them. They swap rows to keep that order.
         """
         flow = self._flow
         new = [entry for entry in flow if entry["id"] not in self._seen and "x" in entry]
@@ -130,9 +133,19 @@ class Layout:
             return
         flow.replace(_dressed(flow.by_id().values(), self._stored_for(new)))
         for ids in input_orders():
-            spots = sorted((flow.entry(id)["y"], flow.entry(id)["x"]) for id in ids)
-            for id, (y, x) in zip(ids, spots, strict=True):
-                flow.update(id, {"x": x, "y": y})
+            if in_input_order(ids, flow.by_id()) != list(ids):
+                self._swap_rows(ids)
+
+    def _swap_rows(self, ids: Sequence[str]) -> None:
+        """Put nodes in order from the top down, each with the steps that lead only to it."""
+        flow, wires, last = self._flow, wires_in(self._flow.by_id()), -math.inf
+        counts = Counter(source for source, _, _ in wires)
+        for id, y in zip(ids, sorted(flow.entry(id)["y"] for id in ids), strict=True):
+            last = y if y > last else last + STEP_Y
+            shift, branch = last - flow.entry(id)["y"], [id]
+            for each in branch:
+                flow.update(each, {"y": flow.entry(each)["y"] + shift})
+                branch += [a for a, _, b in wires if b == each and counts[a] == 1 and a not in ids]
 
     def _stored_for(self, new: Sequence[Mapping[str, Any]]) -> dict[str, Appearance]:
         marks = {mark.id: mark for mark in self._waiting}
