@@ -386,11 +386,63 @@ def test_a_node_from_a_loop_gets_one_statement_before_the_run(notebook):
 def test_a_step_that_is_inserted_into_a_loop_s_wire_has_its_statements_together(notebook):
     loop = "for name in 'a':\n    flow.json(name=name).debug()\nflow['a'].set(action='obj')\n"
     book = notebook(HEAD + loop)
-    book.draw(lambda c: c.splice(c.add("delay"), "a", "debug"))
+    book.draw(lambda c: c.splice(c.add("delay", "new"), "a", "debug"))
     assert body(book) == loop + (
         'flow.unwire(flow["a"], flow["debug"])\ndelay = flow["a"].delay()\n'
         'flow.connect(delay, flow["debug"])\n'
     )
+    book.draw(lambda c: c.delete("new"))
+    assert body(book) == loop
+
+
+@pytest.mark.parametrize("link", ["start >> flow.add('json', name=name)", "start.json(name=name)"])
+def test_deleting_an_inserted_step_restores_a_loop_s_code(notebook, link):
+    loop = f"start = flow.inject()\nend = flow.debug()\nfor name in 'ab':\n    ({link}) >> end\n"
+    book = notebook(HEAD + loop)
+    book.draw(lambda c: c.splice(c.add("delay", "first"), "a", "debug"))
+    book.draw(lambda c: c.splice(c.add("range", "second"), "first", "debug"))
+    book.draw(lambda c: c.delete("first"), lambda c: c.delete("second"))
+    assert body(book) == loop
+
+
+@pytest.mark.parametrize("call", ["start.python(each)", "flow.add(each)", "start >> each"])
+def test_a_function_that_a_loop_passes_is_not_overridden_unasked(notebook, call):
+    function = "def same(msg):\n    return msg\n"
+    book = notebook(f"{HEAD}{function}start = flow.inject()\nfor each in [same]:\n    {call}\n")
+
+    def edit(canvas):
+        canvas.set("same", code="def handle(msg):\n    return None\n")
+
+    asked = question(book, edit)
+    assert "each" in asked.question
+    assert function in book.draw(edit, choices={asked.key: "replace"})
+    book.draw(lambda c: c.set("same", code="def handle(msg):\n    return 1\n"))
+
+
+def test_test_cases_follow_drawn_and_renamed_nodes(notebook):
+    book = notebook(f"{HEAD}flow.inject().json().debug()")
+    book.draw(
+        lambda c: c.splice(c.add("delay", "new"), "inject", "json"),
+        lambda c: c.set("debug", name="out"),
+    )
+    case = {
+        "name": "it passes",
+        "given": [{"node": "inject", "msg": {"payload": 1}}],
+        "stub": {book.canvas().id("new"): [{"payload": '"debug"'}]},
+        "expect": [{"node": "debug", "messages": [{"payload": "debug"}]}],
+    }
+    typed = {"name": "typed", "given": case["given"], "expect": [{"node": "delay", "count": 1}]}
+    add_typed = f"add_case(flow, parse_case({typed}))"
+    for change in (
+        lambda: book.draw(lambda c: c.set("tab", vgd={"tests": [case]})),
+        lambda: book.draw(lambda c: c.set("inject", name="start")),
+        lambda: book.run("c1", f"from vgd_kernel.model.document.cases import *\n{add_typed}"),
+        lambda: book.run("c1"),
+        lambda: book.draw(lambda c: c.set("new", name="wait")),
+    ):
+        change()
+        for flow in (book.flow, book.fresh()):
+            assert {each.failures for each in flow.test()} == {()}, book.code
 
 
 def test_a_variable_whose_name_is_taken_gets_its_node_s_type(notebook):

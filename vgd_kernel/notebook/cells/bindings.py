@@ -36,16 +36,21 @@ class Source(NamedTuple):
 
 
 def bound_fields(
-    replay: Replay, ids: Collection[str] | None = None
+    replay: Replay, ids: Collection[str] | None = None, *, with_functions: bool = False
 ) -> dict[str, dict[str, Source]]:
-    """Return the sources of the fields of some nodes, or of all, by live ID and field."""
+    """Return the sources of the fields of some nodes, or of all, by live ID and field.
+
+    ``with_functions`` adds the functions that loops pass, whose ``def`` an edit cannot change.
+    """
     bound: dict[str, dict[str, Source]] = {}
     for step in (each for each in replay.steps if ids is None or each.node in ids):
         own = bound.setdefault(step.node, {})
         for key in {key for change in step.changes for key in change.before}:
             own.pop(key, None)
         for name, source in _written(replay, step) if step.code else _recorded(replay, step):
-            if not isinstance(source.value, Data | NodeId) and fields_of(source.value) is None:
+            if fields_of(source.value) is not None:
+                own |= {"code": source} if with_functions and not step.code else {}
+            elif not isinstance(source.value, Data | NodeId) and name:
                 own |= dict.fromkeys(keys_of(replay, step, name), source)
     return bound
 
@@ -58,8 +63,8 @@ def confirm_overrides(editor: Editor, ids: Collection[str]) -> None:
     """
     before, after = editor.original, editor.replay
     ids = [id for id in ids if id in after.entries and id not in editor.asked]
-    remaining = bound_fields(after, ids)
-    for id, sources in bound_fields(before, ids).items():
+    remaining = bound_fields(after, ids, with_functions=True)
+    for id, sources in bound_fields(before, ids, with_functions=True).items():
         for key in sorted(sources.keys() - remaining.get(id, {}).keys()):
             if before.entries[id].get(key) != after.entries[id].get(key):
                 variables.ask(editor, id, sources[key].expression)
@@ -139,7 +144,7 @@ def _written(replay: Replay, step: Step) -> Iterator[tuple[str, Source]]:
 def _recorded(replay: Replay, step: Step) -> Iterator[tuple[str, Source]]:
     """Yield the parameters that a call in a loop or a function computes from variables."""
     call = step.call
-    if call.is_literal or not (call.type or call.method in _TAKE_FIELDS):
+    if call.is_literal or not (call.type or call.method in (*_TAKE_FIELDS, ">>")):
         return
     if is_functions_cell(step.statement.text):  # the magic made the calls
         return

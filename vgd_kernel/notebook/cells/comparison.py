@@ -64,7 +64,7 @@ class Renaming:
         """``configs`` are the old IDs of config nodes. Any field of an unknown type may be one."""
         self._ids = {old: new for old, new in ids.items() if old != new}
         self._configs = {old: new for old, new in self._ids.items() if old in configs}
-        # Such an ID is no ordinary word, so it is a reference wherever it is, as in a test case.
+        # Such an ID is no ordinary word, so it is a reference wherever it is.
         self._random = {old: new for old, new in self._ids.items() if _RANDOM_ID.fullmatch(old)}
         self._registry = registry
 
@@ -76,6 +76,8 @@ class Renaming:
         keys, is_known = reference_keys(type, self._registry), self._registry.get(type) is not None
         renamed = {}
         for key, value in fields.items():
+            if key == "vgd" and isinstance(value, dict) and "tests" in value:
+                value = value | {"tests": _in_cases(value["tests"], self._ids)}
             if key in keys:
                 value = _replaced(value, self._ids)
             elif key == "type" and value.startswith("subflow:"):
@@ -100,6 +102,19 @@ def _replaced(value: Any, ids: Mapping[str, str]) -> Any:
     if isinstance(value, dict):
         return {key: _replaced(item, ids) for key, item in value.items()}
     return value
+
+
+def _in_cases(value: Any, ids: Mapping[str, str]) -> Any:
+    """Return test cases with other IDs for the nodes that they name. Their messages stay."""
+    if isinstance(value, list):
+        return [_in_cases(item, ids) for item in value]
+    if not isinstance(value, dict):
+        return value
+    own = {key: _in_cases(value[key], ids) for key in value.keys() & {"given", "expect"}}
+    own |= {key: _replaced(value[key], ids) for key in value.keys() & {"node"}}
+    if isinstance(stub := value.get("stub"), dict):
+        own["stub"] = {ids.get(id, id): outputs for id, outputs in stub.items()}
+    return value | own
 
 
 def is_config(entry: Mapping[str, Any]) -> bool:

@@ -220,13 +220,15 @@ class Program(Recorder):
         return file.parent if file and file.suffix == ".ipynb" else Path.cwd()
 
     def _stable_ids(self, replay: Replay) -> set[str]:
-        """Return the nodes whose IDs code, state, a job or a deployment uses."""
+        """Return the nodes whose IDs code, a test case, state, a job or a deployment uses."""
         texts, chains = (
             replay.draft.texts.values(),
             {s.statement.code for s in replay.steps if s.code},
         )
         others = (each.code for each in replay.statements if each.code not in chains)
         used = self.copied_ids | {key for statement in others for key in _keys_in(statement)}
+        options = (entry["vgd"] for entry in replay.flow if isinstance(entry.get("vgd"), dict))
+        used |= set(strings_in([each.get("tests") for each in options]))
         for step in replay.steps:
             if step.call.method in ("wire", "unwire", "update", "remove", "group") and step.code:
                 args = getattr(step.code, "args", ())

@@ -13,7 +13,7 @@ from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.notebook.cells import chains
 from vgd_kernel.notebook.cells.arguments import Arguments, value_of
 from vgd_kernel.notebook.cells.comparison import Difference, Wire
-from vgd_kernel.notebook.cells.editor import ANYTHING, WIRES, Editor
+from vgd_kernel.notebook.cells.editor import ANYTHING, WIRES, Editor, live_wires
 from vgd_kernel.notebook.cells.fields import drop_call, setters_of
 from vgd_kernel.notebook.cells.reading import receiver_of
 from vgd_kernel.notebook.cells.recorder import Call
@@ -194,6 +194,22 @@ def _append_wiring(editor: Editor, wire: Difference) -> None:
     for method in ("connect", "wire") if wire.kind == "wire" else ("unwire",):
         if editor.append(partial(code, method), steps, [wire]):
             return
+
+
+def drop_detours(editor: Editor) -> None:
+    """Delete the pairs of statements that remove a wire and make it again, if the edit made one."""
+    for wire in set(live_wires(editor.replay)) - set(live_wires(editor.original)):
+        if step_that_wires(editor.replay, wire, removed=True):
+            editor.in_order(
+                *(partial(_drop_wiring, editor, wire, removed=r) for r in (False, True))
+            )
+
+
+def _drop_wiring(editor: Editor, wire: Wire, *, removed: bool) -> bool:
+    step = step_that_wires(editor.replay, wire, removed=removed)
+    if not (step and step.code and step.call.method in ("connect", "wire", "unwire", ">>")):
+        return False
+    return drop_call(editor, step, may_cause=WIRES) and not (removed and editor.pending(*WIRES))
 
 
 # The order of an output's wires
