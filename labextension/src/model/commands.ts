@@ -10,6 +10,7 @@ import {
   type WireEnds
 } from './entry.js';
 import type { FlowWriter } from './flow.js';
+import { listInputs, reorderingInputs, replaceInput } from './inputOrder.js';
 import { countOutputs, type NodeType } from './palette.js';
 import { changePortWire, endsOf, portsOf, removePorts } from './ports.js';
 import type { Point } from './geometry.js';
@@ -55,7 +56,7 @@ function withoutIds(entry: Entry, ids: ReadonlySet<string>): Record<string, Json
     fields['wires'] = wires.map(port => port.filter(id => !ids.has(id)));
   }
   if (entry.type === 'subflow') Object.assign(fields, portsWithoutIds(entry, ids));
-  for (const key of ['links', 'scope', 'nodes', 'tools']) {
+  for (const key of ['links', 'scope', 'nodes', 'tools', 'order']) {
     const list = entry[key];
     if (Array.isArray(list) && list.some(id => typeof id === 'string' && ids.has(id))) {
       fields[key] = list.filter((id: Json) => typeof id !== 'string' || !ids.has(id));
@@ -82,9 +83,9 @@ function portsWithoutIds(definition: Entry, ids: ReadonlySet<string>): Record<st
 }
 
 export function moveEntries(writer: FlowWriter, places: ReadonlyMap<string, Point>): void {
-  for (const [id, { x, y }] of places) {
-    writer.update(id, { x: Math.round(x), y: Math.round(y) });
-  }
+  reorderingInputs(writer, () => {
+    for (const [id, { x, y }] of places) writer.update(id, { x: Math.round(x), y: Math.round(y) });
+  });
 }
 
 /** Sets fields of a node; wires of ports that it no longer has are dropped. */
@@ -128,26 +129,11 @@ export function removeWire(writer: FlowWriter, ends: WireEnds): void {
 
 /** Puts a node into a wire: source -> node -> target. */
 export function spliceWire(writer: FlowWriter, wire: WireEnds, node: string): void {
+  listInputs(writer, wire.target);
   removeWire(writer, wire);
   addWire(writer, { source: wire.source, port: wire.port, target: node });
   addWire(writer, { source: node, port: 0, target: wire.target });
   replaceInput(writer, wire.target, wire.source, [node]);
-}
-
-/** Updates the fields that name a node's inputs: their `order`, and the second table of a join. */
-export function replaceInput(
-  writer: FlowWriter,
-  id: string,
-  old: string,
-  inputs: readonly string[]
-): void {
-  const entry = writer.get(id);
-  const order = entry?.['order'];
-  if (Array.isArray(order) && order.includes(old)) {
-    const ids = (order as Json[]).flatMap<Json>(each => (each === old ? inputs : [each]));
-    writer.update(id, { order: [...new Set(ids)] });
-  }
-  if (entry?.['right'] === old && inputs.length === 1) writer.update(id, { right: inputs[0] });
 }
 
 /** Node-RED's `d`: a disabled node is left out of the run. */

@@ -2,6 +2,7 @@
 
 import type { Point } from './geometry.js';
 import { isConfig, newId, tabOf, textOf, wiresOf, type Entry, type Json } from './entry.js';
+import { ordersInputs } from './inputOrder.js';
 import { withoutPrefix } from './palette.js';
 import { secretsOwner, secretsSet, withoutMarks, withOwnSecrets } from './secrets.js';
 
@@ -48,7 +49,7 @@ export function copies(
     }
     for (const key of ['agent', 'offer'].includes(withoutPrefix(entry.type))
       ? ['tools']
-      : ID_FIELDS) {
+      : [...ID_FIELDS, ...(ordersInputs(entry) ? ['order'] : [])]) {
       const list = entry[key];
       if (!Array.isArray(list)) continue;
       fields[key] = (list as readonly Json[]).flatMap(id =>

@@ -1,10 +1,11 @@
 /** Detaches nodes from their wires, inserts junctions and finds linked nodes. */
 
-import { addWire, removeWire, replaceInput, spliceWire } from './commands.js';
+import { addWire, removeWire, spliceWire } from './commands.js';
 import type { Point } from './geometry.js';
 import { newId, textOf, type Entry, type Json, type WireEnds } from './entry.js';
 import type { FlowWriter } from './flow.js';
 import { groupOf } from './groups.js';
+import { listInputs, replaceInput } from './inputOrder.js';
 import { crossing, wiresOn } from './wires.js';
 
 /** Detaches nodes and connects their upstream nodes to their downstream nodes. */
@@ -14,6 +15,7 @@ export function detachNodes(writer: FlowWriter, ids: ReadonlySet<string>, tab: s
   const inner = wires.filter(({ source, target }) => ids.has(source) && ids.has(target));
   const next = new Map<string, string[]>();
   for (const { source, target } of inner) next.set(source, [...(next.get(source) ?? []), target]);
+  for (const { target } of leaving) listInputs(writer, target);
   for (const wire of [...entering, ...leaving]) removeWire(writer, wire);
   const sources = new Map(leaving.map(exit => [exit, new Set<string>()]));
   for (const { source, port, target } of entering) {

@@ -2,7 +2,12 @@
 
 import { describe, expect, it } from 'vitest';
 import * as Y from 'yjs';
-import { removeEntries, spliceWire } from '../../../labextension/src/model/commands.js';
+import {
+  moveEntries,
+  removeEntries,
+  spliceWire
+} from '../../../labextension/src/model/commands.js';
+import { copies } from '../../../labextension/src/model/copy.js';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
 import { detachNodes, isChainSection } from '../../../labextension/src/model/rewire.js';
 
@@ -77,5 +82,48 @@ describe('a field that names an input', () => {
       detachNodes(writer, new Set(['new']), 't');
     });
     expect(doc.getSnapshot().byId.get('end')).toEqual({ ...node('end'), ...before });
+  });
+});
+
+describe('the inputs of a node without an order', () => {
+  const at = (id: string, y: number, ...to: string[]) => ({ ...node(id, to), y });
+  function inserted(y: number): FlowDoc {
+    const doc = new FlowDoc();
+    const all = { ...node('all'), type: 'append tables' };
+    doc.load(JSON.stringify([at('a', 0, 'all'), at('b', 100, 'all'), at('new', y), all]));
+    doc.change(writer => {
+      spliceWire(writer, { source: 'a', port: 0, target: 'all' }, 'new');
+    });
+    return doc;
+  }
+  const orderOf = (doc: FlowDoc) => doc.getSnapshot().byId.get('all')?.['order'];
+
+  it('get one only if an inserted step would reorder them', () => {
+    expect(orderOf(inserted(50))).toBeUndefined();
+    expect(orderOf(inserted(200))).toEqual(['new', 'b']);
+  });
+
+  it('lose it again when that step is deleted', () => {
+    const doc = inserted(200);
+    doc.change(writer => {
+      detachNodes(writer, new Set(['new']), 't');
+    });
+    expect(orderOf(doc)).toBeUndefined();
+  });
+
+  it('keep it until a move rearranges them', () => {
+    const doc = inserted(200);
+    const orders = [150, 300].map(y => {
+      doc.change(writer => {
+        moveEntries(writer, new Map([['b', { x: 0, y }]]));
+      });
+      return orderOf(doc);
+    });
+    expect(orders).toEqual([['new', 'b'], undefined]);
+  });
+
+  it('keep it in a copy', () => {
+    const [, b, step, all] = copies(inserted(200).getSnapshot().entries, 't', { x: 0, y: 0 });
+    expect(all?.['order']).toEqual([step?.id, b?.id]);
   });
 });
