@@ -24,6 +24,7 @@ flow.inject(name="start").debug(name="out")
 flow"""
 
 SCHEDULE = 'flow.schedule("0 6 29 2 *", name="daily", timezone="UTC")\nflow.hand_over();'
+CLEAR = ".cells[1].setSource('pass')"
 
 
 @pytest.mark.long("integration/test_schedule_again.py")
@@ -59,8 +60,22 @@ def test_a_cell_s_canvas_updates_its_job_after_a_restart(lab, page):
 
     run_cell(page, 1)
     expect(deployment).to_contain_text("Up to date")
-    (only,) = (each for each in lab.fetch("vgd/api/jobs")["jobs"] if each["name"] == "daily")
-    lab.fetch(f"vgd/api/jobs/{only['id']}", "DELETE")
+    assert [each["name"] for each in lab.fetch("vgd/api/jobs")["jobs"]].count("daily") == 1
+
+    expect(job).not_to_contain_text("No schedule() call")
+    page.evaluate(f"window.jupyterapp.shell.currentWidget.context.model.sharedModel{CLEAR}")
+    run_cell(page, 1)
+    expect(job).to_contain_text("No schedule() call")
+    job.get_by_role("button", name="Pause").click()
+    expect(job).to_contain_text("paused")
+    job.get_by_role("button", name="Delete").click()
+    found += violations(page, "job without a call")
+    picture(page, "copies-orphan-light")
+    set_theme(page, "Dark")
+    picture(page, "copies-orphan-dark")
+    set_theme(page, "Light")
+    editor.get_by_test_id("notice-offer").click()
+    expect(job).to_have_count(0)
     lab.fetch("vgd/api/deployments/copied", "DELETE")
     assert found == [], "\n".join(found)
 

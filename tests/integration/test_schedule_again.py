@@ -176,6 +176,23 @@ def ask(flow, question, **args):
     return answer["value"]
 
 
+def test_a_job_whose_call_is_gone_is_found_and_can_be_paused_and_deleted(session):
+    a, b = 'flow.schedule(60, name="a")', 'flow.schedule(90, name="b")'
+    session.run(f"{a}\n{b}")
+    ids = session.ids()
+    assert schedule_calls.orphaned_jobs({"c": f"{a}\n{b}"}) == set()
+    flow = session.run(b)
+    assert schedule_calls.orphaned_jobs({"c": b}) == {ids["a"]}
+    assert schedule_calls.orphaned_jobs({"c": "go()", "d": f"def go(): {b}"}) == {ids["a"]}
+    for sources in ({"c": f"# {b}"}, {"d": ""}):
+        assert schedule_calls.orphaned_jobs(sources) == set(ids.values())
+    for action, is_paused in (("Pause", True), ("Pause", True), ("Resume", False)):
+        ask(flow, "copies.act", kind="job", id=ids["a"], action=action)
+        assert session.jobs()[ids["a"]]["paused"] is is_paused
+    ask(flow, "copies.act", kind="job", id=ids["a"], action="Delete")
+    assert list(session.ids()) == ["b"]
+
+
 def test_a_canvas_compares_and_updates_the_copies_of_its_flow(session):
     def current(flow):
         return {row["name"]: row["isCurrent"] for row in ask(flow, "copies.list")}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.document.pins import without_pin
@@ -34,6 +34,8 @@ class Copy:
         current: The entries that it would run after an update.
         update: Makes it run the current flow. Blocks.
         is_stopped: An update also starts it.
+        is_orphaned: The call that made it is no longer in the notebook.
+        actions: What else the canvas can do with it, by the label of its button. They block.
     """
 
     kind: str
@@ -44,6 +46,8 @@ class Copy:
     current: Iterable[Mapping[str, Any]]
     update: Callable[[], object]
     is_stopped: bool = False
+    is_orphaned: bool = False
+    actions: Mapping[str, Callable[[], object]] = field(default_factory=dict)
 
     def compared(self) -> tuple[list[Entry], list[Entry]]:
         """Return the saved and the current entries without pins or data, in the current layout."""
@@ -65,6 +69,8 @@ class Copy:
             "about": self.about,
             "isCurrent": not differences(*self.compared()),
             "isStopped": self.is_stopped,
+            "isOrphaned": self.is_orphaned,
+            "actions": list(self.actions),
         }
 
 
@@ -112,11 +118,12 @@ class Copies:
         after_each_cell(self._after_cell)
 
     def questions(self) -> dict[str, Ask]:
-        """Return the handlers of ``copies.list``, ``copies.compare`` and ``copies.update``."""
+        """Return the handlers of the ``copies.*`` requests."""
         return {
             "copies.list": lambda: asyncio.to_thread(self._list),
             "copies.compare": lambda kind, id: asyncio.to_thread(self._compare, kind, id),
             "copies.update": lambda kind, id: asyncio.to_thread(self._update, kind, id),
+            "copies.act": lambda kind, id, action: asyncio.to_thread(self._act, kind, id, action),
         }
 
     def changed(self) -> None:
@@ -146,6 +153,11 @@ class Copies:
     def _compare(self, kind: str, id: str) -> dict[str, list[Entry]]:
         saved, current = self._find(kind, id).compared()
         return {"saved": saved, "current": current}
+
+    def _act(self, kind: str, id: str, action: str) -> None:
+        if (work := self._find(kind, id).actions.get(action)) is not None:  # or it is done already
+            work()
+        self.changed()
 
     def _update(self, kind: str, id: str) -> None:
         if (reruns := self._flow._reruns) and (requests := list(reruns.stale.values())):

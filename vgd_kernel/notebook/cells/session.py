@@ -120,6 +120,11 @@ class CellSession:
         """Whether canvas edits go into the cells."""
         return self._flow._tracker is None
 
+    @property
+    def sources(self) -> Mapping[str, str]:
+        """The text of the code cells by ID, as of the last execution or canvas edit."""
+        return self._sources
+
     # Changes from the code
 
     @document_lock

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.features.jobs.model import trigger_text
 from vgd_kernel.features.jobs.notebook.generated_files import runs_file, scheduled_file
+from vgd_kernel.features.jobs.notebook.schedule_calls import orphaned_jobs
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry, parse_entries
 from vgd_kernel.notebook.copies import Copy
@@ -25,12 +26,19 @@ def jobs_of(flow: Flow) -> Iterator[Copy]:
     if not files or (server := known_server()) is None:
         return
     files += [scheduled_file(file) for file in files]
+    orphans = orphaned_jobs(flow._session.sources) if flow._session else set()
     for job in server.jobs():
         if file := next((each for each in files if runs_file(job, each, server, "")), None):
             entries = portable(flow._with_fresh_ids(), flow.registry, warns=False)
             about = "paused" if job["paused"] else trigger_text(job["trigger"])
             current, update = flow._take_out(entries, file), partial(_update, flow, job)
-            yield Copy("job", job["id"], job["name"], about, _read(flow, file), current, update)
+            switch = ("Resume", server.resume_job) if job["paused"] else ("Pause", server.pause_job)
+            actions = (switch, ("Delete", server.remove_job))
+            yield Copy(
+                "job", job["id"], job["name"], about, _read(flow, file), current, update,
+                is_orphaned=job["id"] in orphans,
+                actions={label: partial(call, job["id"]) for label, call in actions},
+            )  # fmt: skip
 
 
 def _read(flow: Flow, file: Path) -> list[Entry]:

@@ -30,6 +30,8 @@ from vgd_kernel.system.files import read_json_object, write_atomic
 _WORD = re.compile(r"""(?<=["'])[^"'\n]+(?=["'])|\b\d+\b""")
 """Matches strings and numbers in both Python and JSON."""
 
+_CALL = re.compile(r"^(?!\s*#).*\bschedule\(", re.MULTILINE)
+
 _FOLDER = "scheduled-jobs"
 _SESSION = uuid4().hex
 
@@ -147,6 +149,19 @@ class ScheduleCall:
                 "running the cell again does not add another job.",
                 error,
             )
+
+
+def orphaned_jobs(sources: Mapping[str, str]) -> set[str]:
+    """Return the jobs whose calls are gone, given the text of the notebook's cells by ID."""
+    calling = {id for id, source in sources.items() if _CALL.search(source)}
+    if any("def " in sources[id] for id in calling):  # any cell may call that function
+        calling = set(sources)
+    return {
+        each.job
+        for each in _receipts().values()
+        if each.cell not in calling
+        or (each.cell in _executions and each.job not in _executions[each.cell][1])
+    }
 
 
 def _key_of(cell: Cell) -> str:

@@ -1,13 +1,11 @@
 /** A bar with the jobs and deployments of a flow, and the comparison with an outdated one. */
 
-import { useEffect, useRef, useState, type JSX } from 'react';
+import { useState, type JSX } from 'react';
 import { useEditor } from '../../../canvas/context.js';
 import { afterForms } from '../../../canvas/form/openForms.js';
-import { Comparison } from '../../../canvas/history/Comparison.js';
-import { DifferenceList } from '../../../canvas/history/DifferenceList.js';
+import { ComparisonSheet } from '../../../canvas/history/ComparisonSheet.js';
 import type { Compared } from '../../../canvas/history/diffGraph.js';
 import { Icon } from '../../../canvas/icons.js';
-import { focusedElement } from '../../../canvas/shadowDom.js';
 import { isObject } from '../../../model/entry.js';
 import { checkEntries } from '../../../model/parse.js';
 import { reasonOf } from '../../../model/reason.js';
@@ -32,7 +30,7 @@ export function CopiesBar(): JSX.Element | null {
 
 function Row({ copy }: { copy: Copy }): JSX.Element {
   const { host, live, ui } = useEditor();
-  const { kind, id, name, about, isCurrent, isStopped } = copy;
+  const { kind, id, name, about, isCurrent, isStopped, isOrphaned } = copy;
   const compare = async (): Promise<void> => {
     try {
       const answer = await host.ask('copies.compare', { kind, id });
@@ -45,6 +43,16 @@ function Row({ copy }: { copy: Copy }): JSX.Element {
       live.say('error', reasonOf(error));
     }
   };
+  const act = (action: string): void => {
+    const run = (): void => {
+      host.ask('copies.act', { kind, id, action }).catch((error: unknown) => {
+        live.say('error', reasonOf(error));
+      });
+    };
+    if (action !== 'Delete') run();
+    else live.say('warn', `Delete the ${kind} “${name}” and its history?`, { label: action, run });
+  };
+  const actions = host.capabilities.schedule === false ? [] : copy.actions;
   const status = isCurrent === null ? 'Runs the saved file' : isCurrent ? 'Up to date' : 'Outdated';
   return (
     <li data-testid={`copy-${kind}-${name}`} data-current={isCurrent}>
@@ -54,6 +62,7 @@ function Row({ copy }: { copy: Copy }): JSX.Element {
         <small>{[about, isStopped ? 'stopped' : ''].filter(Boolean).join(', ')}</small>
       </span>
       <span role="status">{status}</span>
+      {isOrphaned ? <mark>No schedule() call in this notebook</mark> : null}
       {isCurrent === false ? (
         <>
           <button
@@ -67,6 +76,18 @@ function Row({ copy }: { copy: Copy }): JSX.Element {
           <UpdateButton copy={copy} />
         </>
       ) : null}
+      {actions?.map((action, index) => (
+        <button
+          key={index}
+          type="button"
+          className="vgd-button"
+          onClick={() => {
+            act(action);
+          }}
+        >
+          {action}
+        </button>
+      ))}
     </li>
   );
 }
@@ -104,46 +125,15 @@ function UpdateButton({ copy, onDone }: { copy: Copy; onDone?: () => void }): JS
 }
 
 function Changes(props: { copy: Copy; compared: Compared; dark: boolean }): JSX.Element {
-  const { copy, compared, dark } = props;
+  const { copy, ...shown } = props;
   const { ui } = useEditor();
-  const box = useRef<HTMLElement>(null);
-  useEffect(() => {
-    const before = focusedElement();
-    box.current?.focus({ preventScroll: true });
-    return () => {
-      if (before instanceof HTMLElement && before.isConnected)
-        before.focus({ preventScroll: true });
-    };
-  }, []);
   const close = (): void => {
     ui.set({ dialog: null });
   };
   const title = `Changes that the ${copy.kind} “${copy.name}” does not have`;
   return (
-    <section
-      ref={box}
-      className="vgd-kept-comparison vgd-copy-comparison"
-      aria-label={title}
-      data-testid="copy-comparison"
-      tabIndex={-1}
-      onKeyDown={event => {
-        event.stopPropagation(); // do not edit the hidden canvas
-        if (event.key === 'Escape') close();
-      }}
-    >
-      <header>
-        <h2>{title}</h2>
-        <UpdateButton copy={copy} onDone={close} />
-        <button type="button" className="vgd-tool" aria-label="Close" onClick={close}>
-          <Icon name="close" size={14} />
-        </button>
-      </header>
-      <div className="vgd-kept-sides">
-        <Comparison compared={compared} dark={dark} />
-        <aside>
-          <DifferenceList {...compared} />
-        </aside>
-      </div>
-    </section>
+    <ComparisonSheet {...shown} name="copy" title={title} onClose={close}>
+      <UpdateButton copy={copy} onDone={close} />
+    </ComparisonSheet>
   );
 }

@@ -12,6 +12,10 @@ export interface Copy {
   readonly isCurrent: boolean | null;
   /** An update also starts it. */
   readonly isStopped: boolean;
+  /** The call that made it is no longer in the notebook. */
+  readonly isOrphaned?: boolean;
+  /** The labels of further buttons. */
+  readonly actions?: readonly string[];
 }
 
 const LAYOUT = new Set(['x', 'y', 'w', 'h']);
@@ -23,7 +27,9 @@ export function parseCopies(data: unknown): Copy[] {
     name: textOf(row['name']),
     about: textOf(row['about']),
     isCurrent: row['isCurrent'] === null ? null : row['isCurrent'] === true,
-    isStopped: row['isStopped'] === true
+    isStopped: row['isStopped'] === true,
+    isOrphaned: row['isOrphaned'] === true,
+    actions: Array.isArray(row['actions']) ? row['actions'].map(textOf) : []
   }));
 }
 
