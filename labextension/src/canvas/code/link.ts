@@ -33,6 +33,8 @@ export interface CodeState {
 export interface CodeLink {
   state(): CodeState;
   subscribe(listener: () => void): () => void;
+  /** Resolves to whether the edits in progress were accepted. Null if there are none. */
+  pending(): Promise<boolean> | null;
   /** Highlights the code of these nodes. */
   highlight(nodes: ReadonlySet<string>): void;
   /** Moves the notebook's stored canvas changes into the cells, and returns whether it did. */

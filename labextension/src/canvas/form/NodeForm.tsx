@@ -6,7 +6,7 @@ import { secretsOwner, secretsSet, withSecrets } from '../../model/secrets.js';
 import { nodeLabel } from '../../model/labels.js';
 import { causesOf } from '../../model/problems.js';
 import { useEditor, useLive } from '../context.js';
-import { unappliedEdits, useDraft } from './drafts.js';
+import { keepIfRefused, unappliedEdits, useDraft } from './drafts.js';
 import { FormContext, type Draft, type FormScope } from './form.js';
 import { useOpenForm } from './openForms.js';
 import { partsOf } from './parts/index.js';
@@ -30,7 +30,8 @@ interface NodeFormProps {
 
 export function NodeForm(props: NodeFormProps): ReactNode {
   const { entry, fresh, hidden, onClose, openForm } = props;
-  const { palette, actions, live, host, store, ui } = useEditor();
+  const editor = useEditor();
+  const { palette, actions, live, host, store, ui } = editor;
   const [before] = useState(() => unappliedEdits({ store, host }, entry));
   const [changes, setChanges] = useState(before.changes);
   const [secrets, setSecrets] = useState(before.secrets);
@@ -85,7 +86,13 @@ export function NodeForm(props: NodeFormProps): ReactNode {
       changed.push(['vgd', withSecrets(own, namesAfter(entry, secrets))]);
     }
     if (fresh) actions.addConfig({ ...entry, ...definedFields(changed) });
-    else if (changed.length > 0) actions.save(entry.id, Object.fromEntries(changed));
+    else if (changed.length > 0) {
+      const fields = Object.fromEntries(changed);
+      actions.save(entry.id, fields);
+      void keepIfRefused(editor, entry, fields).then(isRefused => {
+        if (isRefused) setChanges(old => ({ ...fields, ...old })); // a run leaves the form open
+      });
+    }
     setChanges({});
     setSecrets(new Map());
     props.onDone();

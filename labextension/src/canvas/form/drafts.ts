@@ -26,7 +26,7 @@ const unapplied = new WeakMap<FlowStore, Map<string, Edits & { readonly offer: N
 /** The unapplied edits of an entry's form. */
 export function unappliedEdits({ store, host }: Parts, entry: Entry): Edits {
   const edits = unapplied.get(store)?.get(entry.id);
-  return edits ?? { changes: storedDraft(host.title, entry) ?? {}, secrets: NO_SECRETS };
+  return edits ?? { changes: storedDraft(host, entry) ?? {}, secrets: NO_SECRETS };
 }
 
 /** Preserves edits on unmount or page close. Returns a function that discards them. */
@@ -68,6 +68,22 @@ export function useDraft(entry: Entry, edits: Edits): () => void {
   };
 }
 
+/** Keeps the changes of an applied form as its draft if the code refuses them, and says so. */
+export async function keepIfRefused(
+  editor: Editor,
+  entry: Entry,
+  changes: Draft
+): Promise<boolean> {
+  const { host, live, actions } = editor;
+  const before = live.notice();
+  if ((await host.code?.pending()) !== false) return false;
+  storeDraft(host.title, entry, changes);
+  const reason = live.notice() === before ? null : live.notice();
+  const text = `${reason?.message ?? 'The change was not made.'} The form keeps your input.`;
+  live.say(reason?.level ?? 'info', text, reason?.offer ?? offerOf(actions, entry.id));
+  return true;
+}
+
 /** Offers to reopen a form that had a draft when the page was closed. */
 export function useStoredDrafts(): void {
   const { store, live, actions, palette, waiting, host } = useEditor();
@@ -77,7 +93,7 @@ export function useStoredDrafts(): void {
     notified.current = true;
     const { byId } = store.getSnapshot();
     const entries = storedIds(host.title).flatMap(id => byId.get(id) ?? []);
-    const entry = entries.findLast(each => storedDraft(host.title, each));
+    const entry = entries.findLast(each => storedDraft(host, each));
     if (!entry) return;
     const label = nodeLabel(entry, palette.get(entry.type));
     const text = `Your changes to “${label}” were kept as a draft and have not been applied yet.`;
@@ -184,10 +200,10 @@ function storedIds(flow: string): string[] {
   });
 }
 
-/** An entry's stored draft. Null if there is none or the entry has changed since. */
-function storedDraft(flow: string, entry: Entry): Draft | null {
-  const fields = read().find(([key]) => key === keyOf(flow, entry.id))?.[1];
-  if (!isObject(fields)) return null;
+/** An entry's stored draft. Null if there is none, the entry has changed since or is read-only. */
+function storedDraft({ title, readOnly }: Editor['host'], entry: Entry): Draft | null {
+  const fields = read().find(([key]) => key === keyOf(title, entry.id))?.[1];
+  if (!isObject(fields) || readOnly !== undefined) return null;
   const all = Object.entries(fields);
   if (!all.every(([name, { was }]) => sameJson(entry[name], was))) return null;
   return Object.fromEntries(all.map(([name, { is }]) => [name, is]));
