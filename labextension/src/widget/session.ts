@@ -40,8 +40,6 @@ export interface CodeWriter extends CodeLink {
   /** Handles a frame, and returns whether it is about the code. */
   take(frame: unknown): boolean;
   write(update: Uint8Array): void;
-  /** Resolves to whether the edits in progress were accepted. Null if there are none. */
-  pending(): Promise<boolean> | null;
   /** Reverts the edits in progress, because the kernel is gone. */
   lose(): void;
 }
@@ -68,8 +66,8 @@ export class FlowSession {
   private readonly asking: RequestClient;
   private readonly presence: SharedPresence;
   private readonly code: CodeWriter | undefined;
-  /** Settles when the kernel has stored the secrets that were typed or copied. */
-  private secrets: Promise<unknown> = Promise.resolve();
+  /** Settles when the kernel has stored the secrets that were typed or copied, if any. */
+  private secrets: Promise<unknown> | undefined;
   private readonly listeners = new Set<() => void>();
 
   /** @param signal Ends the session. */
@@ -78,7 +76,7 @@ export class FlowSession {
     signal: AbortSignal
   ) {
     const ask: Host['ask'] = (question, args) =>
-      this.secrets.then(() => this.askNow(question, args));
+      this.secrets?.then(() => this.askNow(question, args)) ?? this.askNow(question, args);
     const request: WriterRequest = { doc: this.doc, live: this.live, ask, signal };
     document.dispatchEvent(new CustomEvent(WRITER_REQUEST, { detail: request }));
     this.code = request.writer;

@@ -82,6 +82,10 @@ export class FlowCode implements CodeWriter {
     session.doc.onEdit(own => {
       if (!own && !this.writing) this.accepted = session.doc.getSnapshot().entries;
     });
+    // queued ahead of React's rendering of the action, so that the kernel plans in the meantime
+    session.doc.ydoc.on('beforeTransaction', ({ origin }) => {
+      if (origin === session.doc && this.isActive) this.writing ??= this.drain();
+    });
     session.signal.addEventListener('abort', () => {
       this.stop();
     });
