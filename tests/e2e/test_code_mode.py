@@ -86,7 +86,7 @@ def test_actions_change_the_code_and_undo_reverts_both(lab: Lab, page: Page) -> 
     find("code-choice").get_by_role("button", name="Cancel").click()
     assert source_of(page, 0) == FLOW
     find("notice-offer").click()
-    expect(find("field-expression")).to_have_text("units > 55")
+    expect(find("field-expression").locator(".cm-content")).to_have_text("units > 55")
     find("form-cancel").click()
     set_limit(editor, "70")
     picture(page, "code-choice")

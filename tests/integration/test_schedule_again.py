@@ -1,6 +1,5 @@
 """Running a cell again updates its job, and a canvas knows the copies of its flow."""
 
-import asyncio
 import json
 import logging
 import shutil
@@ -8,12 +7,15 @@ from pathlib import Path
 from uuid import uuid4
 
 import pytest
+from notebook_driver import Notebook as Book
+from waiting import wait_until
 
 import vgd_kernel as vgd
 from vgd_kernel.features.jobs.notebook import generated_files, schedule_calls, submission
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook import server
 from vgd_kernel.notebook.drawn.notebook import Cell, Notebook
+from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.client import Client
 
 pytestmark = pytest.mark.integration
@@ -171,7 +173,7 @@ def test_unattended_code_adds_jobs_unless_it_asks_to_replace(session, caplog):
 
 
 def ask(flow, question, **args):
-    answer = asyncio.run(flow.canvas.questions.frame({"question": question, "args": args}))
+    answer = engine_loop().wait(flow.canvas.questions.frame({"question": question, "args": args}))
     assert "error" not in answer, answer
     return answer["value"]
 
@@ -218,3 +220,23 @@ def test_a_canvas_compares_and_updates_the_copies_of_its_flow(session):
     assert current(flow) == {"a": True, "b": False, "rides": True}
     assert (session.value_of(a), session.value_of(b)) == ("two", "one")
     session.client.remove("rides")
+
+
+@pytest.mark.long("notebook/cells/test_program.py")
+def test_a_deployment_s_debugger_finds_a_drawn_node(session, monkeypatch):
+    book = Book(monkeypatch, 'from vgd_kernel import Flow\nflow = Flow("drawn")', "flow.inject()")
+    book.run("c1")
+    book.draw(lambda c: c.add("debug", "new", after="inject"))
+    flow, id = book.flow, book.canvas().id("new")
+    hosting = flow.canvas and flow._backend.hosting
+    deployment = flow.deploy()
+    try:
+        wait_until(lambda: hosting.is_shown and hosting._socket, "the canvas to follow it")
+        assert [each["node"] for each in ask(flow, "debug.set", node=id)["breakpoints"]] == [id]
+        deployment.send("inject")
+        wait_until(lambda: ask(flow, "debug.state")["held"], "a paused message")
+        (held,) = ask(flow, "debug.state")["held"]
+        assert held["node"] == id
+    finally:
+        hosting.close()
+        session.client.remove("drawn")

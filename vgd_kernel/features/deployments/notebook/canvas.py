@@ -34,15 +34,8 @@ RECONNECT_S = 1.0
 """The delay before a deployment's stream is reopened."""
 
 _NAME_NODES = (
-    "events",
-    "debugger",
-    "breakpoints",
-    "held",
-    "problems",
-    "delivery",
-    "given",
-    "expect",
-)
+    "events", "problems", "debugger", "breakpoints", "held", "delivery", "given", "expect",
+)  # fmt: skip
 """The parts of frames and answers in which nodes are named."""
 
 _following: WeakValueDictionary[tuple[str, str], DeploymentView] = WeakValueDictionary()
