@@ -18,6 +18,7 @@ from vgd_kernel.features.jobs.notebook.job import jobs as jobs
 from vgd_kernel.features.jobs.notebook.job import schedule as schedule
 from vgd_kernel.features.jobs.notebook.result import output as output
 from vgd_kernel.features.jobs.notebook.result import result as result
+from vgd_kernel.features.jobs.notebook.secret import secret as secret
 from vgd_kernel.features.mesh.notebook import mesh as mesh
 from vgd_kernel.features.serving.notebook import ModelRegistry as ModelRegistry
 from vgd_kernel.features.tables.columns import col as col

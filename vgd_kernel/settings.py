@@ -50,6 +50,7 @@ PROCESS_VARIABLES = {
     "VGD_NEW_RUN": "Present if a run may append other rows than those runs did. Set by the job.",
     "VGD_APPENDS": "File that lists the rows that a job's run has appended. Set by the job.",
     "VGD_RUN_FOLDER": "Folder of a job's run, for its notebook's output files. Set by the job.",
+    "VGD_NOTEBOOK_SECRETS": "Named secrets of a notebook that runs on a worker. Set by the job.",
     "VGD_NOTEBOOK": "Absolute path of the notebook that a job executes. Set by the job.",
     "VGD_DUE_TIME": "Due time of a job's run, in ISO 8601 in the job's time zone. Set by the job.",
     "VGD_DUE_PARAMETER": "Name of the parameter that receives the due time. Set by the job.",

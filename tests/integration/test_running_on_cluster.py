@@ -8,6 +8,7 @@ import os
 from pathlib import Path
 from typing import Any
 
+import nbformat
 import pytest
 from patience import PATIENCE_S
 from ports import closed_port
@@ -24,7 +25,9 @@ from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.registry import installed
 from vgd_kernel.services.heavy import cluster_tasks
+from vgd_kernel.services.secrets import SecretStore
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 
@@ -123,3 +126,34 @@ async def test_a_run_goes_to_a_worker_with_its_labels(
     monkeypatch.setattr(cluster_tasks, "WORKER_WAIT_S", 0.1)
     with pytest.raises(PlatformError, match="None of the 1 workers has site=moon"):
         await run("r4", Placement(labels={"site": "moon"}))
+
+
+@pytest.mark.long("features/jobs/test_notebook_secrets.py")
+async def test_a_notebook_on_a_worker_gets_its_secrets_and_masks_them(
+    processes, port, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(cluster_tasks, "WORKER_WAIT_S", PATIENCE_S)
+    processes.scheduler(port)
+    processes.worker(port, "lab-1", "--label", "site=lab")
+
+    async def scheduler():
+        return f"tcp://127.0.0.1:{port}"
+
+    cluster = ClusterRuns(scheduler, tmp_path / "identity", deliver_here, {})
+    runner = Runner(FLOW_COMMAND, os.environ, cluster)
+    secrets = SecretStore(tmp_path / "of the server", installed())
+    secrets.set("warehouse", {"value": "Zq7-named"})
+    runner.give = secrets.for_other_machine
+    code = """import vgd_kernel as vgd
+print(both := db_password + vgd.secret("warehouse"))
+vgd.result("reversed", both[::-1])"""
+    notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(code)])
+    notebook.metadata["kernelspec"] = {"name": "python3", "display_name": "Python"}
+    nbformat.write(notebook, tmp_path / "a.ipynb")
+    done = await runner.run(
+        tmp_path / "a.ipynb", {"db_password": "Zq7-password"}, run="r1", folder=tmp_path / "r1",
+        progress=lambda _: None, placement=Placement(labels={"site": "lab"}),
+    )  # fmt: skip
+    assert done.results["reversed"][::-1] == "Zq7-passwordZq7-named"
+    assert "[secret][secret]" in (tmp_path / "r1" / LOG).read_text()
+    assert not any(b"Zq7" in file.read_bytes() for file in (tmp_path / "r1").glob("*.*"))

@@ -59,6 +59,7 @@ def warnings(**fields):
         ({"headers": {"X-Auth": "open-sesame"}}, "open-sesame"),
         ({"env": [{"name": "WEATHER_KEY", "value": DIGEST, "type": "str"}]}, DIGEST),
     ],
+    ids=lambda value: value[:4] if isinstance(value, str) else None,
 )
 def test_a_token_is_reported_and_moved_and_a_run_gets_it_back(tmp_path, fields, secret):
     assert warnings(**fields)

@@ -9,7 +9,7 @@ import sys
 from vgd_kernel.cli.remote import print_rows, server, take_json
 
 NAME = "secret"
-HELP = "list, set and remove node secrets; values are never shown"
+HELP = "list, set and remove secrets; values are never shown"
 PERMISSION = {"list": "secrets:read", "set": "secrets:change", "rm": "secrets:change"}
 
 
@@ -20,8 +20,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     keep = verbs.add_parser(
         "set", help="store a secret; the value is read from a prompt or from standard input"
     )
-    keep.add_argument("node", metavar="NODE", help="node ID")
-    keep.add_argument("name", metavar="NAME", help="name of the secret, such as password")
+    keep.add_argument("node", metavar="NODE", help="node ID, or a name for vgd.secret(NAME)")
+    keep.add_argument(
+        "name", nargs="?", default="value", metavar="NAME", help="a node's secret, such as password"
+    )
     forget = verbs.add_parser("rm", help="delete secrets, such as those of a deleted node")
     forget.add_argument("node", metavar="NODE", help="node ID")
     forget.add_argument(

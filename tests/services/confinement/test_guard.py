@@ -258,6 +258,26 @@ vgd_kernel.result("outcomes", [outcome(each) for each in attempts])"""
     assert [path.parent for path in home.rglob("runs")] == [home / "sales/output"]
 
 
+@pytest.mark.parametrize(
+    ("code", "limits", "kind"),
+    [
+        pytest.param("import time; time.sleep(600)", {"time_s": 2}, "time", marks=pytest.mark.long),
+        pytest.param("while True: pass", {"cpu_s": 1}, "cpu", marks=pytest.mark.long),
+        pytest.param(
+            "bytearray(200 << 20)", {"memory_mib": 100}, "memory", marks=pytest.mark.integration
+        ),
+    ],
+)
+async def test_a_notebook_has_the_limits_of_sandboxed_code(home, code, limits, kind):
+    notebook = new_notebook(cells=[new_code_cell(code)])
+    notebook.metadata["kernelspec"] = {"name": "python3", "display_name": "Python"}
+    (home / "sales/greedy.ipynb").write_text(json.dumps(notebook))
+    async with running(home, {"type": "notebook"}, policy=replace(HUB, **limits)) as flow:
+        text = await flow.send(notebook="greedy.ipynb")
+        assert f"increase the sandbox's {next(iter(limits))}" in text
+        assert flow.caught[0]["error"]["code"] == f"sandbox-{kind}"
+
+
 @pytest_asyncio.fixture
 async def web():
     """Return two servers; ``/away`` of the granted one redirects to the other."""

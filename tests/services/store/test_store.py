@@ -114,7 +114,7 @@ def test_a_failed_transaction_leaves_nothing(tmp_path):
 
     def add_and_fail():
         with database.transaction() as connection:
-            connection.execute("INSERT INTO scheduled_job VALUES ('j', 0, NULL, NULL, '{}')")
+            connection.execute("INSERT INTO scheduled_job VALUES ('j', 0, NULL, NULL, '{}', 1)")
             raise RuntimeError
 
     with pytest.raises(RuntimeError):

@@ -64,5 +64,6 @@ FEATURE = Feature(
         "notebook.job:schedule",
         "notebook.result:output",
         "notebook.result:result",
+        "notebook.secret:secret",
     ),
 )

@@ -19,12 +19,15 @@ from typing import TYPE_CHECKING, TypedDict
 from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.services.confinement import landlock, seccomp
 from vgd_kernel.services.confinement.view import LOADERS, View, import_path
+from vgd_kernel.services.confinement.zygotes import VARIABLES
 from vgd_kernel.system.host import HAS_KERNEL_SANDBOX
 
 if TYPE_CHECKING:
     from vgd_kernel.engine.execution.sandbox_guard import PolicyGuard
 
 _BASICS = ("LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TZ")
+_LEAN = {name: value for name, value in VARIABLES.items() if name != "MPLBACKEND"}
+"""Keeps libraries from reserving memory for each core; charts still show in the notebook."""
 
 
 class Rules(TypedDict):
@@ -35,12 +38,14 @@ class Rules(TypedDict):
         writable: Writable files and folders.
         listable: Folders that it may list.
         variables: Its entire environment.
+        limits: The `Policy` fields that limit its time and memory.
     """
 
     readable: list[str]
     writable: list[str]
     listable: list[str]
     variables: dict[str, str]
+    limits: dict[str, float]
 
 
 def rules_for(guard: PolicyGuard, environment: Mapping[str, str]) -> Rules:
@@ -58,8 +63,10 @@ def rules_for(guard: PolicyGuard, environment: Mapping[str, str]) -> Rules:
         readable=[str(path) for root in read for path in _cover(root, guard, write=False)],
         writable=[str(path) for root in written for path in _cover(root, guard, write=True)],
         listable=list(map(str, read)),
-        variables={name: environment[name] for name in _BASICS if name in environment}
+        variables=_LEAN
+        | {name: environment[name] for name in _BASICS if name in environment}
         | guard.policy.visible(environment),
+        limits={name: getattr(guard.policy, name) for name in ("time_s", "cpu_s", "memory_mib")},
     )
 
 

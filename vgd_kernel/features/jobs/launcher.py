@@ -143,7 +143,7 @@ class RunLauncher:
             async with asyncio.timeout(job.timeout_s) as limit:
                 outcome = await self._runner.run(
                     target,
-                    run.parameters,
+                    await asyncio.to_thread(self._checks.run_values, run.parameters),
                     run=run.id,
                     folder=self._checks.root / run.folder,
                     progress=lambda progress: self.progress.__setitem__(run.id, progress),

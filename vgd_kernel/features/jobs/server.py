@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import time
 from functools import partial
 
@@ -15,6 +16,7 @@ from vgd_kernel.features.jobs.running.folder import KERNEL_START_VARIABLE
 from vgd_kernel.features.jobs.running.on_worker import deliver_here
 from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.features.jobs.sandboxes import JobSandboxes
+from vgd_kernel.features.jobs.secret_migration import move_secrets
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.jobs import JobTable
@@ -24,6 +26,8 @@ from vgd_kernel.settings import SERVER_FOLDER_VARIABLE, identity_folder, whole_e
 
 CLUSTER_START_S = 30.0
 """Longest wait for the scheduler of the own cluster; it takes a second on an idle machine."""
+
+logger = logging.getLogger(__name__)
 
 
 def setup(platform: Platform) -> Hooks:
@@ -69,7 +73,15 @@ def setup(platform: Platform) -> Hooks:
     sandboxes = JobSandboxes(store, deployments.sandboxes.access, platform.root)
     schedule.calls.variables = sandboxes.variables
     platform.provide(schedule=schedule, runner=runner, job_sandboxes=sandboxes)
+
+    async def migrate() -> None:
+        try:
+            await asyncio.to_thread(move_secrets, store, platform.secrets, platform.root)
+        except PlatformError as error:  # the jobs run anyway
+            logger.warning("Old jobs keep their secret parameters until the next start: %s", error)
+
     return Hooks(
+        before_start=migrate,
         start=schedule.start,
         stop=schedule.close,
         follow_move=schedule.follow_move,

@@ -24,6 +24,7 @@ from vgd_kernel.features.jobs.model import (
     TimeTrigger,
     TopicTrigger,
 )
+from vgd_kernel.features.jobs.notebook_secrets import is_reference, revealed, with_references
 from vgd_kernel.features.jobs.running.cache import dates_files, reads_due_time
 from vgd_kernel.features.jobs.running.due_time import due_value
 from vgd_kernel.features.jobs.running.flow_parameters import STARTING, read_flow, secret_parameters
@@ -245,12 +246,19 @@ class JobValidator:
         """
         try:
             path = source or self.path(job.target)
-            values = typed_values(path, arguments)
+            values = typed_values(path, revealed(self._secrets, arguments))
             return stored_parameters(self._secrets, path, values) if self._secrets else values
         except TargetError as error:
             raise FieldError(("target", str(error))) from None
         except ParameterError as error:
             raise FieldError((f"parameters.{error.name}", str(error))) from None
+
+    def run_values(self, parameters: Mapping[str, Any]) -> dict[str, Any]:
+        """Return a run's parameters with a notebook's secrets; raise `FlowError` if one is lost."""
+        values = revealed(self._secrets, parameters)
+        if lost := ", ".join(name for name, value in values.items() if is_reference(name, value)):
+            raise FlowError(f"The secret store has no value for {lost}. Enter the parameter again.")
+        return values
 
     def parameter_warnings(self, job: Job, values: Mapping[str, Any]) -> list[str]:
         """Warn of names that a job's notebook does not declare, and of unexpected types."""
@@ -258,7 +266,8 @@ class JobValidator:
         try:
             path = self.path(job.target)
             unknown = undeclared(path, [*values, *([into] if into else [])])
-            return [*unknown, *type_warnings(read_parameters(path) or {}, values)]
+            known = read_parameters(path) or {}
+            return [*unknown, *type_warnings(known, revealed(self._secrets, values))]
         except TargetError:
             return []  # the run says so
 
@@ -435,11 +444,6 @@ def _value(job: Job, field: str) -> Any:
     return getattr(getattr(job, part), name, None) if name else getattr(job, part)
 
 
-# Jobs and runs hold references in place of the secrets in flow parameters and webhook URLs.
-#
-# A notebook's parameters are unchanged, because they are written into its executed copy.
-
-
 def stored_parameters(
     store: SecretStore, target: Path, values: Mapping[str, Any]
 ) -> dict[str, Any]:
@@ -449,8 +453,10 @@ def stored_parameters(
         TargetError: The flow cannot be read.
         PlatformError: The secrets cannot be stored.
     """
+    if kind_of(target) == "notebook":
+        return with_references(store, values)
     texts = {k: v for k, v in values.items() if isinstance(v, str) and k not in STARTING}
-    if not texts or kind_of(target) != "flow":
+    if not texts:
         return dict(values)
     declared = secret_parameters(read_flow(target).entries())
     return dict(values) | store.take_in(

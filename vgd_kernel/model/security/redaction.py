@@ -40,7 +40,7 @@ def conceal(text: str) -> None:
     _known[text] = None
     while len(_known) > MAX_SECRETS:
         del _known[next(iter(_known))]
-    forms = {form for known in _known for form in _encoded_forms(known) if len(form) >= SHORTEST}
+    forms = {form for known in _known for form in encoded_forms(known) if len(form) >= SHORTEST}
     _forms[:] = sorted(forms, key=len, reverse=True)
 
 
@@ -53,7 +53,7 @@ def redact(text: str) -> str:
     return text
 
 
-def _encoded_forms(secret: str) -> Iterator[str]:
+def encoded_forms(secret: str) -> Iterator[str]:
     """Yield the forms of a secret: plain, escaped for JSON, URL-encoded and in Base64."""
     yield secret
     yield repr(secret)[1:-1]

@@ -8,7 +8,6 @@ import time
 import psutil  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel.model.security.confinement import Policy, SandboxError, Violation
-from vgd_kernel.services.confinement.zygotes import Fork
 
 MAX_THREADS = 64
 MAX_FILES = 1000
@@ -43,8 +42,9 @@ def memory_error(policy: Policy) -> SandboxError:
 class Meter:
     """Checks one worker's limits. A job is timed from the first check at which it is oldest."""
 
-    def __init__(self, fork: Fork, policy: Policy) -> None:
-        self._fork = fork
+    def __init__(self, process: psutil.Process, policy: Policy, scratch: str = "") -> None:
+        """Without a worker's ``scratch`` folder, check only time and memory."""
+        self._process, self._scratch = process, scratch
         self._policy = policy
         self._job = -1
         self._since_s = self._looked_s = time.monotonic()
@@ -58,7 +58,7 @@ class Meter:
             is_loading: Whether that is its first job.
             has_sent: Whether it sent anything since the last check.
         """
-        process, policy, now_s = self._fork.process, self._policy, time.monotonic()
+        process, policy, now_s = self._process, self._policy, time.monotonic()
         try:
             with process.oneshot():
                 cpu_s = sum(process.cpu_times()[:2])
@@ -73,7 +73,7 @@ class Meter:
         self._looked_s = now_s
         max_s = max(policy.time_s, LOADING_S if is_loading else 0)
         max_cpu_s = max(policy.cpu_s, LOADING_CPU_S if is_loading else 0)
-        if threads > MAX_THREADS:
+        if self._scratch and threads > MAX_THREADS:
             return limit_error("processes", f"started more than {MAX_THREADS} threads")
         if resident >> 20 > policy.memory_mib + INTERPRETER_MIB:
             return memory_error(policy)
@@ -81,7 +81,7 @@ class Meter:
             return limit_error("cpu", f"used more than {max_cpu_s:g} s of CPU time", "cpu_s")
         if job and now_s - self._since_s > max_s:
             return limit_error("time", f"did not return within {max_s:g} s", "time_s")
-        if _is_overfull(self._fork.scratch, policy.scratch_mib << 20):
+        if self._scratch and _is_overfull(self._scratch, policy.scratch_mib << 20):
             limit = f"{policy.scratch_mib} MiB or {MAX_FILES:,} files"
             return limit_error(
                 "output", f"wrote more than {limit} to its scratch folder", "scratch_mib"

@@ -197,7 +197,7 @@ class Supervisor:
         self._outlet, self._answers = SocketWriter(fork.channel), Answers(fork.answers, self._codec)
         max_bytes = self._policy.output_mib << 20 if self.is_limited else sys.maxsize
         self._inlet = FrameReader(fork.channel, max_bytes, self._take, self._hang_up)
-        self._meter = Meter(fork, self._policy)
+        self._meter = Meter(fork.process, self._policy, fork.scratch)
         self._look_later(BUSY_CHECK_S)
 
     def _kill(self, verdict: FlowError | None) -> None:

@@ -31,7 +31,7 @@ _START = (
     "import json, sys; sys.path[:], *arguments = json.loads(sys.argv[1]); "
     "from vgd_kernel.services.confinement.inside.zygote import serve; serve(*arguments)"
 )
-_VARIABLES = {
+VARIABLES = {
     "LANG": "C.UTF-8",
     # threads do not survive a fork, and each arena reserves 64 MB
     "OPENBLAS_NUM_THREADS": "1",
@@ -91,7 +91,7 @@ class Zygote:
 
     def __init__(self, view: View, variables: Mapping[str, str]) -> None:
         self._view = view
-        self._variables = _VARIABLES | {n: variables[n] for n in _INHERITED if n in variables}
+        self._variables = VARIABLES | {n: variables[n] for n in _INHERITED if n in variables}
         if view.is_trusted:
             self._variables = dict(variables)
         self._lock = threading.RLock()

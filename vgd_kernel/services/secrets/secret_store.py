@@ -129,6 +129,10 @@ class SecretStore:
         """Return a string with the values of its references; raises as `give` does."""
         return str(self._with_references([{"id": "", "type": "", "text": text}])[0]["text"])
 
+    def named(self, name: str) -> str | None:
+        """Return the value of ``${secret:NAME}``, or None if there is none; raises as `give`."""
+        return self.resolve(reference_to(name)) if VALUE in self._view().get(name, {}) else None
+
     def for_other_machine(self, entries: list[Entry]) -> list[Entry]:
         """Return entries with their secrets, and without marks if none of those is missing."""
         incomplete = {problem.node for problem in self.missing(entries)}

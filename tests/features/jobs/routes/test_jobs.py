@@ -123,3 +123,13 @@ async def test_a_past_range_is_previewed_queued_and_cancelled(call, report):
     assert (ended["state"], ended["done"], ended["total"]) == ("cancelled", 31, 31)
     assert (await call("GET", path, id=id))["backfills"] == [ended]
     await call("POST", path + "/{backfill}/cancel", id=id, backfill="none", expect=404)
+
+
+async def test_an_owner_reads_a_notebooks_secret_parameter_as_it_was_set(call, report, keeper):
+    parameters = {"n": 2, "db_password": "open sesame", "pin_secret": 4711}
+    fields = {"target": report, "parameters": parameters}
+    job = await call("POST", "/jobs", body=fields, expect=201)
+    listed = (await call("GET", "/jobs"))["jobs"][0]
+    changed = await call("PATCH", "/jobs/{id}", id=job["id"], body={"at_once": 2})
+    assert job["parameters"] == listed["parameters"] == changed["parameters"] == parameters
+    assert "sesame" not in await (await keeper.get()).schedule.describe_all()

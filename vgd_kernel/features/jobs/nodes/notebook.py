@@ -53,7 +53,8 @@ class Notebook(Node):
     handle.
 
     **In a sandboxed flow** the kernel has the flow's paths, no network and no other processes, and
-    `runs/` is in the output folder. The limits on time and memory do not apply to it.
+    `runs/` is in the output folder. The sandbox's limits on time, CPU time and memory apply to each
+    run of the notebook.
     """
 
     spec = NodeSpec(

@@ -8,6 +8,7 @@ from pydantic import Field
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 
+from vgd_kernel.features.jobs.routes.answers import answer
 from vgd_kernel.features.jobs.service import Schedule
 
 
@@ -26,7 +27,7 @@ class EventsHandler(VGDHandler):
         """Run the jobs that wait for a message on this topic."""
         body = self.body(EventBody)
         runs = await (await self.platform())[Schedule].happened(body.topic, body.payload)
-        self.answer({"runs": [run.model_dump(mode="json") for run in runs]}, 202)
+        await answer(self, {"runs": [run.model_dump(mode="json") for run in runs]}, 202)
 
 
 ROUTES = [("/events", EventsHandler)]

@@ -14,6 +14,7 @@ from vgd_kernel.features.audit.differences import Facts
 from vgd_kernel.features.audit.extension import MAX_NAME_LENGTH, StoredWatch
 from vgd_kernel.features.jobs.model import JobPlan, trigger_text
 from vgd_kernel.features.jobs.preview import defaults
+from vgd_kernel.features.jobs.routes.answers import answer
 from vgd_kernel.features.jobs.sandboxes import JobSandboxes
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.store.jobs import JobTable
@@ -33,7 +34,7 @@ class JobsHandler(VGDHandler):
     async def get(self) -> None:
         """Return all jobs."""
         jobs = await (await self.platform())[Schedule].describe_all()
-        self.finish(f'{{"jobs": {jobs}}}')
+        await answer(self, f'{{"jobs": {jobs}}}')
 
     @allowed("jobs:change")
     async def post(self) -> None:
@@ -41,7 +42,7 @@ class JobsHandler(VGDHandler):
         fields = await _fields(self)
         schedule = (await self.platform())[Schedule]
         job = await schedule.create(fields, owner=self.user)
-        self.answer(await _changed(schedule, job.id), 201)
+        await answer(self, await _changed(schedule, job.id), 201)
 
 
 class FormHandler(VGDHandler):
@@ -73,7 +74,7 @@ class JobHandler(VGDHandler):
     @allowed("jobs:read", share="job")
     async def get(self, id: str) -> None:
         """Return one job."""
-        self.answer(await (await self.platform())[Schedule].describe(id))
+        await answer(self, await (await self.platform())[Schedule].describe(id))
 
     @allowed("jobs:change", share="job")
     async def patch(self, id: str) -> None:
@@ -81,7 +82,7 @@ class JobHandler(VGDHandler):
         fields = await _fields(self)
         schedule = (await self.platform())[Schedule]
         await schedule.change(id, fields, by=self.user)
-        self.answer(await _changed(schedule, id))
+        await answer(self, await _changed(schedule, id))
 
     @allowed("jobs:change")
     async def delete(self, id: str) -> None:
@@ -154,7 +155,7 @@ class ApprovalHandler(VGDHandler):
         await asyncio.to_thread(
             schedule.approvals.approve, await schedule.get(id), self.user, digest
         )
-        self.answer(await schedule.describe(id))
+        await answer(self, await schedule.describe(id))
 
 
 class PauseHandler(VGDHandler):
@@ -165,7 +166,7 @@ class PauseHandler(VGDHandler):
         """Run a job only on demand from now on."""
         schedule = (await self.platform())[Schedule]
         await schedule.pause(id, paused=True)
-        self.answer(await schedule.describe(id))
+        await answer(self, await schedule.describe(id))
 
 
 class ResumeHandler(VGDHandler):
@@ -176,7 +177,7 @@ class ResumeHandler(VGDHandler):
         """Let a paused job run by its trigger again."""
         schedule = (await self.platform())[Schedule]
         await schedule.pause(id, paused=False)
-        self.answer(await schedule.describe(id))
+        await answer(self, await schedule.describe(id))
 
 
 class JobWatch(StoredWatch):

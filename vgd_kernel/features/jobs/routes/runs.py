@@ -8,6 +8,7 @@ from pydantic import Field
 from vgd_server.access import allowed
 from vgd_server.base import MAX_WAIT_S, Body, BodyError, VGDHandler
 
+from vgd_kernel.features.jobs.routes.answers import answer
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.model.telemetry.tracing import TraceContext
 
@@ -43,7 +44,7 @@ class RunsHandler(VGDHandler):
     async def get(self, id: str) -> None:
         """Return the runs of a job, newest first."""
         runs = await (await self.platform())[Schedule].runs(id)
-        self.answer({"runs": [run.model_dump(mode="json") for run in runs]})
+        await answer(self, {"runs": [run.model_dump(mode="json") for run in runs]})
 
     @allowed("jobs:run", share="job")
     async def post(self, id: str) -> None:
@@ -63,7 +64,7 @@ class RunsHandler(VGDHandler):
         )
         warnings = await schedule.parameter_warnings(id, body.parameters)
         extra = {"warnings": warnings} if warnings else {}
-        self.answer({**run.model_dump(mode="json"), **extra}, 202)
+        await answer(self, {**run.model_dump(mode="json"), **extra}, 202)
 
 
 class RunHandler(VGDHandler):
@@ -76,7 +77,7 @@ class RunHandler(VGDHandler):
         await schedule.run(id, run)
         wait_s = self.query_number("wait_s", 0, most=MAX_WAIT_S, unit="s")
         await schedule.wait(run, timeout_s=wait_s)
-        self.answer((await schedule.run(id, run)).model_dump(mode="json"))
+        await answer(self, (await schedule.run(id, run)).model_dump(mode="json"))
 
 
 class RetryCheckHandler(VGDHandler):
@@ -99,7 +100,7 @@ class CancelHandler(VGDHandler):
         schedule = (await self.platform())[Schedule]
         await schedule.run(id, run)
         await schedule.cancel(run, reason=f"cancelled by {self.user}")
-        self.answer((await schedule.run(id, run)).model_dump(mode="json"))
+        await answer(self, (await schedule.run(id, run)).model_dump(mode="json"))
 
 
 class RunLogHandler(VGDHandler):
@@ -152,7 +153,7 @@ class CalendarHandler(VGDHandler):
         begin = self.query_number("from", 0)
         end = self.query_number("to", LAST)
         runs = await (await self.platform())[Schedule].calendar.runs(begin, end)
-        self.answer({"runs": [run.model_dump(mode="json") for run in runs]})
+        await answer(self, {"runs": [run.model_dump(mode="json") for run in runs]})
 
 
 class DaysHandler(VGDHandler):

@@ -15,6 +15,7 @@ from typing import Any, NoReturn
 
 from vgd_kernel.features.jobs.running import written
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.services.redacted_output import print_no_secrets
@@ -100,6 +101,8 @@ def serve(carry_out: Callable[[dict[str, Any], ParentChannel], dict[str, Any]]) 
         answer: dict[str, Any] = {"results": carry_out(task, reports)}
     except VgdError as error:
         answer = {"error": redact(str(error))}
+        if isinstance(error, SandboxError):
+            answer["violation"] = error.kind
     finally:
         if reports.is_stopping:
             reports.exit()

@@ -27,6 +27,9 @@ APPENDS = "appends.jsonl"
 RETRIED = "retried"
 """The folder, in the history of a retry, with the history of the run that it continues."""
 
+SECRETS_VARIABLE = "VGD_NOTEBOOK_SECRETS"
+"""The variable with the named secrets of a notebook that runs on a worker, as a JSON object."""
+
 RETRY_VARIABLE = "VGD_RETRY_OF"
 """Environment variable of a retry from a node: the id of the run that it continues."""
 

@@ -8,7 +8,7 @@ import sys
 import tempfile
 import threading
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -25,8 +25,11 @@ from vgd_kernel.features.jobs.running.kernel_exit import (
     KernelEndedError,
     has_exited_cleanly,
 )
+from vgd_kernel.features.jobs.running.kernel_limits import limited
+from vgd_kernel.features.jobs.running.masking import masked, masked_output
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import RESULT_TYPE
+from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 
 _LAUNCHER = "vgd_kernel.features.jobs.kernel_launcher"
@@ -77,27 +80,23 @@ class JobEngine(Engine):  # type: ignore[misc]  # papermill has no types
     """Executes a notebook with a `JobClient`."""
 
     @classmethod
-    def execute_managed_notebook(
-        cls, nb_man: Any, kernel_name: str, *, reports: ParentChannel, **options: Any
-    ) -> Any:
+    def execute_managed_notebook(cls, nb_man: Any, kernel_name: str, **options: Any) -> Any:
         """Execute the notebook; the options are those of the client."""
         client = JobClient(nb_man, kernel_name=kernel_name, log=logger, timeout=None, **options)
-        client.reports = reports
-        reports.on_stop = client.interrupt
+        client.reports.on_stop = client.interrupt
         return client.execute()
 
 
 class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has no types
-    """Executes the cells.
+    """Executes the cells, and masks secrets in their outputs."""
 
-    Attributes:
-        reports: Knows whether the run is being stopped.
-    """
-
-    reports: ParentChannel
-
-    def __init__(self, nb_man: Any, **options: Any) -> None:
+    def __init__(
+        self, nb_man: Any, *, reports: ParentChannel, task: Mapping[str, Any], **options: Any
+    ) -> None:
+        """See `notebook_process.execute` for the arguments."""
         super().__init__(nb_man, **options)
+        self.reports, self._task = reports, task
+        self._secrets = set(task["secrets"])
         self._budget = OutputBudget()
         self._cell: Any = {}
         self._is_in_cell = False
@@ -119,22 +118,28 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
             KernelEndedError: The kernel's process ended.
         """
         try:
-            self._execute_cells()
+            kernel = self.wait_for_reply(self.kc.kernel_info())["content"]
+            with self._limits():
+                self._execute_cells(kernel)
         except DeadKernelError:
             process = getattr(self.km.provisioner, "process", None)  # a remote kernel has none
             raise KernelEndedError(process and process.poll(), self._cell) from None
 
-    def _execute_cells(self) -> None:
-        kernel = self.wait_for_reply(self.kc.kernel_info())["content"]
+    def _limits(self) -> AbstractContextManager[None]:
+        if "sandbox" not in self._task:
+            return nullcontext()
+        return limited(self.km.provisioner.pid, Policy(**self._task["sandbox"]["limits"]))
+
+    def _execute_cells(self, kernel: Mapping[str, Any]) -> None:
         if is_ipython := kernel.get("implementation") == "ipython":
-            self._execute_hidden(KERNEL_GUARD, limit=MAX_PRINTED)
+            self._execute_hidden(KERNEL_GUARD, limit=MAX_PRINTED, has_secrets=bool(self._secrets))
             self._execute_hidden(EXIT_GUARD)
         super().papermill_execute_cells()
         has_stopped = self.nb.metadata.papermill.get("exception")
         if is_ipython and (not has_stopped or has_exited_cleanly(self._cell)):
             reply = self._execute_hidden(_FINISH_FLOWS)
             if reply["status"] == "error":
-                raise TargetError(reply["evalue"] or reply["ename"])
+                raise TargetError(masked(reply["evalue"] or reply["ename"], self._secrets))
 
     def _execute_hidden(self, source: str, **names: int) -> Any:
         code = f"exec({source!r}, {names!r})"
@@ -152,7 +157,9 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
         self._is_in_cell = True
         try:
             if not self.reports.is_stopping:
-                return super().execute_cell(cell, cell_index)
+                super().execute_cell(cell, cell_index)
+                if "injected-parameters" in cell.metadata.get("tags", ()) and self._secrets:
+                    self.wait_for_reply(self.kc.execute(self._task["secret_source"], silent=True))
         finally:
             if self.reports.is_stopping:
                 self.nb_man.cell_exception(cell, cell_index=cell_index)
@@ -164,11 +171,15 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
     def process_message(self, msg: dict[str, Any], cell: Any, cell_index: int) -> Any:
         """Add an output to the cell, as far as the limits allow."""
         kind = msg["msg_type"]
-        if kind == "execute_input":
+        if kind == "display_data" and RESULT_TYPE in msg["content"]["data"]:
+            self._task["unmasked"].append(msg["content"])  # later steps need the real values
+        if kind == "vgd_secret":
+            self._secrets.add(msg["content"]["value"])
+        elif kind == "execute_input":
             self._cell_began.set()
         elif kind == "clear_output" and not self._is_captured(msg):
             self._budget.clear_cell()
-        content, notice = self._budget.admit(kind, msg["content"])
+        content, notice = self._budget.admit(kind, masked_output(msg["content"], self._secrets))
         output = None
         if content is not None:
             output = super().process_message({**msg, "content": content}, cell, cell_index)
@@ -203,7 +214,7 @@ _OVERHEAD = 1000
 """The memory cost of a display besides its data, so that many empty ones count too."""
 
 KERNEL_GUARD = """
-import sys
+import os, sys
 from IPython import get_ipython
 
 shell, printed = get_ipython(), 0
@@ -228,13 +239,27 @@ def clear_output(*args, clear=shell.display_pub.clear_output, **kwargs):
     clear(*args, **kwargs)
     reset()
 
+def stop_echo(streams=(sys.stdout, sys.stderr)):
+    for stream in streams:  # the output of subprocesses would also reach the log unmasked
+        if (echo := getattr(stream, "_original_stdstream_copy", None)) is not None:
+            os.dup2(nowhere, echo)
+
+def mask(value):
+    stop_echo()
+    kernel = shell.kernel
+    kernel.session.send(kernel.iopub_socket, "vgd_secret", {"value": value}, shell.parent_header)
+
+sys.vgd_mask, nowhere = mask, os.open(os.devnull, os.O_WRONLY)
+if has_secrets:
+    stop_echo()
 sys.stdout.write, sys.stderr.write = limited(sys.stdout.write), limited(sys.stderr.write)
 shell.display_pub.clear_output = clear_output
 shell.events.register("pre_run_cell", reset)
 """
 """Runs in an IPython kernel before the first cell, with ``limit`` set. A loop prints faster than a
 client reads, so text beyond the limit must be dropped there, or it piles up in the sockets. One
-character more gets through, by which `OutputBudget` knows that something is missing."""
+character more gets through, by which `OutputBudget` knows that something is missing.
+``vgd.secret`` calls ``sys.vgd_mask`` to tell the client what to mask."""
 
 
 class OutputBudget:

@@ -23,6 +23,8 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
 )
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import notebook_results
+from vgd_kernel.model.security.confinement import Policy, SandboxError
+from vgd_kernel.services.confinement.meter import memory_error
 from vgd_kernel.system.patches import defer_iri_grammar
 
 _COLOURS = re.compile(r"\x1b\[[\d;]*m")
@@ -48,7 +50,8 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
     Args:
         task: ``target`` (the notebook), ``output`` (where the executed copy goes), ``parameters``,
             ``kernel`` (the name of another one than the notebook's; may be empty),
-            ``due_parameter``, ``kernel_start_s`` and perhaps ``sandbox``.
+            ``due_parameter``, ``kernel_start_s``, ``secrets`` (the strings to mask), ``shown`` (the
+            parameters without them) and perhaps ``sandbox``.
         reports: Gets the progress, cell by cell.
 
     Raises:
@@ -60,11 +63,16 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
     from papermill.exceptions import PapermillExecutionError
 
     notebook, kernel = Path(task.get("source", task["target"])), task.get("kernel", "")
-    at = _Cells(reports)
+    at, task = _Cells(reports), {**task, "unmasked": []}
     try:
         executed = _execute_on_free_ports(notebook, task, at)
+    except SandboxError as error:
+        raise SandboxError(f"{notebook.name}, cell {at.number}: {error}", error.kind) from None
     except PapermillExecutionError as error:
         sys.stderr.write(_COLOURS.sub("", "\n".join(error.traceback)) + "\n")
+        if "sandbox" in task and error.ename.endswith("MemoryError"):
+            limit = memory_error(Policy(**task["sandbox"]["limits"]))
+            raise SandboxError(f"{notebook.name}, cell {at.number}: {limit}", "memory") from None
         raise TargetError(
             f"{notebook.name}, cell {at.number}{_line(error)}: {error.ename}: "
             f"{_NO_PYTHON.sub('', error.evalue).removesuffix('.')}. See the executed copy "
@@ -88,7 +96,8 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
             f"{error}. See the run's log. If the kernel needs more time, increase "
             f"{KERNEL_START_VARIABLE}."
         ) from None
-    return notebook_results(executed)
+    unmasked = notebook_results({"cells": [{"outputs": task["unmasked"]}]})
+    return {name: unmasked.get(name, value) for name, value in notebook_results(executed).items()}
 
 
 def _execute_on_free_ports(notebook: Path, task: Mapping[str, Any], at: _Cells) -> Any:
@@ -112,29 +121,36 @@ def _execute(notebook: Path, task: Mapping[str, Any], at: _Cells) -> Any:
     from jupyter_client.kernelspec import KernelSpecManager
     from papermill.engines import papermill_engines
     from papermill.iorw import write_ipynb
+    from papermill.translators import translate_parameters
 
     from vgd_kernel.features.jobs.running.notebook_client import JobEngine, kernel_options
 
     kernel, output = task.get("kernel") or None, task["output"]
     # papermill fills names of files in as it does texts: braces would be names of parameters
     source, copy = (str(path).replace("{", "{{").replace("}", "}}") for path in (notebook, output))
+    language = _language(notebook, kernel)
     prepared = papermill.execute_notebook(
-        source, copy, parameters=task["parameters"], language=_language(notebook, kernel),
-        kernel_name=kernel, prepare_only=True,
-    )  # fmt: skip
+        source, copy, task["shown"], language=language, kernel_name=kernel, prepare_only=True
+    )
     if kernel:  # the copy opens with the kernel that made it
         spec = KernelSpecManager().get_kernel_spec(kernel)
         prepared.metadata["kernelspec"] = {
             "name": kernel, "display_name": spec.display_name, "language": spec.language,
         }  # fmt: skip
     _inject_time_object(prepared, task)
+    name = papermill_engines.nb_kernel_name(None, prepared, kernel)
+    if task["secrets"]:  # they are assigned after the injected cell, by code that is not saved
+        hidden = {k: v for k, v in task["parameters"].items() if v != task["shown"][k]}
+        language = papermill_engines.nb_language(None, prepared, language)
+        task = {**task, "secret_source": translate_parameters(name, language, hidden)}
     with kernel_options(task.get("sandbox")) as options:
         executed = JobEngine.execute_notebook(
             prepared,
-            papermill_engines.nb_kernel_name(None, prepared, kernel),
+            name,
             output_path=output,
             progress_bar=False,
             reports=at.reports,
+            task=task,
             startup_timeout=task["kernel_start_s"],
             stdout_file=sys.stderr,
             stderr_file=sys.stderr,

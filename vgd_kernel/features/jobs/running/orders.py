@@ -47,7 +47,7 @@ class Order:
     target: str
     text: bytes = field(repr=False)
     folder: str
-    parameters: dict[str, Any]
+    parameters: dict[str, Any] = field(repr=False)
     resume: str | None = None
     kernel: str = ""
     environment: dict[str, str] = field(default_factory=dict, repr=False)

@@ -17,6 +17,7 @@ from vgd_kernel.features.jobs.running import OnProgress
 from vgd_kernel.features.jobs.running.active_run import ActiveRun
 from vgd_kernel.features.jobs.running.folder import LOG, last_line
 from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.services.run_record import FOLDER_VARIABLE
 from vgd_kernel.system.process import PIPE, Process, kill_tree, start
@@ -177,6 +178,8 @@ async def carry_out(
             f"Last output: {tail or 'nothing'!r}. Code -9 usually means that the machine ran out "
             f"of memory. See the run's {LOG}."
         )
+    if "violation" in answer and "sandbox" in task:
+        raise SandboxError(answer["error"], answer["violation"])
     if "error" in answer:
         raise TargetError(str(answer["error"]))
     results: dict[str, Any] = answer["results"]

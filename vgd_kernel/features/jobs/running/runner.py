@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import asyncio
+import json
+import re
 import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.environments.cache import Cache
+from vgd_kernel.features.jobs.notebook_secrets import secrets_in, shown
 from vgd_kernel.features.jobs.running import OnProgress, Outcome
 from vgd_kernel.features.jobs.running.active_run import ActiveRun
 from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
@@ -23,6 +27,7 @@ from vgd_kernel.features.jobs.running.folder import (
     NOTEBOOK_VARIABLE,
     RETRIED,
     RETRY_VARIABLE,
+    SECRETS_VARIABLE,
     begin_appends,
     files_of,
 )
@@ -41,6 +46,7 @@ from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.python.environment import Entries, declarations
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.runtime.append_log import UNKNOWN, store
+from vgd_kernel.model.security.literal_secrets import reference_to
 from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, RESUMED_SINCE
 from vgd_kernel.model.telemetry.tracing import TRACE_VARIABLE
 from vgd_kernel.services.run_record import APPENDS_VARIABLE, HISTORY, read_record, write_record
@@ -50,6 +56,8 @@ NOTEBOOK_COMMAND = (
 )  # fmt: skip
 """Starts the process of a notebook; ``-P`` keeps its working directory from hiding modules."""
 
+_NAMED_SECRET = re.compile(r"""\bsecret\((?:name=)?(?:\\"|')([\w.-]+)""")
+"""A call of ``vgd.secret`` in a notebook's JSON."""
 
 PASSIVE_TYPES = frozenset({
     "catch", "complete", "debug", "junction", "link call", "link in", "link out", "status",
@@ -244,8 +252,12 @@ def _prepare(
     if since is not None:
         environment[RESUMED_SINCE] = str(since)
     folder.mkdir(parents=True, exist_ok=True)
+    task: dict[str, Any]
     task = {"target": str(target), "folder": str(folder), "parameters": values,
             "output": str(output or ""), "kernel": kernel, "source": str(source)}  # fmt: skip
+    if output is not None:
+        task |= {"secrets": secrets_in(values), "shown": shown(values)}
+        values = task["shown"]
     # runs that have a first run in common complete the same work
     repeated = [earlier, *(_record_of(folder, each) for each in (retried, *fills))]
     origins = sorted({id for each in repeated for id in each.get("origins", ())}) or [run]
@@ -264,10 +276,16 @@ def _order(
 ) -> Order:
     """Return the request that makes a worker execute a prepared run."""
     target, record = Path(prepared.task["target"]), prepared.record
-    values = record["parameters"]
+    values, source = prepared.task["parameters"], Path(prepared.task["source"])
+    text = text_for_worker(source, give)
     if prepared.output is None:  # those of a flow may refer to secrets
         values = give([{"id": "", "type": "", "values": values}])[0]["values"]
-    source = Path(prepared.task["source"])
+    elif names := _NAMED_SECRET.findall(text.decode("utf-8", "replace")):
+        secrets = {}
+        for name in names:
+            with suppress(VgdError):  # the notebook reports it, if it reaches that call
+                secrets[name] = give([{"id": "", "type": "", "v": reference_to(name)}])[0]["v"]
+        variables = {**variables, SECRETS_VARIABLE: json.dumps(secrets)}
     needed = [*(prepared.folder / HISTORY / RETRIED).glob("*"), *prepared.folder.glob(RESULTS)]
     files = {
         path.relative_to(prepared.folder).as_posix(): path.read_bytes()
@@ -277,7 +295,7 @@ def _order(
     appends = log.read_bytes() if log.is_file() else b""
     store(log, [UNKNOWN])  # it remains unless the worker's own log replaces the file
     return Order(
-        record["run"], str(target), text_for_worker(source, give), str(prepared.folder),
+        record["run"], str(target), text, str(prepared.folder),
         values, resume, prepared.task["kernel"], dict(variables),
         traceparent=prepared.environment.get(TRACE_VARIABLE, ""), runs_text=source != target,
         retry_files=files, appends=appends,

@@ -1,0 +1,106 @@
+"""A notebook job's secrets are in the secret store, and in none of the files of its runs."""
+
+import json
+
+import nbformat
+import pytest
+from servers import run_platform
+
+from vgd_kernel import secret
+from vgd_kernel.features.jobs.errors import FieldError
+from vgd_kernel.features.jobs.run_report import RunReport
+from vgd_kernel.features.jobs.service import Schedule
+from vgd_kernel.features.jobs.validation import JobValidator, read_job
+from vgd_kernel.model.errors import FlowError, PlatformError
+from vgd_kernel.model.registry import installed
+from vgd_kernel.services.secrets import SecretStore
+
+SECRETS = {
+    "db_password": 'Zq7"pä\\ss word', "pin_secret": 471_108, "PGPASSWORD": "Zq7abc",
+    "db": {"host": "plant", "password": "Zq7-nested"}, "url": "mysql://ada:Zq7-in-url@plant",
+    "dsn": "Server=plant;Password=Zq7-in-dsn;",
+}  # fmt: skip
+PLAIN = {"site": "north", "use_token": True, "sort_key": "day", "commit": "0a1b" * 10}
+
+
+def write(folder, *sources):
+    sources = ("db_password = ''\npin_secret: int = 0", *sources)
+    notebook = nbformat.v4.new_notebook(cells=list(map(nbformat.v4.new_code_cell, sources)))
+    notebook.cells[0].metadata["tags"] = ["parameters"]
+    notebook.metadata["kernelspec"] = {"name": "python3", "display_name": "Python"}
+    nbformat.write(notebook, folder / "weekly.ipynb")
+
+
+@pytest.fixture
+def checks(tmp_path):
+    write(tmp_path)
+    return JobValidator(tmp_path, SecretStore(tmp_path / "secrets", installed()))
+
+
+def job(**parameters):
+    return read_job({"id": "1", "created": 0, "target": "weekly.ipynb", "parameters": parameters})
+
+
+def test_parameters_are_stored_and_return_with_their_types(checks):
+    stored = checks.check(job(**SECRETS | PLAIN | {"pin_secret": "471108"}), 0)
+    assert {k: v for k, v in stored.parameters.items() if "${secret:" not in str(v)} == PLAIN
+    assert checks.run_values(stored.parameters) == SECRETS | PLAIN
+    assert checks.check(stored, 0) == stored
+    assert not any(
+        "secret:" in each for each in checks.parameter_warnings(stored, stored.parameters)
+    )
+
+
+def test_a_reference_works_only_for_its_own_parameter(checks):
+    reference = checks.values(job(), SECRETS)["db_password"]
+    others = {"site": reference, "rows": {"db_password": reference}}
+    assert checks.run_values(checks.values(job(), others)) == others
+    with pytest.raises(FieldError, match="expected int"):
+        checks.values(job(), {"pin_secret": reference})
+
+
+def test_a_lost_secret_fails_the_run(checks, tmp_path):
+    values = checks.values(job(), {"db_password": "Zq7abc"})
+    (tmp_path / "secrets/secrets.json").unlink()
+    with pytest.raises(FlowError, match="no value for db_password"):
+        checks.run_values(checks.values(job(), values))
+
+
+def test_a_named_secret_is_read_or_the_error_says_how_to_store_it(tmp_path, monkeypatch):
+    monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path))
+    with pytest.raises(PlatformError, match="vgd secret set warehouse"):
+        secret("warehouse")
+    SecretStore(tmp_path / "secrets", installed()).set("warehouse", {"value": "Zq7-named"})
+    assert secret("warehouse") == "Zq7-named"
+
+
+@pytest.mark.integration
+@pytest.mark.asyncio
+async def test_a_run_gets_its_secrets_and_leaves_none_behind(tmp_path, monkeypatch):
+    monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path / "state"))
+    monkeypatch.delenv("PYTEST_CURRENT_TEST")  # ipykernel would not capture subprocesses
+    write(
+        tmp_path,
+        f"import json, os, vgd_kernel as vgd\nvalues = {{k: globals()[k] for k in {[*SECRETS]}}}",
+        "print(db_password, values, named := vgd.secret('warehouse'))\n"
+        "os.system(f'echo {named} {PGPASSWORD}')\nvalues",
+        "open('got.txt', 'w').write(json.dumps([values, named]))",
+        "if site == 'south': raise ValueError(f'refused {url} {named}')",
+    )
+    async with run_platform(tmp_path) as platform:
+        platform.secrets.set("warehouse", {"value": "Zq7-named"})
+        schedule = platform[Schedule]
+        made = await schedule.create({"target": "weekly.ipynb", "parameters": SECRETS | PLAIN})
+        for site in ("north", "south"):
+            run = await schedule.run_now(made.id, {"site": site})
+            await schedule.wait(run.id, timeout_s=100)
+        failed, succeeded = await schedule.runs(made.id)
+    assert (succeeded.state, succeeded.error) == ("succeeded", "")
+    assert "ValueError: refused mysql://ada:[secret]@plant [secret]" in failed.error
+    got = tmp_path / "got.txt"
+    assert json.loads(got.read_text()) == [SECRETS, "Zq7-named"]
+    assert b"[secret]" in RunReport(tmp_path, "weekly", succeeded).page()
+    assert 'db_password = \\"[secret]\\"' in (tmp_path / succeeded.output).read_text()
+    files = [file for file in tmp_path.rglob("*") if file.is_file() and file != got]
+    marks = (b"Zq7-", b"Zq7abc", b"ss word", b": 471108", b"= 471108")
+    assert [file for file in files if any(mark in file.read_bytes() for mark in marks)] == []

@@ -1,0 +1,35 @@
+"""``vgd.secret``: reads a named secret in a notebook."""
+
+from __future__ import annotations
+
+import json
+import sys
+
+from vgd_kernel.app import secret_store
+from vgd_kernel.features.jobs.running.folder import SECRETS_VARIABLE
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.registry import installed
+from vgd_kernel.model.security.redaction import conceal
+from vgd_kernel.settings import whole_environment
+
+
+def secret(name: str) -> str:
+    """Return a secret that was stored with ``vgd secret set NAME``.
+
+    In a job, the value is masked in the executed copy, the log and the report.
+
+    Raises:
+        PlatformError: There is no such secret, or it cannot be read.
+    """
+    sent = json.loads(whole_environment().get(SECRETS_VARIABLE, "{}"))
+    value: str | None = sent.get(name) or secret_store(installed()).named(name)
+    if value is None:
+        raise PlatformError(
+            f"There is no secret named {name!r}. Store it with `vgd secret set {name}`. For a job "
+            "in a group's space, add `--space @GROUP`. A sandboxed notebook gets secrets only as "
+            "parameters."
+        )
+    conceal(value)
+    if mask := getattr(sys, "vgd_mask", None):  # see `notebook_client.KERNEL_GUARD`
+        mask(value)
+    return value

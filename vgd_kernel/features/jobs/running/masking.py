@@ -1,0 +1,40 @@
+"""Masks a notebook's secrets in its outputs.
+
+Unlike `redaction.redact`, it also masks short secrets, where they are whole words.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from vgd_kernel.model.security.redaction import REDACTED, SHORTEST, encoded_forms
+
+_CONTENT = ("text", "data", "evalue", "traceback")
+_SHORTEST_WORD = 4
+
+
+def masked(value: Any, secrets: Collection[str]) -> Any:
+    """Return a JSON value without some secrets.
+
+    >>> masked({"text": ["pin 4711, row 47110"]}, ["4711"])
+    {'text': ['pin [secret], row 47110']}
+    """
+    if isinstance(value, dict):
+        return {key: masked(item, secrets) for key, item in value.items()}
+    if isinstance(value, list):
+        return [masked(item, secrets) for item in value]
+    for secret in sorted(secrets, key=len, reverse=True) if isinstance(value, str) else ():
+        if len(secret) >= SHORTEST:
+            for form in encoded_forms(secret):
+                value = value.replace(form, REDACTED)
+        elif len(secret) >= _SHORTEST_WORD:
+            value = re.sub(rf"(?<!\w){re.escape(secret)}(?!\w)", REDACTED, value)
+    return value
+
+
+def masked_output(output: Mapping[str, Any], secrets: Collection[str]) -> dict[str, Any]:
+    """Return a cell's output, or the content of a kernel's message, without some secrets."""
+    keys = [key for key in _CONTENT if secrets and key in output]
+    return {**output, **{key: masked(output[key], secrets) for key in keys}}
