@@ -12,7 +12,7 @@ from jupyter_server.auth.decorator import authorized, ws_authenticated
 from jupyter_server.utils import ensure_async
 from tornado import web
 
-from vgd_kernel.model.rights import PERMISSIONS
+from vgd_kernel.model.rights import EDITING, PERMISSIONS
 from vgd_server.forwarding import (
     ELECTION_WAIT_S,
     ElsewhereError,
@@ -22,31 +22,37 @@ from vgd_server.forwarding import (
 )
 from vgd_server.hooks import hooks
 from vgd_server.people import person_of
+from vgd_server.viewers import answer_viewer
 
 MethodT = TypeVar("MethodT", bound=Callable[..., Any])
+Decorator = Callable[[MethodT], MethodT]
 
 RESOURCE = "vgd"
 """The resource name that is passed to Jupyter's Authorizer."""
 
 
-def allowed(permission: str, *, share: str = "") -> Callable[[MethodT], MethodT]:
+def allowed(permission: str, *, share: str = "", verbatim: bool = False) -> Decorator[MethodT]:
     """Restrict a handler method to users who have a permission.
 
     The server's Authorizer must grant the permission's action (``read``, ``write``, ``execute``) on
     the resource ``vgd``, and one of the user's roles must grant the permission itself. If the
-    platform runs in another process, the request is forwarded there.
+    platform runs in another process, the request is forwarded there. Everything that is sent to a
+    user who cannot edit is masked (`vgd_server.viewers`).
 
     Args:
         permission: One of `vgd_kernel.model.rights.PERMISSIONS`.
         share: The kind of share that opens the method to a hub's guests, who are rejected without
             it; see `vgd_kernel.features.hub.guests`.
+        verbatim: Mask only the space's own secrets, because masking by name breaks the response.
     """
-    return _guarded(permission, share, web.authenticated)
+    return _guarded(permission, share, verbatim, web.authenticated)
 
 
-def allowed_socket(permission: str, *, share: str = "") -> Callable[[MethodT], MethodT]:
+def allowed_socket(
+    permission: str, *, share: str = "", verbatim: bool = False
+) -> Decorator[MethodT]:
     """Like `allowed`, for opening a WebSocket, which cannot be redirected to a login page."""
-    return _guarded(permission, share, ws_authenticated)
+    return _guarded(permission, share, verbatim, ws_authenticated)
 
 
 async def permissions(handler: Any) -> list[str]:
@@ -66,7 +72,13 @@ async def _is_authorized(handler: Any, permission: str) -> bool:
     return bool(await ensure_async(authorizer.is_authorized(handler, user, action, RESOURCE)))
 
 
-def _guarded(permission: str, share: str, authenticated: Any) -> Callable[[MethodT], MethodT]:
+async def is_viewer(handler: Any) -> bool:
+    """Return whether the user of a request can edit neither flows, deployments nor jobs."""
+    may_edit = [await has_permission(handler, name) for name in EDITING]
+    return not (any(may_edit) or person_of(handler).is_editor)
+
+
+def _guarded(permission: str, share: str, verbatim: bool, authenticated: Any) -> Decorator[MethodT]:
     assert permission in PERMISSIONS, f"{permission!r} is not a permission of model/rights.py"
 
     def decorate(method: MethodT) -> MethodT:
@@ -77,6 +89,12 @@ def _guarded(permission: str, share: str, authenticated: Any) -> Callable[[Metho
             person = person_of(self)
             if permission not in person.permissions:
                 raise web.HTTPError(403, refusal(permission, is_guest=person.is_guest))
+            respond = partial(run, self, *args, **kwargs)
+            if not permission.endswith(":change") and await is_viewer(self):
+                return await answer_viewer(self, respond, verbatim=verbatim)
+            return await respond()
+
+        async def run(self: Any, *args: Any, **kwargs: Any) -> Any:
             self.election_deadline_s = until_s = time.monotonic() + ELECTION_WAIT_S
             while True:
                 try:

@@ -21,7 +21,7 @@ from yarl import URL
 from vgd_kernel.model.errors import FlowError, PeerError
 from vgd_kernel.services.inspection import read_only_questions
 from vgd_kernel.services.server_discovery import ServerPlace
-from vgd_server.people import HEADER, person_of
+from vgd_server.people import HEADER, Person, person_of
 
 if TYPE_CHECKING:
     import aiohttp
@@ -159,7 +159,7 @@ class Forwarder:
             return False
         return True
 
-    async def read(self, place: ServerPlace, url: URL) -> Any:
+    async def read(self, place: ServerPlace, url: URL, person: Person | None = None) -> Any:
         """Return the JSON that another server has at an address; None when it refuses.
 
         Raises:
@@ -168,6 +168,7 @@ class Forwarder:
         import aiohttp
 
         headers = {"Authorization": f"token {place.token}"}
+        headers |= {HEADER: person.header()} if person else {}
         limit = aiohttp.ClientTimeout(total=ANSWER_S)
         try:
             async with self.session().get(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Hashable, Iterable
 from functools import cache
 from typing import Any, NamedTuple
 
@@ -19,12 +19,15 @@ class ExtensionHooks(NamedTuple):
             runs its asynchronous method. It must await that function.
         after_change: Gets the handler and the permission of such a request once this server has
             answered or refused it.
+        definitions: Gets the platform and the names in a viewer's request, in a thread. For each
+            flow or job that may hold secrets, it yields a version and a function that loads it.
     """
 
     link: Callable[[Any], None] | None = None
     load: Callable[[Any], None] | None = None
     around_change: Callable[[Any, Callable[[], Awaitable[Any]]], Awaitable[Any]] | None = None
     after_change: Callable[[Any, str], None] | None = None
+    definitions: Callable[..., Iterable[tuple[Hashable, Callable[[], Any]]]] | None = None
 
 
 @cache

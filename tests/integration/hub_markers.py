@@ -2,7 +2,8 @@
 
 Each secret is distinct, so a finding names the way by which it came. The flows present their
 secrets to a web server of this test, which proves that they still have them. A new way in belongs
-in `enter`, and a new kind of work in `work`.
+in `enter`, and a new kind of work in `work`. Values that stay in plain text (`plain_values`) must
+reach those who can edit, and nobody else.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ from hub_driver import Person
 from leaks import Search, marker
 from mail_server import PASSWORD
 from patience import PATIENCE_S
+from plain_values import PLAIN, notebook_with_values, plain, plain_flow
 from ports import closed_port
 from servers import Served
 from vgd_server import openapi
@@ -55,6 +57,9 @@ class Outside(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         credentials = self.headers.get("Authorization", "").removeprefix("Basic ")
         self.server.presented.append(f"{self.path} {self.headers} {base64.b64decode(credentials)}")
+        if self.path.startswith("/echo"):
+            self.answer([*self.headers.values(), *re.split("[=&]", self.path)])
+            return
         self.answer({"data": {"key": marker("in vault")}} if self.path.startswith("/v1/") else {})
 
     def do_POST(self) -> None:
@@ -278,6 +283,29 @@ class Day:
             plant.share(kind, name, "eve", "look")
         self.note("backup", self.month.reader.type("vgd backup --hub"))
 
+    def work_with_plain_values(self) -> None:
+        """Commit, deploy, schedule and share values that no name or format gives away."""
+        plant, host = self.plant, self.outside.host
+        plant.put_file("step.ipynb", notebook_with_values())
+        plant.save_flow("plain.flow.json", flow := plain_flow(host))
+        with self.http(self.ada) as http:
+            commit = {"path": self.paths[0], "flow": flow}
+            http.post("flow-revisions", json=commit).raise_for_status()
+        plant.deploy("plain", flow)
+        step = {"id": "step", "type": "notebook", "z": "tab", "notebook": "step.ipynb", "wires": []}
+        plant.save_flow("steps.flow.json", [*flow, step])
+        self.paths += ["plain.flow.json", "steps.flow.json"]
+        self.steps = plant.create_job(
+            "steps.flow.json", parameters={"SITE": f"http://{host}/?sid={plain('parameter')}"},
+            notify=[{"to": f"http://{host}/hook/{plain('notification')}", "on": ["success"]}],
+        )["id"]  # fmt: skip
+        self.steps_run = plant.wait_run(self.steps, plant.run_job(self.steps)["id"])
+        assert self.steps_run["state"] == "succeeded", self.steps_run
+        wait_until(lambda: PLAIN in str(plant.messages("plain")), "the echo")
+        shared = (("deployment", "plain"), ("flow", "plain.flow.json"), ("job", self.steps))
+        for kind, name in shared:
+            plant.share(kind, name, "eve", "look")
+
     def search(self, admin: Person, guest: Person) -> dict[str, set[str]]:
         """Return where secrets are found."""
         keys = [(self.month.folder / "keys" / name).read_text().strip() for name in TOKENS]
@@ -289,8 +317,12 @@ class Day:
                 admin.ask_hub("POST", f"groups/{group}/users", json={"users": [role]})
             people[role] = self.month.log_in(role)
         for role, person in people.items():
+            plain_values = Search([PLAIN])
             for path, body in self.read_everything(person):
                 search.look(f"GET {path} as {role}", body)
+                plain_values.look(path, body)
+            may_edit = role in ("admin", "operator", "editor")
+            assert bool(plain_values.found) == may_edit, (role, plain_values.found)
         for place, data in self.seen.items():
             search.look(place, data)
         for _, mail in self.month.mailbox.mails:
@@ -311,12 +343,15 @@ class Day:
         """Yield the answer of every GET route of the API's description, for all that there is."""
         values = {
             "name": [each["name"] for each in self.plant.deployments()],
-            "revision": [1, 2], "number": [1], "path": self.paths, "id": [self.job, self.by_hand],
-            "run": [self.run["id"]], "entry": ["latest"], "view": ["pins"],
+            "revision": [1, 2], "number": [1, 2], "path": self.paths, "entry": ["latest"],
+            "id": [self.job, self.by_hand, self.steps], "view": ["pins", "messages"],
+            "run": [self.run["id"], self.steps_run["id"]],
         }  # fmt: skip
         queries = {
             "flow-revisions": {"path": self.paths[0]},
             "jobs/form": {"target": self.paths[0]},
+            f"jobs/{self.steps}/runs/": {"node": "query"},
+            "plain-secrets": {"kind": "job", "name": self.steps},
         }
         answered = set()
         with self.http(person) as http:
@@ -337,14 +372,21 @@ class Day:
                 "/flows/{path}",
                 "/jobs/{id}",
             } <= answered
-            for file in (self.run["folder"] + "/run.json", *self.run["files"]):
-                yield file, http.get(f"files/{file}").content
-            report = f"{self.month.url}/services/vgd/reports/@plant/{self.job}"
-            yield "the report", http.get(report).content
-            stream = f"{str(http.base_url).replace('http', 'ws', 1)}deployments/pump/stream"
+            for run in (self.run, self.steps_run):
+                for file in (run["folder"] + "/run.json", *run["files"], "step.ipynb"):
+                    yield file, http.get(f"files/{file}").content
+                report = f"{self.month.url}/services/vgd/reports/@plant/{run['job']}"
+                yield "the report", http.get(report).content
+            streams = f"{str(http.base_url).replace('http', 'ws', 1)}deployments"
             token = {"Authorization": http.headers["Authorization"]}
-        with connect(stream, additional_headers=token, open_timeout=PATIENCE_S) as socket:
-            yield "the canvas", "".join(socket.recv(PATIENCE_S) for _ in range(2)).encode()
+        ask = {"kind": "ask", "id": "1", "question": "data.node", "args": {"node": "query"}}
+        for stream in (f"{streams}/{name}/stream" for name in ("pump", "plain")):
+            with connect(stream, additional_headers=token, open_timeout=PATIENCE_S) as socket:
+                frames = [socket.recv(PATIENCE_S) for _ in range(2)]
+                socket.send(json.dumps(ask))
+                while json.loads(frames[-1])["kind"] != "answer":
+                    frames.append(socket.recv(PATIENCE_S))
+            yield stream, "".join(frames).encode()
 
     def http(self, person: Person) -> httpx.Client:
         headers = {"Authorization": f"token {person.token}"}
@@ -358,6 +400,7 @@ def no_secret_is_found(
 ) -> None:
     day.enter(monkeypatch, capsys)
     day.work()
+    day.work_with_plain_values()
     found = day.search(day.month.log_in("mia"), guest)
     own = {place: secrets for place, secrets in found.items() if OWN_FILES.fullmatch(place)}
     leaks = [f"{place}: {sorted(secrets)}" for place, secrets in found.items() if place not in own]

@@ -61,6 +61,9 @@ PERMISSIONS: Mapping[str, Permission] = MappingProxyType(
 )
 """Every permission there is."""
 
+EDITING = frozenset({"flows:change", "deployments:change", "jobs:change"})
+"""Responses to a user who has none of these are masked."""
+
 _VIEWER = (
     "flows:read", "deployments:read", "jobs:read", "palette:read", "workers:read", "spaces:read",
     "servers:read",

@@ -38,7 +38,7 @@ def folder_types(
 class PaletteHandler(VGDHandler):
     """``/palette``."""
 
-    @allowed("flows:read", share="any")
+    @allowed("flows:read", share="any", verbatim=True)
     async def get(self) -> None:
         """Return every node type with its form."""
         registry = folder_types(self, self.get_query_argument("folder", ""))

@@ -12,7 +12,7 @@ from vgd_server.base import VGDHandler
 class SoftwareHandler(VGDHandler):
     """``/software``."""
 
-    @allowed("flows:read")
+    @allowed("flows:read", verbatim=True)
     async def get(self) -> None:
         """Describe the installation of the process that manages deployments and jobs."""
         await self.platform()  # forwards the request if that is another process

@@ -14,7 +14,7 @@ from vgd_server.base import VGDHandler
 class StartersHandler(VGDHandler):
     """``/starters``."""
 
-    @allowed("flows:read")
+    @allowed("flows:read", verbatim=True)
     async def get(self) -> None:
         """Return a summary card for each starter."""
         from vgd_kernel.services.starters import starters
@@ -28,7 +28,7 @@ class StartersHandler(VGDHandler):
 class StarterHandler(VGDHandler):
     """``/starters/{name}``."""
 
-    @allowed("flows:read")
+    @allowed("flows:read", verbatim=True)
     async def get(self, name: str) -> None:
         """Return a starter's flow and files. The client saves them with its own permissions."""
         from vgd_kernel.services.starters import starters

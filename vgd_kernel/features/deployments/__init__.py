@@ -69,6 +69,7 @@ FEATURE = Feature(
         "rollouts.model",
         "rollouts.waves",
         "service",
+        "store.deployments",
         "store.state",
         "table_chunks",
         "uplink.pace",

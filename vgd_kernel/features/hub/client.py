@@ -47,6 +47,16 @@ class HubCalls(JobCalls):
             name = self.find_job(name)["id"]
         return self._call("POST", "shares", json={"kind": kind, "name": name, "to": to, "may": may})
 
+    def plain_secrets(self, kind: Kind, name: str, *, move: bool = False) -> list[Json]:
+        """Return an item's likely secrets in plain text: ``{place, name, is_movable}``.
+
+        With ``move``, first move those that are movable to the secret store.
+        """
+        if kind in ("report", "job"):
+            kind, name = "job", self.find_job(name)["id"]
+        item = {"kind": kind, "name": name}
+        return list(self._call("POST" if move else "GET", "plain-secrets", params=item)["secrets"])
+
     def unshare(self, id: str) -> None:
         """Revoke a share by ID."""
         self._call("DELETE", url_path("shares", id))

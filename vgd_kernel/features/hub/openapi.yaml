@@ -62,6 +62,24 @@ paths:
       responses:
         "200": {description: Both lists are empty outside of a hub., content: {application/json: {schema: {$ref: "#/components/schemas/Spaces"}}}}
         "403": {$ref: "#/components/responses/Refused"}
+  /plain-secrets:
+    parameters:
+      - {name: kind, in: query, required: true, schema: {enum: [job, deployment, flow]}}
+      - {name: name, in: query, required: true, schema: {type: string}, description: "A job's ID, a deployment's name or a flow's path."}
+    get:
+      summary: List the likely secrets that an item has in plain text, without their values.
+      operationId: listPlainSecrets
+      x-permission: spaces:read
+      responses: &plain-secrets
+        "200": {description: Those that are in plain text now., content: {application/json: {schema: {$ref: "#/components/schemas/PlainSecrets"}}}}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+    post:
+      summary: Move them to the secret store. This also requires the permission to change the item.
+      operationId: movePlainSecrets
+      x-permission: secrets:change
+      responses: *plain-secrets
   /shares:
     get:
       summary: List the items that this space shares with hub users and groups.
@@ -204,6 +222,13 @@ components:
         by: {type: string}
         created: {type: number}
         permissions: {type: array, items: {type: string}, description: "The permissions that the share gives the recipient, limited by their role."}
+    PlainSecrets:
+      type: object
+      required: [secrets]
+      properties:
+        secrets:
+          type: array
+          items: {type: object, required: [place, name, is_movable], properties: {place: {type: string}, name: {type: string}, is_movable: {type: boolean}}}
     Spaces:
       type: object
       required: [user, spaces, shared, reports]

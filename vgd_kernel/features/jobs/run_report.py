@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import hashlib
 import threading
 from collections.abc import Callable
 from pathlib import Path
@@ -87,6 +88,17 @@ class RunReport:
         return self._cached(
             f"{_CACHED}.pdf", lambda: to_pdf(self.page().decode("utf-8", "replace"))
         )
+
+    def masked_pdf(self, name: str, mask: Callable[[bytes], bytes]) -> bytes | None:
+        """Return `pdf`, or a report node's PDF of that name, masked; None if nothing is masked."""
+        from vgd_kernel.features.tables.pdf import to_pdf
+
+        source = self.pages().get(name.removesuffix(PDF_SUFFIX) + PAGE_SUFFIX)
+        page = self._read(source) if source else b"" if name else self.page()
+        if (masked := mask(page)) == page:
+            return None
+        file = f"{_CACHED}-{hashlib.sha256(masked).hexdigest()[:16]}.pdf"
+        return self._cached(file, lambda: to_pdf(masked.decode()))
 
     def _read(self, file: Path) -> bytes:
         try:

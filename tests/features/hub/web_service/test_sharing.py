@@ -1,20 +1,25 @@
 """The hub's service in front of a real space: who gets what of what is shared, and until when."""
 
 import asyncio
+import base64
+import io
 import json
+import zipfile
 from types import SimpleNamespace
 
 import httpx
 import pytest
 from jupyterhub.services.auth import HubOAuth
+from plain_values import PLAIN, notebook_with_values, plain, plain_flow
 from tornado.httpserver import HTTPServer
 from tornado.testing import bind_unused_port
-from tornado.web import Application
+from tornado.web import Application, RequestHandler
 from vgd_server.forwarding import Forwarder
 from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed
 
 import vgd_kernel as vgd
+from vgd_kernel.app import deployment_services
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.hub.web_service.auth import HubHandler
@@ -352,3 +357,135 @@ async def test_a_share_follows_its_flow_and_opens_nothing_else(
     new.parent.rmdir()
     await ask("ada", "POST moves", {"path": "plant", "to": None})
     assert service.sharing.all() == ()
+
+
+class Echo(RequestHandler):
+    def get(self):
+        values = [*self.request.headers.values(), self.get_query_argument("who")]
+        self.finish(" ".join(values))
+
+
+@pytest.fixture
+def site(jp_asyncio_loop, keeper):
+    """Return the host of a server that answers with the values of a request, without names."""
+    keeper.services.update(deployment_services())
+    socket, port = bind_unused_port()
+    server = HTTPServer(Application([("/echo", Echo)]))
+    jp_asyncio_loop.call_soon(server.add_socket, socket)
+    yield f"127.0.0.1:{port}"
+    server.stop()
+    jp_asyncio_loop.run_until_complete(server.close_all_connections())
+
+
+@pytest.mark.integration
+async def test_a_viewer_gets_no_value_of_a_deployment_not_even_of_a_later_revision(
+    service, echo, site
+):
+    ask = service.ask
+    await ask("ada", "PUT deployments/pumps", {"flow": echo}, expect=201)
+    await service.share("deployment", "pumps", "ben")
+    stream = f"{service.url.replace('http', 'ws')}spaces/ada/vgd/api/deployments/pumps/stream"
+    async with connect(stream, additional_headers=as_token("ben"), proxy=None) as socket:
+        poll = asyncio.ensure_future(ask("ben", "GET deployments/pumps/messages?wait_s=30"))
+        await ask("ada", "PUT deployments/pumps", {"flow": plain_flow(site)})
+        assert plain("header") in str(await ask("ada", "GET deployments/pumps/messages?wait_s=30"))
+        frames = ""
+        while "statusCode" not in frames:
+            frames += await socket.recv()
+
+        async def query(question, **args):
+            frame = {"kind": "ask", "id": "1", "question": question}
+            await socket.send(json.dumps(frame | {"args": {"node": "code", **args}}))
+            return (await next_frame(socket, "answer"))["value"]
+
+        ref = (data := await query("data.node"))["outputs"][0]["messages"][0]["ref"]
+        part = await query("data.get", ref=ref, path=["headers", "Gate"], start=1)
+    assert part["start"] == "[secret]"
+    assert "text/csv" in str(data)
+    assert "[secret]" in (await poll)["messages"][0]["msg"]["payload"]
+    assert PLAIN not in f"{frames}{data}{await poll}"
+    for path in ("revisions/2", "logs"):
+        assert PLAIN in str(await ask("ada", f"GET deployments/pumps/{path}"))
+        assert PLAIN not in str(await ask("ben", f"GET deployments/pumps/{path}"))
+    assert await ask("ben", "GET palette") == await ask("ada", "GET palette")
+    await service.share("deployment", "pumps", "ben", "edit")
+    assert PLAIN in str(await ask("ben", "GET deployments/pumps/revisions/2"))
+
+
+@pytest.mark.starts("python")
+async def test_a_viewer_gets_no_value_of_a_job_its_report_or_its_files(
+    service, keeper, jp_root_dir
+):
+    ask, url = service.ask, f"http://127.0.0.1:1/?sid={plain('parameter')}"
+    (jp_root_dir / "weekly.ipynb").write_bytes(notebook_with_values())
+    notify = [{"to": f"http://127.0.0.1:1/T0/{plain('path')}", "on": ["recovery"]}]
+    plan = {"target": "weekly.ipynb", "parameters": {"site": url}, "notify": notify}
+    job = (await ask("ada", "POST jobs", plan, expect=201))["id"]
+    with zipfile.ZipFile(workbook := io.BytesIO(), "w", zipfile.ZIP_DEFLATED) as archive:
+        archive.writestr("sheet.xml", plain("cell") * 9)
+    files = {"a.report.html": f"<p>{plain('cell')}".encode(), "a.xlsx": workbook.getvalue()}
+    for name, content in files.items():
+        (jp_root_dir / name).write_bytes(content)
+    facts = {"scheduled": 1, "finished": 2, "files": tuple(files), "parameters": {"site": url}}
+    keeper.platform.store[RunTable].add(JobRun(id="r", job=job, state="succeeded", **facts))
+    await service.share("job", job, "eve")
+    await service.share("job", job, "ben", "edit")
+    await service.share("job", job, "rui", "run")
+    for who, may_read in (("ada", True), ("ben", True), ("eve", False), ("rui", False)):
+        for path in ("jobs", f"jobs/{job}", f"jobs/{job}/runs"):
+            assert (PLAIN in str(await ask(who, f"GET {path}"))) == may_read, (who, path)
+        report, cookie = f"reports/ada/{job}", {"Cookie": f"name={who}"}
+        page = await service.http.get(report, headers=cookie)
+        assert (page.status_code, PLAIN in page.text) == (200, may_read)
+        download = await service.http.get(f"{report}?file=a.xlsx", headers=cookie)
+        assert download.status_code == (200 if may_read else 403)
+    file = await ask("eve", "GET files/weekly.ipynb", space="@plant")
+    assert "[secret]" in str(json.loads(base64.b64decode(file["content"]))["cells"])
+    await ask("eve", "GET files/a.xlsx", space="@plant", expect=403)
+    # A runner repeats a run with the values that are hidden from them.
+    shown = (await ask("rui", f"GET jobs/{job}/runs/r"))["parameters"]
+    run = await ask("rui", f"POST jobs/{job}/runs", {"parameters": shown}, expect=202)
+    assert (await ask("ada", f"GET jobs/{job}/runs/{run['id']}"))["parameters"] == {"site": url}
+    # Only the notification can be moved.
+    left = (await ask("ada", f"POST plain-secrets?kind=job&name={job}"))["secrets"]
+    assert [(each["name"], each["is_movable"]) for each in left] == [
+        ("sid", False),
+        ("Badge", False),
+    ]
+    (to,) = (each["to"] for each in (await ask("ada", f"GET jobs/{job}"))["notify"])
+    assert PLAIN not in to
+    assert keeper.platform.secrets.resolve(to) == notify[0]["to"]
+
+
+async def test_sharing_lists_the_secrets_in_plain_text_and_moves_them(
+    service, site, keeper, jp_root_dir, fits, monkeypatch, capsys
+):
+    monkeypatch.setenv("VGD_HUB_SERVICE", service.url)
+    monkeypatch.setenv("JUPYTERHUB_API_TOKEN", "ada")
+    flow = plain_flow(site)
+    saved = await service.ask("ada", "PUT flows/a.flow.json", {"flow": flow}, expect=201)
+    await service.ask("ada", "PUT deployments/a", {"flow": flow}, expect=201)
+    listed = await service.ask("rui", "GET plain-secrets?kind=deployment&name=a", space="@plant")
+    fits("#/components/schemas/PlainSecrets", listed)
+    names = {each["name"] for each in listed["secrets"] if each["is_movable"]}
+    assert names == {"sid", "Badge", "Gate", "Door", "who", "Tenant"}
+
+    async def share(words):
+        line = f"share add {words} --with ben --may edit --space @plant"
+        assert await asyncio.to_thread(main, line.split()) == 0
+        return capsys.readouterr().err
+
+    for item in ("flow a.flow.json", "deployment a"):
+        warning = await share(item)
+        assert 'http request "query": Tenant' in warning
+        assert "--move-secrets" in warning
+        assert PLAIN not in warning
+        assert "warning" not in await share(f"{item} --move-secrets")
+    revision = await service.ask("ada", "GET deployments/a/revisions/1")
+    file = json.loads((jp_root_dir / "a.flow.json").read_text())
+    assert PLAIN not in f"{revision}{file}"
+    assert keeper.platform.secrets.give(file) == saved["flow"]
+    await service.ask("ada", "PUT deployments/b", {"flow": file, "strict": True}, expect=201)
+    echoed = str(await service.ask("ada", "GET deployments/b/messages?wait_s=30"))
+    assert "'statusCode': 200" in echoed
+    assert "${secret" not in echoed

@@ -36,7 +36,7 @@ class DashboardHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandle
     _pump: asyncio.Task[None] | None = None
     _source: aiohttp.ClientWebSocketResponse
 
-    @allowed_socket("workers:read")
+    @allowed_socket("workers:read", verbatim=True)
     async def get(self, path: str) -> None:
         """Proxy a page, a file or a WebSocket."""
         forwarder: Forwarder = self.settings["vgd_forwarder"]

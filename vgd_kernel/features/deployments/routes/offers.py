@@ -69,7 +69,7 @@ class OffersHandler(VGDHandler):
 
     _relaying: asyncio.Task[None] | None = None
 
-    @allowed("deployments:run")
+    @allowed("deployments:run", verbatim=True)
     async def get(self, name: str, path: str) -> None:
         """Forward a request to the offer named by the first path segment."""
         self._relaying = asyncio.ensure_future(self._relay(name, path.partition("/")[0]))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -49,6 +50,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
             "deployment can run code in your space"
         ),
     )  # fmt: skip
+    add.add_argument("--move-secrets", action="store_true", help="move plain-text secrets first")
     remove.add_argument(
         "--with", dest="to", default="", metavar="WHOM", help="a user or @GROUP (default: all)"
     )
@@ -82,6 +84,8 @@ def run(arguments: argparse.Namespace) -> int:
 def _add(client: Client, arguments: argparse.Namespace) -> list[dict[str, Any]]:
     """Share with each recipient; on failure, report those that already succeeded."""
     name = _name(client, arguments)
+    if (arguments.kind, arguments.may) != ("report", "look") or arguments.move_secrets:
+        _warn(client, arguments, name, move=arguments.move_secrets)
     shares: list[dict[str, Any]] = []
     for to in arguments.to:
         try:
@@ -92,6 +96,23 @@ def _add(client: Client, arguments: argparse.Namespace) -> list[dict[str, Any]]:
                 say(f"vgd: note: it was shared with {receivers}, but not with {to}.", error=True)
             raise
     return shares
+
+
+def _warn(client: Client, arguments: argparse.Namespace, name: str, *, move: bool) -> None:
+    """List the item's secrets in plain text, and offer to move them."""
+    secrets = client.plain_secrets(arguments.kind, name, move=move)
+    if not secrets:
+        return
+    rows = "".join(f"\n  {secret['place']}: {secret['name']}" for secret in secrets)
+    risk = "Recipients will see [secret] instead, unless the code encodes or splits them"
+    risk = "Recipients who can edit will read them" if arguments.may == "edit" else risk
+    say(f"vgd: warning: {arguments.name} has secrets in plain text. {risk}:{rows}", error=True)
+    if move or not any(secret["is_movable"] for secret in secrets):
+        say("These cannot be moved automatically. See `vgd secret --help`.", error=True)
+    elif arguments.json or not (sys.stdin.isatty() and sys.stdout.isatty()):
+        say("To move them to the secret store, add --move-secrets.", error=True)
+    elif input("Move them to the secret store first? [y/N] ").strip().lower() in ("y", "yes"):
+        _warn(client, arguments, name, move=True)
 
 
 def _name(client: Client, arguments: argparse.Namespace) -> str:

@@ -93,22 +93,23 @@ class HubHandler(HubOAuthenticated, web.RequestHandler):  # type: ignore[misc]  
         name, groups = user["name"], user.get("groups", ())
         return [share for share in self.sharing.all() if share.is_for(name, groups)]
 
-    def grants_in(self, space: str, user: User) -> Grants:
-        """Return the permissions that shares grant this request in a space."""
+    def grants_in(self, space: str, user: User, *, with_token: bool = False) -> Grants:
+        """Return the permissions that shares grant this request, or one with a token."""
         role = self.role_of(user)
         shares = (share for share in self.shares_for(user) if share.space == space)
-        return granted_by(shares, role if self.has_token else frozenset(read_only(role)))
+        may_change = with_token or self.has_token
+        return granted_by(shares, role if may_change else frozenset(read_only(role)))
 
     async def place_of(self, space: str) -> ServerPlace:
         """Return the address of a space's server, starting it if needed."""
         running: RunningSpaces = self.settings["vgd_spaces"]
         return await running.place(space)
 
-    async def look_up(self, space: str, path: str) -> Any:
-        """Query a space as the service; return None if it refuses."""
+    async def look_up(self, space: str, path: str, person: Person | None = None) -> Any:
+        """Query a space as the service or for a user; return None if it refuses."""
         forwarder: Forwarder = self.settings["vgd_forwarder"]
         place = await self.place_of(space)
-        return await forwarder.read(place, URL(f"{place.url}{API}{path}", encoded=True))
+        return await forwarder.read(place, URL(f"{place.url}{API}{path}", encoded=True), person)
 
     def send_error(self, status_code: int = 500, **kwargs: Any) -> None:
         """Map `FlowError` to status 400, and other VGD errors to 503."""

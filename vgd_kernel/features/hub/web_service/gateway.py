@@ -31,6 +31,7 @@ from vgd_kernel.features.hub.web_service.share_routes import (
 )
 from vgd_kernel.features.jobs.routes.report_page import POLICY, no_report_page
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.rights import EDITING
 from vgd_kernel.services.server_discovery import ServerPlace
 
 GUEST_ROUTES = guests.GuestRoutes(templates())
@@ -72,7 +73,11 @@ class _ProxyHandler(HubHandler):
             raise web.HTTPError(403, text, space)
         permissions = tuple(sorted(whole | shared))
         is_partial = permissions != member.permissions
-        return replace(member, permissions=permissions, is_partial=is_partial, is_guest=not whole)
+        person = replace(member, permissions=permissions, is_partial=is_partial, is_guest=not whole)
+        kind, name = GUEST_ROUTES.thing_of("GET", path) or ("job", "")
+        grants = self.grants_in(space, user, with_token=True)
+        rights = {*member.permissions, *grants.get(("job" if kind == "report" else kind, name), ())}
+        return replace(person, is_editor=not self.has_token and bool(rights & EDITING))
 
     async def _shared(
         self, space: str, grants: Grants, path: str, whole: frozenset[str]
@@ -183,12 +188,20 @@ class SpaceHandler(_ProxyHandler, websocket.WebSocketHandler):
         person, path = await self._enter(name), self._path
         if person.is_guest and path in guests.LISTS:
             assert self._user is not None
-            rows = (await self.look_up(name, path) or {}).get(path, ())
-            self.finish({path: guests.shown(self.grants_in(name, self._user), path, rows)})
+            await self._list(person, self.grants_in(name, self._user), path)
             return
         if not path.startswith("dashboard/"):  # no other answer needs the origin of the hub
             self.set_header("Content-Security-Policy", POLICY)
         await self.forward(person, on_success=partial(self._update_shares, person))
+
+    async def _list(self, person: Person, grants: Grants, path: str) -> None:
+        """List what is shared with a guest; rows are masked unless they can edit the item."""
+        listing = await self.look_up(person.space, path, person) or {}
+        rows, field = guests.shown(grants, path, listing.get(path, ())), guests.LISTS[path][1]
+        editable = {thing: may for thing, may in grants.items() if may & EDITING}
+        whole = (await self.look_up(person.space, path) or {}).get(path, ()) if editable else ()
+        unmasked = {row[field]: row for row in guests.shown(editable, path, whole)}
+        self.finish({path: [unmasked.get(row[field], row) for row in rows]})
 
     async def _update_shares(self, person: Person, response: bytes) -> None:
         """Update the shares of items that the space has deleted or moved."""

@@ -9,9 +9,10 @@ from typing import Any
 from urllib.parse import quote
 
 from jupyter_server.base.handlers import JupyterHandler
-from vgd_server.access import allowed
+from vgd_server.access import allowed, is_viewer
 from vgd_server.base import BodyError, VGDHandler
 from vgd_server.people import person_of
+from vgd_server.viewers import mask_of
 
 from vgd_kernel.features.jobs.errors import UnknownJobError
 from vgd_kernel.features.jobs.model import ENDED, Job, JobRun
@@ -48,7 +49,12 @@ class ReportHandler(VGDHandler):
         runs = await platform[Schedule].runs(id)
         run = _chosen(job, runs, named)
         report = RunReport(Path(self.contents_manager.root_dir), job.name, run)
-        if name := self.get_query_argument("file", ""):
+        name, pdf = self.get_query_argument("file", ""), None
+        if (name or form == "pdf") and await is_viewer(self):  # text in a PDF cannot be masked
+            pdf = await asyncio.to_thread(report.masked_pdf, name, (await mask_of(self)).content)
+        if pdf:
+            self._download(name.rpartition("/")[2] or f"{file_stem(job.name)}.pdf", pdf)
+        elif name:
             self._download(name.rpartition("/")[2], await asyncio.to_thread(_file, report, name))
         elif form == "page":
             page, files = await asyncio.to_thread(lambda: (report.page(), report.files()))

@@ -5,11 +5,12 @@ from __future__ import annotations
 from typing import Any
 
 from pydantic import Field
-from vgd_server.access import allowed
+from vgd_server.access import allowed, is_viewer
 from vgd_server.base import MAX_WAIT_S, Body, BodyError, VGDHandler
 
 from vgd_kernel.features.jobs.routes.answers import answer
 from vgd_kernel.features.jobs.service import Schedule
+from vgd_kernel.model.security.redaction import REDACTED
 from vgd_kernel.model.telemetry.tracing import TraceContext
 
 MAX_DAYS = 370
@@ -53,6 +54,13 @@ class RunsHandler(VGDHandler):
         schedule = (await self.platform())[Schedule]
         cause = f"asked by {self.user}"
         trace = TraceContext.parse(self.request.headers)
+        hidden = [name for name, value in body.parameters.items() if REDACTED in str(value)]
+        for name in hidden if await is_viewer(self) else ():  # a runner repeats a run
+            used = [run.parameters.get(name) for run in await schedule.runs(id)]
+            if not used or any(value != used[0] for value in used):
+                text = f"The parameter {name} is hidden from you, and earlier runs differ in it."
+                raise BodyError(f"{text} Enter its value, or start a new run.", [])
+            body.parameters[name] = used[0]
         run = await schedule.run_now(
             id,
             body.parameters,

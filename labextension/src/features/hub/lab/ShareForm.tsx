@@ -123,11 +123,48 @@ export function ShareForm(props: Shareable): JSX.Element {
         {levels.find(([value]) => value === level)?.[3]}
         {level.endsWith('look') ? '' : ' Their role must also allow this.'}
       </p>
+      {level === 'report look' ? null : <PlainSecrets {...props} isRead={level.endsWith('edit')} />}
       {refused ? (
         <p className="vgd-side-reason" role="alert" data-testid="share-refused">
           {refused}
         </p>
       ) : null}
+    </div>
+  );
+}
+
+/** Lists the item's secrets in plain text, and offers to move them to the secret store. */
+function PlainSecrets(props: Shareable & { readonly isRead: boolean }): JSX.Element {
+  const { hub, space, kind, name, permissions, isRead } = props;
+  const [secrets, setSecrets] = useState<Rest.Responses['listPlainSecrets']['secrets']>([]);
+  const [failure, setFailure] = useState('');
+  const ask = useCallback(
+    async (method: 'GET' | 'POST') => {
+      try {
+        const api = hub.home.inSpace(space);
+        const answer = await api.request(method, ['plain-secrets'], undefined, { kind, name });
+        setSecrets((answer as Rest.Responses['listPlainSecrets']).secrets);
+        setFailure('');
+      } catch (error) {
+        setFailure(reasonOf(error));
+      }
+    },
+    [hub, space, kind, name]
+  );
+  useEffect(() => void ask('GET'), [ask]);
+  const rows = secrets.map(each => `\n• ${each.place}: ${each.name}`).join('');
+  const risk = isRead
+    ? 'Recipients who can edit will read them'
+    : 'Recipients will see [secret] instead, unless the code encodes or splits them';
+  return (
+    <div className="vgd-share-secrets" role="alert" data-testid="share-secrets">
+      {rows ? <p>{`This ${kind} has secrets in plain text. ${risk}:${rows}`}</p> : null}
+      {secrets.some(each => each.is_movable) && permissions.has('secrets:change') ? (
+        <button type="button" data-testid="share-move" onClick={() => void ask('POST')}>
+          Move to the secret store
+        </button>
+      ) : null}
+      {failure ? <p className="vgd-side-reason">{failure}</p> : null}
     </div>
   );
 }

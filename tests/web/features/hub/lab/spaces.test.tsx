@@ -40,9 +40,13 @@ const ANSWERS: Record<string, unknown> = {
   ' GET jobs/form': { parameters: [] },
   'ada GET jobs': { jobs: [JOB] },
   'ada GET deployments': { deployments: [{ ...DEPLOYMENT, name: 'pumps' }] },
-  '@plant GET me': { permissions: OPERATOR },
+  '@plant GET me': { permissions: [...OPERATOR, 'secrets:change'] },
   '@plant GET jobs': { jobs: [{ ...JOB, id: 'j2', name: 'nightly' }] },
-  '@plant GET shares': { shares: [{ id: 's1', kind: 'report', name: 'j2', to: 'eve' }] }
+  '@plant GET shares': { shares: [{ id: 's1', kind: 'report', name: 'j2', to: 'eve' }] },
+  '@plant GET plain-secrets': {
+    secrets: [{ place: 'a notification', name: 'url', is_movable: true }]
+  },
+  '@plant POST plain-secrets': { secrets: [] }
 };
 
 let changes: unknown[];
@@ -117,6 +121,19 @@ describe('the panel of spaces', () => {
     expect(actions.showCanvas).toHaveBeenCalledWith(
       expect.objectContaining({ space: 'ada', kind: 'deployment', name: 'pumps' })
     );
+  });
+
+  it('lists the secrets in plain text before a job is shared, and moves them', async () => {
+    await showSpaces();
+    await press('job-nightly-open');
+    await press('page-share');
+    expect(document.body.textContent).not.toContain('plain text');
+    enter('share-may', 'job edit');
+    await settle();
+    expect(document.body.textContent).toContain('will read them:\n• a notification: url');
+    await press('share-move');
+    expect(changes).toEqual([['@plant POST plain-secrets', undefined]]);
+    expect(document.body.textContent).not.toContain('plain text');
   });
 
   it('shares a job of a group, in place of its report', async () => {

@@ -1,0 +1,210 @@
+"""The boundary that masks every response and WebSocket frame for users who may only look.
+
+`vgd_server.access` applies it to all routes. It hides values by their place (`hidden_values`), and
+the likely secrets in the space's flows and jobs wherever they appear, because logs and messages
+repeat them without their names.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import contextlib
+import html
+import io
+import json
+import re
+import zipfile
+import zlib
+from collections.abc import Awaitable, Callable, Hashable
+from typing import Any
+from urllib.parse import unquote
+
+from tornado.websocket import WebSocketHandler
+
+from vgd_kernel.app import Platform
+from vgd_kernel.model.errors import FlowError, PlatformError
+from vgd_kernel.model.security.hidden_values import likely_secrets, map_values, masked_value
+from vgd_kernel.model.security.redaction import REDACTED, SHORTEST, encoded_forms
+from vgd_server.forwarding import ElsewhereError
+from vgd_server.hooks import hooks
+
+_BASE64 = re.compile(r"[A-Za-z0-9+/\n]{8,}={0,2}\n?")
+_VERBATIM = re.compile(r"((?:<|&lt;)script\b.*?/script|;base64,[\w+/=\n]+)", re.DOTALL)
+
+
+class HiddenFileError(FlowError):
+    """A binary file contains a secret, which cannot be masked in it."""
+
+    http_status = 403
+
+
+class Mask:
+    """Masks data for viewers. Every method may block."""
+
+    def __init__(self, forms: frozenset[str] = frozenset()) -> None:
+        self._forms = forms
+        self._names: set[str] = set()
+        self._learned: set[Hashable] = set()
+
+    def refresh(self, platform: Platform, names: list[str]) -> None:
+        """Learn the secrets of what has changed in a space; see `ExtensionHooks.definitions`."""
+        with contextlib.suppress(PlatformError):  # then no flow has them either
+            self.learn([{"headers": value} for value in platform.secrets.values()])
+        for definitions in hooks("definitions"):
+            for version, load in definitions(platform, names):
+                if version not in self._learned:
+                    self.learn(load())
+                    self._learned.add(version)
+
+    def learn(self, data: Any) -> None:
+        """Hide the likely secrets in JSON data from now on, but never an item's ID or name."""
+        rows = [row for row in data if isinstance(row, dict)] if isinstance(data, list) else []
+        self._names |= {str(row.get(key)) for row in rows for key in ("id", "name", "target")}
+        for secret in likely_secrets(data).keys() - self._forms:
+            escaped = html.escape(secret)
+            forms = (*encoded_forms(secret), unquote(secret), escaped, html.escape(escaped))
+            self._forms |= {form for form in forms if len(form) >= SHORTEST}
+
+    def known(self, text: str) -> str:
+        """Return a text without the secrets that were learned."""
+        for form in sorted((form for form in self._forms if form in text), key=len, reverse=True):
+            text = text.replace(form, REDACTED)
+        return text
+
+    def content(self, content: bytes, place: str = "") -> bytes:
+        """Return a response or a file, masked. ``place`` is that of the ``value`` of a query.
+
+        Raises:
+            HiddenFileError: It is binary, and contains a secret.
+        """
+        try:
+            text = content.decode()
+        except UnicodeDecodeError:
+            if self.known(text := _text_in(content)) != text:
+                raise HiddenFileError(
+                    "This file contains a secret, so only users who can edit may download it. Ask "
+                    "its owner to remove the secret."
+                ) from None
+            return content
+        try:
+            data = json.loads(text)
+        except ValueError:  # patterns would break a page's scripts and images
+            parts = _VERBATIM.split(self.known(text))
+            parts[::2] = [masked_value("", part) for part in parts[::2]]
+            return "".join(parts).encode()
+        if place and isinstance(data, dict) and "value" in data:
+            data["value"] = map_values(data["value"], self._scalar, place)
+        masked = json.dumps(map_values(data, self._scalar))
+        return content if not place and masked == json.dumps(data) else masked.encode()
+
+    def _scalar(self, place: str, value: Any) -> Any:
+        if not isinstance(value, str):
+            return masked_value(place, value)
+        if value in self._names:
+            return value
+        is_encoded = place.endswith(("content", "data", "zlib", "png", "jpeg"))
+        if is_encoded and _BASE64.fullmatch(value) and self.known(value) != REDACTED:
+            with contextlib.suppress(ValueError):
+                return self._file(value, is_download=place == ".content")
+        return masked_value(place, self.known(value))
+
+    def _file(self, encoded: str, *, is_download: bool) -> str:
+        """Mask a file in Base64. A notebook's outputs may repeat the secrets in its code."""
+        content, mask = base64.b64decode(encoded), Mask(self._forms)
+        with contextlib.suppress(ValueError):
+            mask.learn(json.loads(content))
+        try:
+            masked = mask.content(content)
+        except HiddenFileError:
+            if is_download:
+                raise
+            masked = REDACTED.encode()
+        return encoded if masked == content else base64.b64encode(masked).decode()
+
+
+def _text_in(content: bytes) -> str:
+    """Return the text in a binary file, which may be a workbook or otherwise compressed."""
+    if zipfile.is_zipfile(file := io.BytesIO(content)):
+        with zipfile.ZipFile(file) as archive:
+            content = b"".join(map(archive.read, archive.namelist()))
+    with contextlib.suppress(zlib.error):
+        content = zlib.decompress(content, wbits=47)
+    return content.decode(errors="replace")
+
+
+async def mask_of(handler: Any) -> Mask:
+    """Return the server's mask, up to date for a request."""
+    mask: Mask = handler.settings.setdefault("vgd_mask", Mask())
+    with contextlib.suppress(ElsewhereError, PlatformError):  # the server that has it masks too
+        platform = await handler.settings["vgd_platform"].get()
+        names = [*handler.path_args, *handler.get_query_arguments("run")]
+        await asyncio.to_thread(mask.refresh, platform, names)
+    return mask
+
+
+def _asked_place(query: str | bytes) -> tuple[Any, str]:
+    """Return the ID of a query and the path that it asks for, which its answer does not repeat."""
+    with contextlib.suppress(ValueError, TypeError, AttributeError):
+        frame = json.loads(query)
+        return str(frame.get("id")), ".".join(map(str, frame.get("args", frame).get("path", ())))
+    return None, ""
+
+
+async def answer_viewer(
+    handler: Any, method: Callable[[], Awaitable[Any]], *, verbatim: bool
+) -> None:
+    """Run a handler's method, and mask all that it sends; see `vgd_server.access.allowed`."""
+    mask, write, finish = await mask_of(handler), handler.write, handler.finish
+    place = _asked_place(handler.get_query_argument("args", "") or handler.request.body)[1]
+
+    def masked(chunk: str | bytes | dict[str, Any], place: str = place) -> bytes:
+        chunk = json.dumps(chunk) if isinstance(chunk, dict) else chunk
+        content = chunk.encode() if isinstance(chunk, str) else chunk
+        if verbatim:
+            return mask.known(content.decode("latin-1")).encode("latin-1")
+        return mask.content(content, place)
+
+    handler.write = lambda chunk: write(masked(chunk))
+    if isinstance(handler, WebSocketHandler):
+        _mask_frames(handler, masked)
+        await method()
+        return
+
+    # The response is held back: a long poll may end after a new revision was deployed.
+    held: list[tuple[Any, dict[str, Any]]] = []
+
+    def hold(chunk: Any = None, **options: Any) -> Awaitable[Any]:
+        held.append((chunk, options))
+        return asyncio.gather()
+
+    handler.finish = hold
+    try:
+        await method()
+    finally:
+        handler.finish = finish
+    for chunk, options in held:
+        if chunk:
+            await mask_of(handler)
+            write(await asyncio.to_thread(masked, chunk))
+        finish(**options)
+
+
+def _mask_frames(handler: Any, masked: Callable[[Any, str], bytes]) -> None:
+    write_message, on_message = handler.write_message, handler.on_message
+    places: dict[Any, str] = {}
+    turn = asyncio.Lock()
+
+    def receive(message: str | bytes) -> Any:
+        id, place = _asked_place(message)
+        if place:
+            places[id] = place
+        return on_message(message)
+
+    async def send(message: Any, binary: bool = False) -> None:
+        async with turn:  # frames stay in order
+            await mask_of(handler)
+            place = places.pop(_asked_place(message)[0], "") if places else ""
+            await write_message(await asyncio.to_thread(masked, message, place), binary=binary)
+
+    handler.write_message, handler.on_message = send, receive

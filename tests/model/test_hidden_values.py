@@ -1,0 +1,59 @@
+"""Viewers get no header value, query value or notification path, unless it is harmless."""
+
+import json
+
+import pytest
+
+from vgd_kernel.model.security.hidden_values import likely_secrets, map_values, masked_value
+
+HEADER = {"keyType": "other", "keyValue": "Tenant", "valueType": "other"}
+
+
+@pytest.mark.parametrize(
+    "data",
+    [
+        {"headers": [HEADER | {"valueValue": "abc"}]},
+        {"headers": [HEADER | {"keyType": "Accept", "keyValue": "", "valueValue": "abc"}]},
+        {"msg": {"headers": {"$vgd": "object", "size": 9, "start": {"Tenant": "abc"}}}},
+        {"req": {"query": {"page": "abc"}, "rawHeaders": ["abc"], "cookies": {"sid": "abc"}}},
+        {"rules": [{"p": "headers['Tenant']", "to": "abc", "tot": "str"}]},
+        {"rules": [{"p": "headers", "to": '{"Tenant": "abc" & payload}', "tot": "jsonata"}]},
+        {"pin": {"json": '[[{"headers": {"Tenant": "abc"}}]]'}},
+        {"parameters": {"db_password": "abc", "login": {"token": ["abc"]}}},
+        {"parameters": [{"p": "api_key", "v": "abc", "vt": "str"}]},
+        {"notify": [{"to": "https://chat.example/T0/abc"}]},
+        {"undelivered": {"https://chat.example/abc": "https://chat.example/abc refused it"}},
+        {"source": ["get(url, headers={\n", "  'Tenant': 'abc'},\n", "  params=dict(a='abc'))"]},
+        "Max retries exceeded with url: /b?appid=abc&code=abc (refused)",
+        "https://plant.example/feed?abc",
+        'url = base + "&sid=abc"; msg.headers.Tenant = "abc"; r.setHeader("Tenant", "abc")',
+        "curl -H 'Tenant: abc' https://plant.example/hooks/abc",
+        "<pre>{&#39;headers&#39;: {&#39;Tenant&#39;: &#39;abc&#39;}} /a?page=1&amp;b=abc</pre>",
+    ],
+)
+def test_a_value_is_hidden_by_its_place(data):
+    masked = json.dumps(map_values(data, masked_value))
+    assert "abc" not in masked
+    assert "[secret]" in masked
+
+
+@pytest.mark.parametrize(
+    "data",
+    [
+        {"headers": {"Content-Type": "application/json; charset=utf-8", "content-length": 20}},
+        {"headers": {"Authorization": "Bearer ${secret:a-0b1c}", "Tenant": "${TENANT}"}},
+        {"headers": [HEADER | {"valueType": "msg", "valueValue": "tenant"}]},
+        {"url": "https://plant.example/a/b?page=2&format=json&q={{payload}}&all=true"},
+        {"nodes": {"query": {"received": 1, "status": {"fill": "green"}}, "token": ["main"]}},
+        {"query": "select * from t where a = ?", "parameters": {"region": "north", "days": 7}},
+        {"notify": [{"to": "mailto:ada@plant.example"}, {"to": "flow:pumps/in"}]},
+        {"payload": '{"a":1.50}', "start": [1, 2, 300], "tokenType": "msg", "token": "login.token"},
+    ],
+)
+def test_harmless_values_stay(data):
+    assert map_values(data, masked_value) == data
+
+
+def test_words_and_dates_are_no_likely_secrets():
+    url = "/a?state=succeeded&from=2026-01-01&lat=52.520008&q=New+Amsterdam&sid=4f9a1c77"
+    assert likely_secrets(url) == {"4f9a1c77": "sid"}

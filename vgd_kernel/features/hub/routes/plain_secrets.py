@@ -1,0 +1,117 @@
+"""The REST route that lists an item's secrets in plain text before it is shared, and moves them."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from functools import partial
+from typing import Any
+
+from tornado import web
+from vgd_server.access import allowed, has_permission, refusal
+from vgd_server.base import VGDHandler
+
+from vgd_kernel.app import secret_store
+from vgd_kernel.features.deployments.service import Deployments
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
+from vgd_kernel.features.hub.extension import code_in
+from vgd_kernel.features.jobs.extension import saving
+from vgd_kernel.features.jobs.service import Schedule
+from vgd_kernel.model.document.file_style import FileStyle
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.node import DOCUMENT_FIELDS
+from vgd_kernel.model.registry import installed
+from vgd_kernel.model.security.hidden_values import likely_secrets
+from vgd_kernel.services.secrets.intake import Intake
+from vgd_kernel.services.shared_files import wait_until_shared
+from vgd_kernel.system.files import write_atomic
+
+_JOB_FIELDS = {"notify": "a notification", "parameters": "the job's parameters"}
+
+
+class PlainSecretsHandler(VGDHandler):
+    """``/plain-secrets``."""
+
+    @allowed("spaces:read")
+    async def get(self) -> None:
+        """List the secrets."""
+        await self._list(move=False)
+
+    @allowed("secrets:change")
+    async def post(self) -> None:
+        """Move the secrets that a reference can replace, and list the others."""
+        await self._list(move=True)
+
+    async def _list(self, *, move: bool) -> None:
+        platform = await self.platform()
+        kind, name = (self.get_query_argument(key, "") for key in ("kind", "name"))
+        if kind not in ("job", "deployment", "flow"):
+            raise FlowError(f"Unknown kind {kind[:40]!r}. Use job, deployment or flow.")
+        if not await has_permission(self, needed := f"{kind}s:{'change' if move else 'read'}"):
+            raise web.HTTPError(403, refusal(needed))
+
+        def moved(rows: list[Any]) -> list[Any]:
+            own = secret_store(installed())  # checks and notebooks may have a store of their own
+            rows = own.take_in(f"{kind}:{name}", partial(_moved, rows))
+            platform.secrets.add_places(own.used_by(rows))
+            wait_until_shared(platform.secrets.folder)
+            return rows
+
+        def in_revision(revision: Revision) -> list[Any]:
+            return moved(revision.flow) if revision.deployment == name else revision.flow
+
+        rows, path = [], name
+        if kind == "job":
+            job = (await platform[Schedule].get(name)).model_dump(mode="json")
+            rows, path = [{field: job[field]} for field in _JOB_FIELDS], job["target"]
+            if move and (new := await asyncio.to_thread(moved, rows)) != rows:
+                await platform[Schedule].change(name, (rows := new)[0], by=self.user)
+        if kind == "deployment":  # a reference runs like its value, so nothing restarts
+            if move:
+                change = platform.store[DeploymentTable].change_flows
+                await asyncio.to_thread(change, "id", in_revision)  # every flow has an "id"
+            rows = [e for each in await platform[Deployments].revisions(name) for e in each.flow]
+        elif (file := (platform.root / path).resolve()).is_relative_to(platform.root):
+            code = await asyncio.to_thread(code_in, file)
+            is_movable = move and file.suffix == ".json"
+            if is_movable and (new := await asyncio.to_thread(moved, code)) != code:
+                async with saving(self, path):
+                    text = FileStyle(await asyncio.to_thread(file.read_text, "utf-8")).write(new)
+                    await asyncio.to_thread(write_atomic, file, text.encode())
+                code = new
+            rows += code
+        self.answer({"secrets": await asyncio.to_thread(_listed, rows)})
+
+
+def _moved(rows: list[Any], intake: Intake) -> list[Any]:
+    """Return entries, or a job's fields, with references in place of their likely secrets."""
+
+    def replaced(value: Any, secrets: list[str]) -> Any:
+        if isinstance(value, dict):
+            return {key: replaced(item, secrets) for key, item in value.items()}
+        if isinstance(value, list):
+            return [replaced(item, secrets) for item in value]
+        if not secrets or not isinstance(value, str) or "`" in value:
+            return value  # a reference is a syntax error in a JavaScript template
+        return re.sub("|".join(secrets), lambda match: intake.reference("moved", match[0]), value)
+
+    def in_row(row: dict[str, Any]) -> dict[str, Any]:
+        secrets = sorted(map(re.escape, likely_secrets(row)), key=len, reverse=True)
+        fields = row.keys() - DOCUMENT_FIELDS if "id" in row else row.keys() & {"notify"}
+        return row | {key: replaced(row[key], secrets) for key in fields}
+
+    return [in_row(row) if isinstance(row, dict) else row for row in rows]
+
+
+def _listed(rows: list[Any]) -> list[dict[str, Any]]:
+    listed: dict[tuple[str, str], bool] = {}
+    for row, moved in zip(rows, _moved(rows, Intake({}, "", installed())), strict=True):
+        place, left = "the notebook's code", likely_secrets(moved)
+        if isinstance(row, dict):
+            label = row.get("name") or row.get("label") or row.get("id")
+            place = f'{row["type"]} "{label}"' if label else _JOB_FIELDS[next(iter(row))]
+        listed |= {(place, name): text not in left for text, name in likely_secrets(row).items()}
+    return [{"place": p, "name": name, "is_movable": can} for (p, name), can in listed.items()]
+
+
+ROUTES = [("/plain-secrets", PlainSecretsHandler)]
