@@ -25,13 +25,14 @@ from vgd_server.people import person_of
 from vgd_server.viewers import answer_viewer
 
 MethodT = TypeVar("MethodT", bound=Callable[..., Any])
-Decorator = Callable[[MethodT], MethodT]
 
 RESOURCE = "vgd"
 """The resource name that is passed to Jupyter's Authorizer."""
 
 
-def allowed(permission: str, *, share: str = "", verbatim: bool = False) -> Decorator[MethodT]:
+def allowed(
+    permission: str, *, share: str = "", verbatim: bool = False
+) -> Callable[[MethodT], MethodT]:
     """Restrict a handler method to users who have a permission.
 
     The server's Authorizer must grant the permission's action (``read``, ``write``, ``execute``) on
@@ -50,7 +51,7 @@ def allowed(permission: str, *, share: str = "", verbatim: bool = False) -> Deco
 
 def allowed_socket(
     permission: str, *, share: str = "", verbatim: bool = False
-) -> Decorator[MethodT]:
+) -> Callable[[MethodT], MethodT]:
     """Like `allowed`, for opening a WebSocket, which cannot be redirected to a login page."""
     return _guarded(permission, share, verbatim, ws_authenticated)
 
@@ -78,7 +79,9 @@ async def is_viewer(handler: Any) -> bool:
     return not (any(may_edit) or person_of(handler).is_editor)
 
 
-def _guarded(permission: str, share: str, verbatim: bool, authenticated: Any) -> Decorator[MethodT]:
+def _guarded(
+    permission: str, share: str, verbatim: bool, authenticated: Any
+) -> Callable[[MethodT], MethodT]:
     assert permission in PERMISSIONS, f"{permission!r} is not a permission of model/rights.py"
 
     def decorate(method: MethodT) -> MethodT:

@@ -286,17 +286,17 @@ class Day:
     def work_with_plain_values(self) -> None:
         """Commit, deploy, schedule and share values that no name or format gives away."""
         plant, host = self.plant, self.outside.host
-        plant.put_file("step.ipynb", notebook_with_values())
+        plant.put_file("line/step.ipynb", notebook_with_values())
         plant.save_flow("plain.flow.json", flow := plain_flow(host))
         with self.http(self.ada) as http:
             commit = {"path": self.paths[0], "flow": flow}
             http.post("flow-revisions", json=commit).raise_for_status()
         plant.deploy("plain", flow)
         step = {"id": "step", "type": "notebook", "z": "tab", "notebook": "step.ipynb", "wires": []}
-        plant.save_flow("steps.flow.json", [*flow, step])
-        self.paths += ["plain.flow.json", "steps.flow.json"]
+        plant.save_flow("line/steps.flow.json", [*flow, step])
+        self.paths += ["plain.flow.json", "line/steps.flow.json"]
         self.steps = plant.create_job(
-            "steps.flow.json", parameters={"SITE": f"http://{host}/?sid={plain('parameter')}"},
+            "line/steps.flow.json", parameters={"SITE": f"http://{host}/?sid={plain('parameter')}"},
             notify=[{"to": f"http://{host}/hook/{plain('notification')}", "on": ["success"]}],
         )["id"]  # fmt: skip
         self.steps_run = plant.wait_run(self.steps, plant.run_job(self.steps)["id"])
@@ -373,7 +373,7 @@ class Day:
                 "/jobs/{id}",
             } <= answered
             for run in (self.run, self.steps_run):
-                for file in (run["folder"] + "/run.json", *run["files"], "step.ipynb"):
+                for file in (run["folder"] + "/run.json", *run["files"], "line/step.ipynb"):
                     yield file, http.get(f"files/{file}").content
                 report = f"{self.month.url}/services/vgd/reports/@plant/{run['job']}"
                 yield "the report", http.get(report).content

@@ -35,6 +35,7 @@ FOR_FEATURES = tuple(
         "platform_manager",
         "pod",
         "routes",
+        "viewers",
     )
 )
 """What the server extension offers to features."""
