@@ -45,6 +45,7 @@ def test_a_value_is_hidden_by_its_place(data):
         {"headers": [HEADER | {"valueType": "msg", "valueValue": "tenant"}]},
         {"url": "https://plant.example/a/b?page=2&format=json&q={{payload}}&all=true"},
         {"nodes": {"query": {"received": 1, "status": {"fill": "green"}}, "token": ["main"]}},
+        {"metrics": {"headers": {"rate": 0.5}}},
         {"query": "select * from t where a = ?", "parameters": {"region": "north", "days": 7}},
         {"notify": [{"to": "mailto:ada@plant.example"}, {"to": "flow:pumps/in"}]},
         {"payload": '{"a":1.50}', "start": [1, 2, 300], "tokenType": "msg", "token": "login.token"},

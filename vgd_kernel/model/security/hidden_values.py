@@ -100,7 +100,7 @@ def _place_in(row: dict[str, Any], key: str, place: str) -> str:
             is_value = key == value and row.get(type) not in _REFERRING_TYPES
             if key in (name, value, type, "keyType"):
                 return f"{place}.{row[name]}" if is_value else ""
-    is_node_id = place.endswith(("nodes", "pins")) and isinstance(row[key], dict | list)
+    is_node_id = place.endswith(("nodes", "pins", "metrics")) and isinstance(row[key], dict | list)
     return f"{place}.{key}" if not is_node_id and is_typed_as_text(key, row) else ""
 
 
