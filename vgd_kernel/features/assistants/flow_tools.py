@@ -69,7 +69,8 @@ def _without_layout(schema: Any, *, full: bool) -> Any:
         return [_without_layout(each, full=full) for each in schema]
     if not isinstance(schema, dict):
         return schema
-    hints, lean = schema.get("x-vgd", {}), {}
+    hints = schema.get("x-vgd", {})
+    lean: dict[str, Any] = {}
     for key, value in schema.items():
         if value is None or key == "x-vgd" or not (full or key in _ESSENTIAL):
             continue

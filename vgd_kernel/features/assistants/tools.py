@@ -130,7 +130,7 @@ def build_flow(client: Client, path: FlowPath, code: str, revision: str | None =
     """
     call = f"from {__package__}.notebook.python_flows import execute\n"
     call += f"return {{'payload': execute({code!r})}}"
-    builder = [
+    builder: list[dict[str, Any]] = [
         {"id": "tab", "type": "tab"},
         {"id": "start", "type": "inject", "z": "tab", "wires": [["build"]]},
         {"id": "build", "type": "python", "z": "tab", "code": call, "wires": [["built"]]},

@@ -238,7 +238,8 @@ async def listing(fetch: Callable[..., Awaitable[Any]], name: str) -> list[dict[
     Raises:
         CallFailedError: The pages do not end.
     """
-    items, cursor, page = [], None, None
+    items, cursor = [], None
+    page: Any = None
     for _ in range(MAX_PAGES):
         previous, page = page, await fetch(cursor=cursor)
         if page == previous:

@@ -12,7 +12,7 @@ from vgd_kernel.features.ai.models.connections import Connection, present
 from vgd_kernel.features.ai.models.parameters import Parameters
 
 
-class _Anthropic(ChatAnthropic):
+class _Anthropic(ChatAnthropic):  # type: ignore[misc]  # its package is not analyzed
     """Keeps the usage of the first event. The last one need not repeat the input tokens."""
 
     def _make_message_chunk_from_anthropic_event(self, event: Any, **options: Any) -> Any:
