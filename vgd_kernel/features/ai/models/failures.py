@@ -10,6 +10,7 @@ from typing import Any
 
 from vgd_kernel.features.ai.chat_models import ModelError, ModelSettings
 from vgd_kernel.model.security.redaction import REDACTED, redact
+from vgd_kernel.model.units.times import UNITS_S
 from vgd_kernel.system.retry import backoff_s, parse_retry_after
 
 TRANSIENT = frozenset({"unreachable", "rate-limit", "server", "cut", "empty"})
@@ -33,7 +34,6 @@ _DELAY = re.compile(
 )
 """A field (Google's ``RetryInfo``, OpenRouter), or a sentence (OpenAI, Azure, Groq, Gemini)."""
 
-_UNITS_S = {"ms": 0.001, "mil": 0.001, "s": 1, "m": 60, "h": 3600}
 _NO_TOOLS = re.compile(
     r"not support tools|enable-auto-tool-choice|requires --jinja|support tool use", re.I
 )
@@ -216,8 +216,8 @@ def retry_after_s(error: Exception, now: float) -> float | None:
 
 def _seconds(duration: str) -> float:
     """Return the seconds of a text such as ``1m30.5s``, ``20ms`` or ``45 seconds``."""
-    parts = re.findall(r"([\d.]+) ?(ms|mil|[hms])", duration.lower())
-    return sum(float(number) * _UNITS_S[unit] for number, unit in parts)
+    parts = re.findall(r"([\d.]+) ?([a-z]+)", duration.lower())
+    return sum(float(number) * UNITS_S.get(unit, 0) for number, unit in parts)
 
 
 def back_off_s(attempt: int, chance: float) -> float:
