@@ -166,15 +166,16 @@ class DuckDriver:
         if kind == "SELECT" or (kind == "MULTI" and statement.is_query):
             text = f"SELECT * FROM ({text}\n) LIMIT {most}"  # noqa: S608 - else all rows are made
             if self._database.output != "rows":
-                table = self._connection.sql(text, params=values).to_arrow_table()
-                return Fetched(table.column_names, table)
+                relation = self._connection.sql(text, params=values)
+                declared, table = list(map(str, relation.types)), relation.to_arrow_table()
+                return Fetched(table.column_names, table, declared=declared)
         cursor = self._connection.execute(text, values)
         columns, rows = [each[0] for each in cursor.description or ()], cursor.fetchmany(most)
         if not statement.may_only_read or kind in _COUNTING:
             if columns in (["Count"], ["Success"]):
                 return Fetched(changed=rows[0][0] if rows and kind in _COUNTING else 0)
             return Fetched(columns, rows, len(rows) if kind in _COUNTING else 0)
-        return Fetched(columns, rows)
+        return Fetched(columns, rows, declared=[str(each[1]) for each in cursor.description or ()])
 
     def _find_text_targets(self, text: str) -> set[str]:
         """Return the placeholders that a statement stores in a text or JSON column."""

@@ -139,6 +139,7 @@ class Result:
         changed: The number of rows inserted, updated or deleted.
         is_cut: A preview omitted rows.
         is_repeat: The message was written before, so the script did not run.
+        warnings: Where values differ from those of the other databases.
     """
 
     columns: Sequence[str]
@@ -147,6 +148,7 @@ class Result:
     changed: int
     is_cut: bool = False
     is_repeat: bool = False
+    warnings: Sequence[str] = ()
 
 
 class Connection(Protocol):

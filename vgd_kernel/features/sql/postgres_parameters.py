@@ -64,6 +64,22 @@ def parameters_of(
         yield number, cast, as_json(value) if is_json else value
 
 
+def takes_json(cursor: Any, statement: Statement, at: int) -> bool:
+    """Return whether a list for one placeholder is JSON; for psycopg2, which cannot `describe`."""
+    text = statement.with_marks("$1 " if n == at else "NULL " for n in range(len(statement.keys)))
+    try:
+        cursor.execute(f"SAVEPOINT vgd_list; PREPARE vgd_list AS {text}")
+    except (cursor.connection.ProgrammingError, cursor.connection.DataError):
+        cursor.execute("ROLLBACK TO vgd_list")
+        return False
+    cursor.execute(
+        "SELECT parameter_types[1]::oid FROM pg_prepared_statements WHERE name = 'vgd_list'"
+    )
+    [oid] = cursor.fetchone()
+    cursor.execute("DEALLOCATE vgd_list; RELEASE vgd_list")
+    return oid in (_JSON, _JSONB) or (oid in (_TEXT, _VARCHAR) and not statement.is_query)
+
+
 def _oids(values: Sequence[Any]) -> Iterator[tuple[int, ...]]:
     """Yield no types, which suits all rows; then those of scalars; then those of lists too."""
     yield (_UNKNOWN,) * len(values)

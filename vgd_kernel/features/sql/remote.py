@@ -11,6 +11,7 @@ from dataclasses import replace
 from decimal import Decimal
 from functools import lru_cache
 from itertools import groupby
+from json import loads
 from typing import Any
 
 import sqlalchemy
@@ -18,9 +19,9 @@ from sqlalchemy import exc
 
 from vgd_kernel.features.sql.incoming import Incoming, as_json, folded, quoted
 from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, too_slow
-from vgd_kernel.features.sql.postgres_parameters import describe, parameters_of
+from vgd_kernel.features.sql.postgres_parameters import describe, parameters_of, takes_json
 from vgd_kernel.features.sql.results import Fetched
-from vgd_kernel.features.sql.statements import Statement
+from vgd_kernel.features.sql.statements import Statement, aliases_of
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.redaction import conceal
 
@@ -38,6 +39,8 @@ _REFUSED_AS_READ_ONLY, _CANCELLED = "25006", "57014"  # SQLSTATE
 _UNDEFINED_NAMES = ("42703", "42P01", "3F000")  # a column, a table or a schema
 _MYSQL_REFUSALS = (1044, 1045, 1049)  # the account or the database name is wrong
 _MYSQL_COMMITS = frozenset({"create", "alter", "drop", "truncate", "rename"})
+_MYSQL_TYPES = {(1, 1): "BOOLEAN", 11: "TIME", 245: "JSON"}  # by code, or by code and length
+_NO_ZONES = "This server's times have no zone. Convert them to UTC without a zone, or to text."
 _INTEGERS = ("smallint", "integer", "bigint", "boolean")  # COPY takes 1 for these, but not 1.0
 
 _FIND_TABLE = """SELECT CASE WHEN %(schema)s = '' THEN relname ELSE nspname || '.' || relname END
@@ -134,17 +137,44 @@ class ServerDriver:
             sqlalchemy.text(text), parameters, execution_options=options
         ) as result:
             changed = 0 if statement.may_only_read and result.returns_rows else result.rowcount
-            if not result.returns_rows:
-                return Fetched(changed=max(changed, 0))
-            names = list(result.keys())
-            for at, name in enumerate(names) if self._originals else ():
-                if not re.search(rf"\b(?i:as)\s+{re.escape(name)}\b", text):
-                    names[at] = self._originals.get((result.cursor.pgresult.ftable(at), name), name)
-            return Fetched(names, list(result.fetchmany(most)), max(changed, 0))
+            fetched, is_mysql = Fetched(changed=max(changed, 0)), self._database.dialect == "mysql"
+            for key, value in zip(statement.keys, values, strict=True) if is_mysql else ():
+                if getattr(value, "tzinfo", None):
+                    mark = f":{key}" if isinstance(key, str) else f"? number {key + 1}"
+                    fetched.warnings.add(f"The time zone of {mark} is ignored. {_NO_ZONES}")
+            if result.returns_rows:
+                description = result.cursor.description if is_mysql else ()
+                fetched.columns = self._names(result, statement)
+                fetched.rows = list(result.fetchmany(most))
+                fetched.declared = list(_mysql_types(description, fetched.rows))
+            return fetched
+
+    def _names(self, result: Any, statement: Statement) -> list[str]:
+        """Return the names of a result, with the capitals that PostgreSQL has removed."""
+        names = list(result.keys())
+        aliases = aliases_of(statement.text) if self._database.dialect == "postgresql" else {}
+        for at, name in enumerate(names):
+            if folded(alias := aliases.get(name.lower(), "")) == name:
+                names[at] = alias
+            elif self._originals:
+                names[at] = self._originals.get((result.cursor.pgresult.ftable(at), name), name)
+        return names
+
+    def mysql_dialect(self) -> str:
+        """Return the syntax of strings in the connection's SQL mode."""
+        try:
+            mode = self._connected().exec_driver_sql("SELECT @@sql_mode").scalar_one()
+        finally:
+            self.end(commit=False)
+        return "mysql-no-escapes" if "NO_BACKSLASH_ESCAPES" in mode else "mysql"
 
     def _bind(self, statement: Statement, values: Sequence[Any]) -> tuple[str, dict[str, Any]]:
         """Return a statement's text and parameters for SQLAlchemy."""
         values = [_bound(value, self._database.dialect) for value in values]
+        for at, value in enumerate(values) if self._engine.driver == "psycopg2" else ():
+            if isinstance(value, list):
+                with self._cursor() as cursor:
+                    values[at] = as_json(value) if takes_json(cursor, statement, at) else value
         bound = [(number, "", value) for number, value in enumerate(values)]
         if values and self._engine.driver == "psycopg":
             bound = list(parameters_of(statement, values, self._described))
@@ -235,11 +265,15 @@ class ServerDriver:
             others = (name for name in table.columns if name not in types)
             table = table.renamed({name: stored.get(name.lower(), name) for name in others})
             integers = [at for at, name in enumerate(table.columns) if types.get(name) in _INTEGERS]
+            lists = (types.get(x, "") if own == "JSON" else "" for x, own in table.columns.items())
+            arrays = [at for at, to in enumerate(lists) if "[]" in to and to != "bytea[]"]
             with cursor.copy(f"COPY {target} ({table.names}) FROM STDIN") as copy:
                 for row in map(list, self._in_time(table.data)):
                     for at in integers:
                         if type(row[at]) in (float, Decimal, bool) and not row[at] % 1:
                             row[at] = int(row[at])
+                    for at in (at for at in arrays if (row[at] or "").startswith("[")):
+                        row[at] = [as_json(x) if type(x) is dict else x for x in loads(row[at])]
                     copy.write_row(row)
 
     def _in_time(self, rows: Iterable[Any]) -> Iterator[Any]:
@@ -299,6 +333,8 @@ class ServerDriver:
         text = f"{self._database.address}: {_one_line(cause)}"
         if state in _UNDEFINED_NAMES:
             text += ' (PostgreSQL reads unquoted names as lowercase; quote others, as in "Qty".)'
+        if re.search(r"Incorrect \w*time value: '[^']*:\d\d[.\d]*(Z|[-+][\d:]+)'", text):
+            text += f" {_NO_ZONES}"
         if self._database.dialect == "mysql" and _MYSQL_COMMITS & {*self._verbs[1:]}:
             text += " Earlier changes were kept, because this server commits when a table changes."
         return SqlError(text)
@@ -334,6 +370,13 @@ class ServerDriver:
 
 def _one_line(error: object) -> str:
     return " ".join(str(error).partition("\nLINE ")[0].split())
+
+
+def _mysql_types(description: Sequence[Any], rows: Sequence[Any]) -> Iterator[str]:
+    """Yield the types that differ from other databases; MariaDB reports JSON as LONGTEXT."""
+    for at, (_, code, _, length, *_) in enumerate(description):
+        is_json = length >= 2**30 and any(str(row[at]).startswith(("{", "[")) for row in rows)
+        yield "JSON" if is_json else _MYSQL_TYPES.get(code) or _MYSQL_TYPES.get((code, length), "")
 
 
 def _bound(value: Any, dialect: str) -> Any:

@@ -14,6 +14,18 @@ from vgd_kernel.features.sql.model import Database, Result, SqlError
 
 _PLAIN = frozenset({int, float, str, bytes, bool, type(None), datetime})
 
+_AS_TEXT = "JSON text, where PostgreSQL returns lists and objects. Parse it in the next step."
+_USE_FRAME = "Set Result to a DataFrame to keep its type."
+_NO_DATETIME = f"text in SQLite's rows, not as a datetime. {_USE_FRAME}"
+_DIFFERENCES = {
+    ("mysql", "BOOLEAN"): "0 or 1, because this server has no booleans. Convert it afterward.",
+    ("mysql", "TIME"): "a duration (seconds in rows), not a time of day. CAST it AS CHAR for that.",
+    ("sqlite", "BOOLEAN"): f"0 or 1 in SQLite's rows, not as a boolean. {_USE_FRAME}",
+    **{("sqlite", type): _NO_DATETIME for type in ("DATETIME", "TIMESTAMP", "TIMESTAMPTZ")},
+    **{(dialect, "JSON"): _AS_TEXT for dialect in ("mysql", "sqlite", "duckdb")},
+}
+"""Types that come back differently, by dialect. Flows rely on these values, so they stay."""
+
 
 @dataclass(slots=True)
 class Fetched:
@@ -23,7 +35,7 @@ class Fetched:
         rows: Sequences of values, or an Arrow table.
         changed: The number of rows inserted, updated or deleted.
         is_repeat: It did not run, because its message was written before.
-        declared: The types that SQLite declares for the columns.
+        declared: The declared types of the columns, as far as they are known.
     """
 
     columns: Sequence[str] = ()
@@ -31,6 +43,7 @@ class Fetched:
     changed: int = 0
     is_repeat: bool = False
     declared: Sequence[str] = ()
+    warnings: set[str] = field(default_factory=set)
 
     def extend(self, other: Fetched) -> None:
         """Add the rows of another run of the same statement."""
@@ -71,10 +84,10 @@ class Fetched:
         """Reverse `packed`."""
         return cls(columns, from_stream(rows), changed, bool(is_repeat), list(map(str, declared)))
 
-    def _columns_of(self, rows: Any) -> list[Any]:
+    def _columns_of(self, rows: Any, database: Database) -> list[Any]:
         if not isinstance(rows, list):
             return list(rows.columns)
-        declared = self.declared or [""] * len(self.columns)
+        declared = (database.engine == "sqlite" and self.declared) or [""] * len(self.columns)
         return [restored([row[at] for row in rows], type) for at, type in enumerate(declared)]
 
     def result(self, database: Database) -> Result:
@@ -87,14 +100,19 @@ class Fetched:
             plain_rows = rows if database.engine == "sqlite" else _plain_rows(rows)
             shaped = [dict(zip(columns, row, strict=True)) for row in plain_rows]
         elif database.output == "arrow":
-            shaped = _arrow(columns, self._columns_of(rows)) if isinstance(rows, list) else rows
+            is_list = isinstance(rows, list)
+            shaped = _arrow(columns, self._columns_of(rows, database)) if is_list else rows
         else:
-            shaped = frame_of(
-                columns, self._columns_of(rows), plain, exact_decimals=database.exact_decimals
-            )
+            cells = self._columns_of(rows, database)
+            shaped = frame_of(columns, cells, plain, exact_decimals=database.exact_decimals)
             for name in shaped.select_dtypes("datetimetz") if database.zone else ():
                 shaped[name] = shaped[name].dt.tz_convert(database.zone)
-        return Result(columns, shaped, len(rows), self.changed, is_cut, self.is_repeat)
+        warnings = sorted(self.warnings)
+        for name, type in zip(columns, self.declared if len(rows) else (), strict=False):
+            text = _DIFFERENCES.get((database.dialect, type.upper()))
+            if text and (database.output == "rows" or _USE_FRAME not in text):
+                warnings.append(f'Column "{name}" is returned as {text}')
+        return Result(columns, shaped, len(rows), self.changed, is_cut, self.is_repeat, warnings)
 
 
 def plain(value: Any) -> Any:

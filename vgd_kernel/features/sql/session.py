@@ -133,9 +133,13 @@ class Session:
 
         return ServerDriver(self.database, self._is_late)
 
-    def script(self, sql: str) -> Script:
-        """Parse SQL with this engine's syntax."""
-        return script_of(sql, self.database.dialect)
+    def script(self, sql: str, *, is_opening: bool = False) -> Script:
+        """Parse SQL with this engine's syntax; for a backslash, MySQL is asked for its mode."""
+        dialect = self.database.dialect
+        if dialect == "mysql" and "\\" in sql:
+            ask = self._driver.mysql_dialect  # type: ignore[attr-defined]  # it is a ServerDriver
+            dialect = (ask() if is_opening else self._guarded(ask)) or dialect
+        return script_of(sql, dialect)
 
     def run(
         self,
@@ -213,7 +217,7 @@ class Session:
         database, driver = self.database, self._driver
         try:
             driver.connect()
-            setup = self.script(database.setup)
+            setup = self.script(database.setup, is_opening=True)
             if setup.keys:
                 raise SqlError(
                     "The setup SQL contains placeholders, but it runs without parameters. Remove "
@@ -372,7 +376,7 @@ class Session:
             )
             if (changed := self._driver.execute_many(statement, spread)) is not None:
                 return Fetched(changed=changed)
-        total, most, dialect = Fetched(), self.database.max_rows, self.database.dialect
+        total, most, dialect = Fetched(), self.database.max_rows, script.dialect
         for row in rows:
             values = dict(zip(script.keys, row, strict=True))
             for statement in script.statements:
@@ -381,6 +385,7 @@ class Session:
                 own = [values[key] for key in statement.keys]
                 last = self._driver.execute(*statement.expand_lists(own, dialect), most + 1)
                 total.changed += last.changed
+                total.warnings |= last.warnings
             total.extend(last)
             if len(total.rows) > most and not self.database.is_preview:
                 raise SqlError(

@@ -24,12 +24,15 @@ _COMMON = r"""/\*.*?(?:\*/|\Z)|"[^"]*(?:""[^"]*)*"?|`[^`]*`?|'[^']*'?|\w[\w$]*|\
 _OWN_TOKENS = {
     "postgresql": r"--[^\r\n]*|[eE]'(?:[^'\\]|\\.|'')*+'?|(\$(?:[^\W\d]\w*)?\$).*?(?:\1|\Z)",
     "mysql": r"""(?:\#|--(?!\S))[^\n]*\n?|'(?:[^'\\]|\\.|'')*+'?|"(?:[^"\\]|\\.|"")*+"?""",
+    "mysql-no-escapes": r"(?:\#|--(?!\S))[^\n]*\n?",
     **dict.fromkeys(("sqlite", "mssql"), r"--[^\r\n]*|\[(?:[^\]]|\]\])*+\]?"),
 }
 _TOKENS = {name: re.compile(f"{own}|{_COMMON}", re.S | re.X) for name, own in _OWN_TOKENS.items()}
 _BLANK = re.compile(r"\s|--|/\*|#.", re.S)  # whitespace or a comment
 _IN = re.compile(r"(?i)(\bnot\s+)?\bin\s*(\(\s*)?\Z")
+_BEFORE_ALIAS = re.compile(r"""(?i)(?!(select|distinct|all|returning)$)[\w'")\]]""")
 
+_INSIDE_ITEMS = ("distinct from", "within group")
 _QUERIES = frozenset({"select", "with", "values", "from", "table", "pivot", "unpivot", "("})
 _REPORTS = frozenset({"show", "describe", "summarize", "explain", "pragma"})
 _CHANGES = frozenset({"insert", "update", "delete", "merge", "into"})
@@ -37,6 +40,7 @@ _BEFORE_SOURCE = frozenset({"from", "join", "using", "describe", "summarize", "p
 _AFTER_SOURCES = frozenset(
     {"select", "where", "group", "order", "set", "values", "returning", "window"}
 )
+_AFTER_ITEMS = _AFTER_SOURCES | {",", ")", "from", "union", "intersect", "except", "limit"}
 _TRANSACTIONS = frozenset({"begin", "start", "commit", "end", "rollback", "abort"})
 _TRAN = frozenset({"tran", "transaction", "distributed"})
 _ROUTINES = frozenset({"trigger", "function", "procedure", "definer"})
@@ -121,6 +125,7 @@ class Script:
     sources: frozenset[str] = frozenset()
     names: frozenset[str] = frozenset()
     is_repeatable: bool = False
+    dialect: str = ""
 
     def rows_of(self, values: Any) -> list[list[Any]]:
         """Return the values in the order of `keys`, for each time that the script is to run.
@@ -142,7 +147,7 @@ class Script:
         if hasattr(values, "to_pylist"):  # an array of Arrow
             values = values.to_pylist()
         if isinstance(self.keys[0], int):
-            return [self._by_position(values)]
+            return [[values] if self._is_list_for_in(values) else self._by_position(values)]
         if isinstance(values, Mapping):
             return [self._by_name(values)]
         if isinstance(values, list) and all(isinstance(row, Mapping) for row in values):
@@ -151,6 +156,13 @@ class Script:
             return [[values]]
         names = ", ".join(map(str, self.keys))
         raise _wrong_values(f"The parameters must be an object with {names}.")
+
+    def _is_list_for_in(self, values: Any) -> bool:
+        """Return whether the values are the items for the only ``?``, which follows ``IN``."""
+        if len(self.keys) > 1 or not isinstance(values, list | tuple):
+            return False
+        match = _IN.search(next(each.pieces[0] for each in self.statements if each.keys))
+        return bool(match and (len(values) != 1 or not (match[2] or _is_list(values[0]))))
 
     def _of_table(self, table: Any) -> list[list[Any]]:
         if not len(table):
@@ -238,7 +250,7 @@ def parse_script(sql: str, dialect: str) -> Script:
     )
     pairs = pairwise([*(token for token in tokens if not _BLANK.match(token)), ""])
     names = frozenset(name for name, after in pairs if after.lower() not in ("(", "by"))
-    return Script(statements, keys, sources, names, is_repeatable)
+    return Script(statements, keys, sources, names, is_repeatable, dialect)
 
 
 def tokens_of(sql: str, dialect: str) -> list[str]:
@@ -249,6 +261,25 @@ def tokens_of(sql: str, dialect: str) -> list[str]:
 def unquoted(name: str) -> str:
     """Return an identifier without its quotes."""
     return name[1:-1].replace('""', '"') if name.startswith(('"', "`", "[")) else name
+
+
+@lru_cache(maxsize=64)
+def aliases_of(sql: str) -> dict[str, str]:
+    """Map lowercase names to their aliases as written, or to "" if selected in lowercase."""
+    words = [token for token in tokens_of(sql, "postgresql") if not _BLANK.match(token)]
+    in_list, found = [False], list[tuple[int, int, str, str]]()  # for each open parenthesis
+    for before, word, after in zip(["", *words], words, [*words[1:], ","], strict=False):
+        if word == "(":
+            in_list.append(False)
+        elif word == ")" and in_list[1:]:
+            in_list.pop()
+        elif before.lower() != "as" and word.lower() in ("from", *_AFTER_SOURCES):
+            is_inside = in_list[-1] and f"{before} {word}".lower() in _INSIDE_ITEMS
+            in_list[-1] = is_inside or word.lower() in ("select", "returning")
+        elif in_list[-1] and after.lower() in _AFTER_ITEMS:
+            alias = unquoted(word) if _BEFORE_ALIAS.match(before) else ""
+            found.append((len(in_list), len(found), alias.lower() or word, alias))
+    return {name: alias for *_, name, alias in sorted(found, reverse=True)}  # the outermost wins
 
 
 def _sources(words: Sequence[str]) -> Iterator[str]:
@@ -286,7 +317,7 @@ def _split(tokens: Sequence[str], dialect: str) -> Iterator[tuple[list[str], lis
             words.append(token.lower())
             is_routine = words[0] == "create" and not _ROUTINES.isdisjoint(words[:4])
             if is_routine and words[-1] == "begin":
-                depth = depth + 1 if dialect == "mysql" else 1
+                depth = depth + 1 if dialect.startswith("mysql") else 1
     if words:
         yield text, words
 

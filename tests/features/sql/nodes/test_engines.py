@@ -1,7 +1,7 @@
 """One contract for the sql node: on each engine, the same result or an error that says why not."""
 
 import json
-from datetime import date
+from datetime import UTC, date, datetime
 from decimal import Decimal
 
 import numpy as np
@@ -135,6 +135,12 @@ FILTERS = [  # condition, parameters, the ids that it selects, errors by engine
     ("note NOT IN :notes", {"notes": ["it's", "b"]}, [1]),
     ("(id, note) IN :pairs", {"pairs": [[1, "a"], [2, "b"]]}, [1]),
     ("id IN ?", [2, 17], [2, 17]),
+    ("id IN ?", [2], [2]),
+    ("id IN ?", [[2]], [2]),
+    ("id IN ?", [], []),
+    ("id IN (?, 1)", [2], [1, 2]),
+    ("note IN ?", ["a"], [1]),
+    ("note IN (?)", ["a", "it's"], [1, 2]),
     ("note <> ':no ? 100%;' /* ' :no */ AND id = ? -- it's :not ?", [1], [1]),
     (
         "id = ?",
@@ -187,6 +193,14 @@ STATEMENTS = [  # SQL, payload, rows, errors by engine
         [{"note": "017"}],
     ),
     ("SELECT note, 1 AS note FROM @ WHERE id = 1", None, [{"note": "a", "note_1": 1}]),
+    ("SELECT sum(qty) AS Total, max(id) Größte FROM @", None, [{"Total": 11, "Größte": 17}]),
+    ("WITH a AS (SELECT 1 AS Total) SELECT * FROM a AS TOTAL", None, [{"Total": 1}]),
+    ("SELECT id FROM @ WHERE id IN (SELECT 1 AS ID)", None, [{"id": 1}]),
+    ("SELECT 1 AS Total UNION SELECT 1 AS TOTAL", None, [{"Total": 1}]),
+    ("SELECT TOTAL AS total FROM (SELECT 1 AS TOTAL) a", None, [{"total": 1}]),
+    ("DELETE FROM @ WHERE id = 1 RETURNING qty AS Gone", None, [{"Gone": 5}]),
+    ("SELECT Qty FROM payload", INCOMING, [{"Qty": 3}], NO_TABLES),
+    ("SELECT Qty, sum(Id) AS N FROM payload GROUP BY 1", INCOMING, [{"Qty": 3, "N": 1}], NO_TABLES),
     ("SELECT sum(Qty) AS n FROM payload", INCOMING, [{"n": 3}], NO_TABLES),
     ('SELECT sum("Qty") AS n FROM payload', INCOMING, [{"n": 3}], NO_TABLES),
     ("SELECT sum(Qty) AS qty FROM Payload", INCOMING, [{"qty": 3}], NO_TABLES),
@@ -201,6 +215,83 @@ def test_statements_give_the_same_result(desk):
     desk.config["setup"] = ORDERS.format(desk.table)
     for case in STATEMENTS:
         check(desk, *case)
+
+
+def warnings_of(desk, query, payload=None, **config):
+    """Return the result, and the warnings after two messages."""
+    with desk.start(query, **config) as live:
+        msgs = [call(live, payload=payload) for _ in range(2)]
+        assert "error" not in msgs[0], msgs[0]["error"]
+        return msgs[0]["payload"], [line.text for line in live.logs() if line.level == "warn"]
+
+
+def test_a_column_that_comes_back_in_another_type_is_named_once(desk):
+    at = datetime.fromisoformat("2026-03-29T01:30")
+    type = "DATETIME" if desk.engine == "mariadb" else "TIMESTAMP"
+    columns = f"paid BOOLEAN, opens TIME, items JSON, seen {type}, n SMALLINT, note TEXT"
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} ({columns})"
+    desk.rows("INSERT INTO @ VALUES (?, ?, ?, ?, 1, '[]')", [True, "08:30:00", ["a"], at])
+    [row], warnings = warnings_of(desk, "SELECT * FROM @")
+    same = {"paid": True, "opens": "08:30:00", "items": ["a"], "seen": at, "n": 1, "note": "[]"}
+    different = [name for name in same if repr(row[name]) != repr(same[name])]
+    assert [warning.split('"')[1] for warning in warnings] == different
+
+
+@only("sqlite", "duckdb", POSTGRESQL)
+def test_incoming_times_and_booleans_keep_their_type_or_are_named(desk):
+    rows = [{"seen": datetime.fromisoformat("2026-03-29T01:30"), "paid": True}]
+    result, warnings = warnings_of(desk, "SELECT * FROM payload", rows)
+    named = [warning.split('"')[1] for warning in warnings]
+    assert named == [name for name in rows[0] if repr(result[0][name]) != repr(rows[0][name])]
+    frame, warnings = warnings_of(desk, "SELECT * FROM payload", rows, output="dataframe")
+    assert (frame.to_dict("records"), warnings) == (rows, [])
+
+
+@only(MARIADB)
+def test_mariadb_drops_no_time_zone_silently(desk):
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (seen DATETIME)"
+    insert, at = "INSERT INTO @ VALUES (:seen); SELECT 1", datetime(2026, 3, 29, tzinfo=UTC)
+    [warning] = warnings_of(desk, insert, {"seen": at})[1]
+    assert "The time zone of :seen is ignored" in warning
+    assert warnings_of(desk, insert, {"seen": at.replace(tzinfo=None)})[1] == []
+    error = outcome(desk, insert, pd.DataFrame({"seen": [at]}))
+    assert ("`seen`" in error, "have no zone" in error) == (True, True), error
+
+
+@only(MARIADB)
+def test_mariadb_may_have_no_backslash_escapes(desk):
+    query = r"SELECT 'C:\' AS a, :b AS b FROM (SELECT 1) t WHERE 1 IN :ids # it's :not"
+    values, rows = {"b": "\\'", "ids": [1]}, [{"a": "C:\\", "b": "\\'"}]
+    assert desk.rows(query, values, setup="SET sql_mode = 'NO_BACKSLASH_ESCAPES'") == rows
+    url = desk.config["credentials"]["url"] + "?sql_mode=NO_BACKSLASH_ESCAPES"
+    setup = r"SELECT '\'; SELECT ':no'"
+    assert desk.rows(query, values, setup=setup, credentials={"url": url}) == rows
+
+
+@only(POSTGRESQL)
+def test_lists_are_written_to_array_columns(desk):
+    columns = "id INT, tags TEXT[], grid INT[], parts JSONB[], j JSONB"
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} ({columns})"
+    rows = [
+        {"id": 1, "tags": ['a,"b', None], "grid": [[1], [2]], "parts": [{"a": 1}], "j": [1]},
+        {"id": 2, "tags": [], "grid": None, "parts": [], "j": []},
+    ]
+    desk.rows("", rows, table=desk.table)
+    assert desk.rows() == rows
+
+
+@only(POSTGRESQL)
+def test_psycopg2_tells_json_from_arrays(desk):
+    url = desk.config["credentials"]["url"]
+    desk.config["credentials"] = {"url": f"postgresql+psycopg2:{url.partition(':')[2]}"}
+    columns = "id INT, tags TEXT[], j JSONB, t TEXT"
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} ({columns})"
+    desk.rows("INSERT INTO @ VALUES (:id, :x, :x, :x)", [{"id": 1, "x": []}, {"id": 2, "x": ["%"]}])
+    query = "SELECT tags, j, t AS Text FROM @ WHERE :ids IS NULL OR id = ANY(:ids) ORDER BY id"
+    assert desk.rows(query, {"ids": [1, 2]}) == [
+        {"tags": [], "j": [], "Text": "[]"},
+        {"tags": ["%"], "j": ["%"], "Text": '["%"]'},
+    ]
 
 
 WRITES = [  # the rows that are appended, and the stored qty

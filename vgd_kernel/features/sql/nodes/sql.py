@@ -123,6 +123,7 @@ class Sql(NodeWithCredentials):
     `changed`. In a list of rows, decimals are numbers, dates are ISO strings and intervals are
     seconds. A DataFrame keeps dates, and integers beside NULLs. Its decimals are floats, unless
     they are too large for that, an incoming table has decimals, or **Exact decimals** is on.
+    If a database drops a time zone or returns another type than the others, the node warns once.
 
     **A transaction** spans all statements for one message, for a batch (when it is full, or after
     **Maximum wait**) or for a whole sequence. Messages are sent on once it is committed. When it
@@ -416,7 +417,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
     ctx.on_close(connection.close)
     circuits = Circuits(ctx) if database.engine == "server" else None
     inputs = InputTables(ctx, names) if (names := node.table_names()) else None
-    has_failed = False
+    has_failed, warned = False, set[str]()
     is_checked, in_order = asyncio.Event(), asyncio.Lock()
     # a connection's thread inherits the directory, for files that a query names
     folder = folder_of(ctx.service).for_code(quoted_paths(f"{node.setup}\n{node.query}"))
@@ -487,6 +488,9 @@ def handler(node: Sql, ctx: Context) -> Receive:
             msg.pop(SENDER, None)
         is_alone = node.transaction == "message"
         result = (await transact([msg]))[0] if is_alone else await batches.join(msg)
+        for warning in (each for each in result.warnings if each not in warned):
+            warned.add(warning)
+            ctx.log(warning, level="warn")
         msg["payload"] = result.rows
         msg["sql"] = {"columns": result.columns, "count": result.count, "changed": result.changed}
         if node.exactly_once:
