@@ -41,6 +41,9 @@ _MYSQL_REFUSALS = (1044, 1045, 1049)  # the account or the database name is wron
 _MYSQL_COMMITS = frozenset({"create", "alter", "drop", "truncate", "rename"})
 _MYSQL_TYPES = {(1, 1): "BOOLEAN", 11: "TIME", 245: "JSON"}  # by code, or by code and length
 _NO_ZONES = "This server's times have no zone. Convert them to UTC without a zone, or to text."
+_LOWERCASE = (
+    'Column "{alias}" is named "{name}" on PostgreSQL. Write AS "{alias}" for its capitals.'
+)
 _INTEGERS = ("smallint", "integer", "bigint", "boolean")  # COPY takes 1 for these, but not 1.0
 
 _FIND_TABLE = """SELECT CASE WHEN %(schema)s = '' THEN relname ELSE nspname || '.' || relname END
@@ -144,18 +147,22 @@ class ServerDriver:
                     fetched.warnings.add(f"The time zone of {mark} is ignored. {_NO_ZONES}")
             if result.returns_rows:
                 description = result.cursor.description if is_mysql else ()
-                fetched.columns = self._names(result, statement)
+                fetched.columns = self._names(result, statement, fetched.warnings)
                 fetched.rows = list(result.fetchmany(most))
                 fetched.declared = list(_mysql_types(description, fetched.rows))
             return fetched
 
-    def _names(self, result: Any, statement: Statement) -> list[str]:
-        """Return the names of a result, with the capitals that PostgreSQL has removed."""
+    def _names(self, result: Any, statement: Statement, warnings: set[str]) -> list[str]:
+        """Return the names of a result; an incoming column gets its capitals back.
+
+        An alias stays in PostgreSQL's lowercase, because flows read that name.
+        """
         names = list(result.keys())
         aliases = aliases_of(statement.text) if self._database.dialect == "postgresql" else {}
         for at, name in enumerate(names):
             if folded(alias := aliases.get(name.lower(), "")) == name:
-                names[at] = alias
+                if alias != name:
+                    warnings.add(_LOWERCASE.format(alias=alias, name=name))
             elif self._originals:
                 names[at] = self._originals.get((result.cursor.pgresult.ftable(at), name), name)
         return names

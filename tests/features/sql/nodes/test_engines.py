@@ -193,14 +193,11 @@ STATEMENTS = [  # SQL, payload, rows, errors by engine
         [{"note": "017"}],
     ),
     ("SELECT note, 1 AS note FROM @ WHERE id = 1", None, [{"note": "a", "note_1": 1}]),
-    ("SELECT sum(qty) AS Total, max(id) Größte FROM @", None, [{"Total": 11, "Größte": 17}]),
-    ("WITH a AS (SELECT 1 AS Total) SELECT * FROM a AS TOTAL", None, [{"Total": 1}]),
+    ('SELECT sum(qty) AS "Total" FROM @', None, [{"Total": 11}]),
     ("SELECT id FROM @ WHERE id IN (SELECT 1 AS ID)", None, [{"id": 1}]),
-    ("SELECT 1 AS Total UNION SELECT 1 AS TOTAL", None, [{"Total": 1}]),
     ("SELECT TOTAL AS total FROM (SELECT 1 AS TOTAL) a", None, [{"total": 1}]),
-    ("DELETE FROM @ WHERE id = 1 RETURNING qty AS Gone", None, [{"Gone": 5}]),
     ("SELECT Qty FROM payload", INCOMING, [{"Qty": 3}], NO_TABLES),
-    ("SELECT Qty, sum(Id) AS N FROM payload GROUP BY 1", INCOMING, [{"Qty": 3, "N": 1}], NO_TABLES),
+    ("SELECT Qty, sum(Id) AS n FROM payload GROUP BY 1", INCOMING, [{"Qty": 3, "n": 1}], NO_TABLES),
     ("SELECT sum(Qty) AS n FROM payload", INCOMING, [{"n": 3}], NO_TABLES),
     ('SELECT sum("Qty") AS n FROM payload', INCOMING, [{"n": 3}], NO_TABLES),
     ("SELECT sum(Qty) AS qty FROM Payload", INCOMING, [{"qty": 3}], NO_TABLES),
@@ -223,6 +220,20 @@ def warnings_of(desk, query, payload=None, **config):
         msgs = [call(live, payload=payload) for _ in range(2)]
         assert "error" not in msgs[0], msgs[0]["error"]
         return msgs[0]["payload"], [line.text for line in live.logs() if line.level == "warn"]
+
+
+def test_an_alias_keeps_its_capitals_or_is_named(desk):
+    desk.config["setup"] = ORDERS.format(desk.table)
+    for query, aliases in (
+        ("SELECT sum(qty) AS Total, max(id) Größte FROM @", ["Total", "Größte"]),
+        ("WITH a AS (SELECT 1 AS Total) SELECT * FROM a AS TOTAL", ["Total"]),
+        ("SELECT 1 AS Total UNION SELECT 1 AS TOTAL", ["Total"]),
+        ("SELECT TOTAL AS total FROM (SELECT 1 AS TOTAL) a", ["total"]),
+    ):
+        [row], warnings = warnings_of(desk, query)
+        names = [each.lower() for each in aliases] if desk.engine == "postgresql" else aliases
+        assert list(row) == names
+        assert {warning.split('"')[1] for warning in warnings} == {*aliases} - {*names}
 
 
 def test_a_column_that_comes_back_in_another_type_is_named_once(desk):
