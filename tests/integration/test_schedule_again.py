@@ -222,6 +222,26 @@ def test_a_canvas_compares_and_updates_the_copies_of_its_flow(session):
     session.client.remove("rides")
 
 
+def test_updating_a_deployment_computes_its_table_again(session, tmp_path, caplog):
+    source, result = tmp_path / "orders.csv", tmp_path / "large.csv"
+    source.write_text("qty\n10\n20\n30\n")
+    flow = vgd.Flow("orders")
+    large = flow.read_table(str(source)).filter_rows(vgd.col("qty") > 10)
+    large.write_table(str(result))
+    deployment = flow.deploy()
+    try:
+        wait_until(lambda: result.exists() and result.read_text().split() == ["qty", "20", "30"])
+        large.configure(vgd.col("qty") > 20)
+        ask(flow, "copies.update", kind="deployment", id="orders")
+        wait_until(lambda: result.read_text().split() == ["qty", "30"])
+        assert 'kind="flows"' not in caplog.text
+        large.configure(vgd.col("qty") > 0)
+        flow.deploy()
+        assert 'kind="flows"' in caplog.text
+    finally:
+        deployment.remove()
+
+
 @pytest.mark.long("notebook/cells/test_program.py")
 def test_a_deployment_s_debugger_finds_a_drawn_node(session, monkeypatch):
     book = Book(monkeypatch, 'from vgd_kernel import Flow\nflow = Flow("drawn")', "flow.inject()")

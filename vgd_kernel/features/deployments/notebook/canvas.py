@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 from weakref import WeakValueDictionary
 
-from vgd_kernel.features.deployments.notebook.copies import deployments_of, made_from
+from vgd_kernel.features.deployments.notebook.copies import deployments_of, made_from, restart_kind
 from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT
 from vgd_kernel.model.errors import FlowError, FlowInvalidError, ServerError, VgdError
 from vgd_kernel.model.flow import Change
@@ -129,6 +129,7 @@ class DeploymentView(RemoteRun):
         self._flow.hand_over(
             command.get("name") or self._name,
             placement=command.get("placement"),
+            kind=restart_kind(self._flow),
             rollout=command.get("rollout") or DEFAULT_ROLLOUT,
             space=str(command.get("space", self.space)),
             sandbox=command.get("sandbox"),

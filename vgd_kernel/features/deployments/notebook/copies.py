@@ -7,6 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.notebook.portable import portable
+from vgd_kernel.model.document.pins import fires_on
 from vgd_kernel.model.registry import installed
 from vgd_kernel.notebook.copies import Copy
 from vgd_kernel.notebook.drawn.notebook import this_notebook
@@ -15,6 +16,8 @@ from vgd_kernel.services.secrets.intake import outline
 from vgd_kernel.services.server_discovery import path_on_server
 
 if TYPE_CHECKING:
+    from vgd_kernel.engine.planning.differences import DeployKind
+    from vgd_kernel.notebook.base_flow import BaseFlow
     from vgd_kernel.notebook.flow import Flow
     from vgd_kernel.services.client import Client
 
@@ -27,7 +30,7 @@ def deployments_of(flow: Flow, space: str) -> Iterator[Copy]:
     if client is None:
         return
     for status, revision in made_from(flow, client, client.deployments()):
-        name = status["name"]
+        name, kind = status["name"], restart_kind(flow)
         entries = installed().pinned(portable(flow._with_fresh_ids(), flow.registry, warns=False))
         yield Copy(
             "deployment",
@@ -36,9 +39,18 @@ def deployments_of(flow: Flow, space: str) -> Iterator[Copy]:
             f"revision {status['revision']}",
             outline(revision["flow"], flow.registry),
             outline(entries, flow.registry),
-            partial(flow.hand_over, name, strict=revision["strict"], space=space),
+            partial(flow.hand_over, name, strict=revision["strict"], kind=kind, space=space),
             is_stopped=status["desired"] != "running",
         )
+
+
+def restart_kind(flow: BaseFlow) -> DeployKind:
+    """Return what a new revision has to restart, so that all results come from that revision.
+
+    A table that is read at the start reaches a changed step only if its source restarts too.
+    """
+    fires = (fires_on(entry, flow, flow.registry) for entry in flow if "wires" in entry)
+    return "flows" if "start" in fires else "nodes"
 
 
 def made_from(flow: Flow, client: Client, deployments: list[Any]) -> Iterator[tuple[Json, Json]]:

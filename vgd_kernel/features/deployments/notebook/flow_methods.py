@@ -177,6 +177,7 @@ class FlowDeployments(BaseFlow):
             ServerError: No server is available, or it rejected the request.
         """
         from vgd_kernel.features.deployments.notebook.canvas import DeploymentView
+        from vgd_kernel.features.deployments.notebook.copies import restart_kind
 
         self.settle()
         refuse(self.check(), strict=strict)
@@ -188,7 +189,10 @@ class FlowDeployments(BaseFlow):
             device_environment=device_environment, device_secrets=device_secrets,
             sandbox=sandbox, grants=grants, **({} if space else self._origin()),
         )  # fmt: skip
-        for note in filter(None, (deployed.get("folder_note"), *deployed.get("warnings", ()))):
+        notes = [deployed.get("folder_note"), *deployed.get("warnings", ())]
+        if kind == "nodes" and deployed["revision"] > 1 and restart_kind(self) != kind:
+            notes.append('Unchanged nodes keep their tables; kind="flows" reads them again.')
+        for note in filter(None, notes):
             logging.getLogger(__name__).warning('Deployment "%s": %s', name, note)
         if self._backend is not None and isinstance(self._backend.hosting, DeploymentView):
             self._backend.hosting.deployed(name, space)
