@@ -37,6 +37,7 @@ class StepMemory(dict[str, tuple[str, dict[str, Any]]]):
         copies: The executed copy of each notebook node's latest run, by node ID.
         continued_s: When the unfinished run began that the starting run continues, in epoch time.
         writes: What that run has written, or else the latest run; see `AppendLog`.
+        nested_log: The file with the same for the flows that its notebooks run.
         oldest_s: The starting run reuses no notebook run from before this epoch time.
         on_result: Called with a node's ID, and whether its result was reused.
     """
@@ -46,6 +47,7 @@ class StepMemory(dict[str, tuple[str, dict[str, Any]]]):
         self.copies: dict[str, Path] = {}
         self.continued_s: float | None = None
         self.writes: list[Write] = []
+        self.nested_log: Path | None = None
         self.oldest_s = 0.0
         self.on_result: Callable[[str, bool], None] = lambda node, was_reused: None
 
@@ -61,6 +63,7 @@ class StepRun:
         may_repeat: A run may be reused although this flow run has already used it.
         ambiguous: For some offered values, by name, a warning to show if the notebook uses them.
         warn: Shows a warning at the step's node.
+        nested_log: See `StepMemory`.
     """
 
     flow_run: str = ""
@@ -68,7 +71,8 @@ class StepRun:
     is_memoized: bool = True
     may_repeat: bool = True
     ambiguous: Mapping[str, str] = field(default_factory=dict)
-    warn: Callable[[str], None] | None = None
+    warn: Callable[[str], None] = lambda text: None
+    nested_log: Path | None = None
 
 
 class ConfigNodes(dict[str, Node]):

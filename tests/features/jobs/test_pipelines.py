@@ -7,8 +7,10 @@ import asyncio
 import json
 import os
 import random
+import secrets
 import shutil
 import signal
+from contextlib import closing
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -32,6 +34,7 @@ from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.runtime.append_log import AppendLog, Write
 from vgd_kernel.notebook.canvas_backend import CanvasBackend
+from vgd_kernel.notebook.drawn.notebook import Cell
 from vgd_kernel.services.run_record import HISTORY, write_record
 from vgd_kernel.system.signals import INTERRUPT
 
@@ -290,6 +293,7 @@ def test_run_continues_after_a_fix_and_starts_over_after_a_success(folder, diamo
     assert error.startswith('node "usage.ipynb": ')
     assert (folder / error.rpartition(" ")[2].rstrip(".")).is_file()
     assert executed(folder) == ["extract", "revenue", "usage"]
+    assert diamond.flow.live.logs(), "reading them does not finish the run"
     (folder / "usage.broken").unlink()
     assert (diamond.click(), executed(folder)) == ([], ["summary", "usage"])
     assert len(diamond.backend.freshness.state()[1]) == 2, "marked as reused"
@@ -726,3 +730,106 @@ def test_a_table_that_failed_is_appended_although_it_comes_first(folder, appendi
     assert "late.csv" in attempt("restart", is_first=True)
     (folder / "late.csv").write_text("n\n2\n")
     assert (attempt("restart"), rows_of(folder)) == ("", ["1", "2"])
+
+
+@pytest.mark.integration
+def test_run_continues_after_the_cell_has_made_the_flow_anew(folder, in_process, monkeypatch):
+    (folder / "in.csv").write_text("n\n1\n")
+    for name in ("first", "last"):
+        write_step(folder, name)
+
+    def click(**fields):
+        flow = Flow("anew")
+        flow._cell = Cell(str(folder), "", secrets.token_hex())
+        table = flow.notebook("first.ipynb").read_table("in.csv")
+        table.write_table("all.csv", append=True).notebook("last.ipynb")
+        with closing(Canvas(flow)) as canvas:
+            return bool(canvas.click(**fields)), executed(folder), rows_of(folder)
+
+    (folder / "last.broken").touch()
+    assert click() == (True, ["first", "last"], ["1"])
+    assert click() == (True, ["last"], ["1"])
+    (folder / "last.broken").unlink()
+    assert click() == (False, ["last"], ["1"])
+    assert click() == (False, ["first", "last"], ["1", "1"])
+
+
+@pytest.mark.parametrize("way", ["run", "retry"])
+def test_a_step_runs_again_if_a_file_in_its_results_has_changed(
+    folder, diamond, retry, monkeypatch, way
+):
+    execute = runner.carry_out
+
+    async def name_file(processes, command, task, **options):
+        await execute(processes, command, task, **options)
+        return {"files": [Path(task["target"]).stem, "a\0b", "x" * 5000]}
+
+    monkeypatch.setattr(runner, "carry_out", name_file)
+    if way == "retry":
+        ran = retry(lambda: (folder / "revenue").write_text("by hand"))
+    else:
+        diamond.click()
+        (folder / "usage.broken").unlink()
+        (folder / "revenue").write_text("by hand")
+        executed(folder)
+        assert diamond.click() == []
+        ran = executed(folder)
+    assert ran == ["revenue", "summary", "usage"]
+
+
+@pytest.mark.integration
+def test_a_step_that_is_always_reused_leaves_the_files_of_its_parameters(folder, in_process):
+    write_step(folder, "a")
+    for size in (1, 2, 1):
+        flow = Flow("always")
+        step = flow.notebook("a.ipynb", parameters={"size": size}, reuse="always")
+        step >> flow.add("file in", filename="a")
+        with flow.run() as run:
+            assert run.wait(PATIENCE_S)
+        assert (folder / "a").read_text() == repr((0, size, []))
+
+
+REAL_STEP = """
+import sys
+sys.path.append("../lib")
+import shared, vgd_kernel as vgd
+print("first", file=open("executed", "a"), flush=True)
+with open("in.csv", "w") as file:
+    file.write(f"n\\n{shared.K}\\n")
+vgd.result("weeks", {1: open("raw.txt").read()})
+flow = vgd.Flow("inner")
+flow.read_table("in.csv").write_table("all.csv", append=True)
+assert flow.run().wait(100)
+"""
+
+
+@pytest.mark.long
+@pytest.mark.timeout(900)
+def test_a_real_kernel_reports_its_files_appends_and_results(folder, monkeypatch):
+    for name in ("lib", "work"):
+        (folder / name).mkdir()
+    monkeypatch.chdir(work := folder / "work")
+    monkeypatch.setattr("vgd_kernel.app.runtime_services", equipment.runtime_services.__wrapped__)
+    write_step(work, "last")
+    monkeypatch.setitem(globals(), "STEP", REAL_STEP.replace("{", "{{").replace("}", "}}"))
+    write_step(work, "first")
+    (work / "last.broken").touch()
+    (work / "raw.txt").touch()
+    flow = Flow("outer")
+    flow.notebook("first.ipynb").notebook("last.ipynb")
+
+    def click_after(file, text):
+        (work / file).write_text(text)
+        assert "last.ipynb" in canvas.click()[0]
+        warnings = " ".join(each.text for each in flow.live.logs() if each.level == "warn")
+        return "first" in executed(work), rows_of(work), warnings
+
+    with closing(Canvas(flow)) as canvas:
+        changed_keys = "The result 'weeks' is passed on as JSON: keys become text."
+        assert click_after("../lib/shared.py", "K = 1") == (True, ["1"], changed_keys)
+        assert click_after("other.txt", "") == (False, ["1"], "")
+        assert "was reused, but raw.txt has changed" in click_after("raw.txt", "new")[2]
+        assert click_after("in.csv", "by hand") == (True, ["1"], changed_keys)
+        has_run, rows, warnings = click_after("../lib/shared.py", "K = 22")
+        assert (has_run, rows) == (True, ["1", "22"])
+        assert "same data to all.csv" in warnings

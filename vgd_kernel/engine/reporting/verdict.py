@@ -146,19 +146,21 @@ class UnhandledErrors:
 
     Attributes:
         records: The errors by node ID, oldest first.
+        has_occurred: There was one, even if code has read it since.
         has_caller: Returns whether a caller is about to receive an error.
         on_acknowledged: Is called when errors have become handled.
     """
 
     def __init__(self) -> None:
         self.records: dict[str, LogRecord] = {}
+        self.has_occurred = False
         self.has_caller: Callable[[LogRecord], bool] = lambda record: False
         self.on_acknowledged: Callable[[], None] = lambda: None
 
     def add(self, record: LogRecord) -> None:
         """Record an error that no *catch* node has handled."""
         if record.node not in self.records and not self.has_caller(record):
-            self.records[record.node] = record
+            self.records[record.node], self.has_occurred = record, True
 
     def acknowledge(self) -> None:
         """Treat the errors so far as handled, because code has read them."""

@@ -10,7 +10,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 WARNINGS = "warnings.txt"
-"""The file, beside a job's log of appends, with a line for each file that may have duplicates."""
+"""The file, beside a job's log of appends, with a line for each warning of the run."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,8 +90,7 @@ class AppendLog:
     def add_warning(self, text: str) -> None:
         """Add a warning to the record of a job's run."""
         if self._file is not None:
-            with self._file.with_name(WARNINGS).open("ab") as file:
-                file.write(f"{text}\n".encode())
+            add_warning(self._file.parent, text)
 
     def _forget(self, write: Write) -> None:
         self.unmatched = [
@@ -99,6 +98,12 @@ class AppendLog:
             for each in self.unmatched
             if each.file != write.file or write.part not in ("", each.part)
         ]
+
+
+def add_warning(folder: Path, text: str) -> None:
+    """Add a line to the warnings in a run's folder."""
+    with (folder / WARNINGS).open("ab") as file:
+        file.write(f"{text}\n".encode())
 
 
 def store(file: Path, writes: Iterable[Write | None]) -> None:

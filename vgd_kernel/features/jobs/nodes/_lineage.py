@@ -61,12 +61,13 @@ def ambiguous_results(ctx: Context, msg: Message) -> dict[str, str]:
     return warnings
 
 
-def is_followed_by_step(ctx: Context) -> bool:
-    """Return whether the messages of a node lead to a step."""
+def is_followed_by_reader(ctx: Context) -> bool:
+    """Return whether the messages of a node lead to a step, or a node that reads files."""
     reached = [ctx.id]
     for id in reached:  # it grows
         for receiver, config in platform(ctx).receivers(id):
-            if config is not None and config.spec.step:
+            files = config.input_files() if config else ()
+            if (config and config.spec.step) or any(file.access == "read" for file in files):
                 return True
             if receiver not in reached:
                 reached.append(receiver)

@@ -12,7 +12,7 @@ from pydantic import Field
 from vgd_kernel.features.jobs.nodes._branches import branches_of
 from vgd_kernel.features.jobs.nodes._lineage import (
     ambiguous_results,
-    is_followed_by_step,
+    is_followed_by_reader,
     lineage_of,
 )
 from vgd_kernel.features.jobs.nodes._steps import (
@@ -48,9 +48,9 @@ class Notebook(Node):
     and whether it was `cached`, `steps` the results of every notebook so far, by node.
 
     **After a failure**, *Run* and a resumed job reuse a notebook's run if its cells, parameters,
-    input files and the modules that it imports from its folder have not changed, and no earlier
-    step has run again. A missing notebook or a failed cell raises an error that a *catch* node can
-    handle.
+    input files and local modules have not changed, the files that it wrote or named in its results
+    are as it left them, and no earlier step has run again. A missing notebook or a failed cell
+    raises an error that a *catch* node can handle.
 
     **In a sandboxed flow** the kernel has the flow's paths, no network and no other processes, and
     `runs/` is in the output folder. The sandbox's limits on time, CPU time and memory apply to each
@@ -149,7 +149,7 @@ class Notebook(Node):
                     "No notebook is selected. Enter the path to a .ipynb file in the node, or set "
                     "msg.notebook."
                 )
-            is_memoized = self.reuse == "always" and not is_followed_by_step(ctx)
+            is_memoized = self.reuse == "always" and not is_followed_by_reader(ctx)
             memory.copies.pop(ctx.id, None)
             try:
                 done = await runner.run(
@@ -167,6 +167,7 @@ class Notebook(Node):
                         may_repeat=self.reuse == "always" or not is_continued,
                         ambiguous=ambiguous_results(ctx, msg),
                         warn=lambda text: ctx.log(text, level="warn", msg=msg),
+                        nested_log=memory.nested_log,
                     ),
                     **sandboxed,
                 )

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import math
 import sys
+from datetime import date
 from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.running.results import RESULT_TYPE, add_result
+from vgd_kernel.model.runtime.append_log import add_warning
 from vgd_kernel.model.values.serialize import to_jsonable
 
 
@@ -31,6 +34,24 @@ def result(name: str, value: Any) -> None:
 
     bundle = {RESULT_TYPE: {"name": name, "value": plain}, "text/plain": f"{name} = {value!r}"}
     display(bundle, raw=True)
+    if hasattr(sys, "vgd_files") and (change := _change(value)):  # in a step
+        from vgd_kernel.services.run_record import APPENDS_VARIABLE
+        from vgd_kernel.settings import whole_environment
+
+        if log := whole_environment().get(APPENDS_VARIABLE):
+            add_warning(Path(log).parent, f"The result {name!r} is passed on as JSON: {change}.")
+
+
+def _change(value: Any) -> str:
+    """Return how JSON changes a value, if a later step could miss that."""
+    if isinstance(value, dict):
+        has_texts = all(isinstance(key, str) for key in value)
+        return _change(list(value.values())) if has_texts else "keys become text"
+    if isinstance(value, list | tuple):
+        return max(map(_change, value), default="")
+    if isinstance(value, float) and not math.isfinite(value):
+        return "NaN and infinity become None"
+    return "dates become text" if isinstance(value, date) else ""
 
 
 def output(name: str) -> Path:

@@ -193,8 +193,8 @@ class Retry:
                 changes[id] = f"{self._name(id)} was changed"
             elif self._new.runs_notebook(id) and (notebooks := self._changed_files(id)):
                 changes[id] = f"{min(notebooks)} has changed"
-            elif self._is_superseded(id):
-                changes[id] = f"a later run may have overwritten the files of {self._name(id)}"
+            elif reason := self._why_outdated(id):
+                changes[id] = reason
             elif name := self._overwritten_file(id, later):
                 changes[id] = f"{name} has changed since {self._name(id)} wrote it"
         # A new file matters where the stored input is certain to fail again, or would be mixed
@@ -228,13 +228,16 @@ class Retry:
             mixed |= foreign if new.has_step(new.nodes) else foreign & read
         return mixed
 
-    def _is_superseded(self, id: str) -> bool:
-        """Return whether a finished notebook has since been part of another run of any flow."""
+    def _why_outdated(self, id: str) -> str:
+        """Return why the files of a finished notebook may not be as it left them."""
         notebook, nodes = self._new.notebook(id, self._folder), self._stored.nodes
         if notebook is None or not self._has_run(id) or "flow_run" not in nodes[id]:
-            return False
-        latest = NotebookCache(notebook.parent).latest_flow_run(notebook)
-        return latest not in {node.get("flow_run", "") for node in nodes.values()} | {""}
+            return ""
+        latest, runs = NotebookCache(notebook.parent).latest(notebook)
+        if latest not in {node.get("flow_run", "") for node in nodes.values()} | {""}:
+            return f"a later run may have overwritten the files of {self._name(id)}"
+        name = max((run.changed_file() for run in runs), default="")
+        return name and f"{name} has changed since {self._name(id)} used it"
 
     def _overwritten_file(self, id: str, later: set[str]) -> str:
         """Return a changed file that a finished node wrote, if a node that will run may read it."""

@@ -12,18 +12,20 @@ from __future__ import annotations
 
 import hashlib
 import json
+import os
 import re
 import threading
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.features.jobs.running.folder import RUNS
+from vgd_kernel.features.jobs.running.folder import RUNS, USED
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.model.security.guard import Guard
 from vgd_kernel.model.services import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
-from vgd_kernel.system.files import atomic_writer
+from vgd_kernel.system.files import atomic_writer, file_stamp
 from vgd_kernel.system.live_files import file_digest, is_side_file
 
 _FLOW_MIME = "application/vnd.visualgriddev.flow+json"
@@ -40,6 +42,9 @@ _DATING_NODES = re.compile(r"""write table|WriteTable|\breport\\?["']|\bReport\(
 _USES = re.compile(
     r"\bimport(?:\b|_module)|__import__|%run\b|\bsource\(|sys\.path\b|\.flow\.json|^\s*!"
 )
+_JSON_TEXT = re.compile(r'"(?:[^"\\]|\\.)*"')
+_BYTECODE = re.compile(r"__pycache__.([^.]+)\..*")
+_FOREIGN = re.compile(r"\.\w|(proc|sys|\w+-packages|python3\S+|vgd_kernel|runs|appends\.jsonl)$")
 _SUFFIXES = (".py", ".ipynb", ".R", ".sh", ".flow.json")
 
 
@@ -52,17 +57,26 @@ class CachedRun:
         results: What it recorded.
         begun: When, in seconds since the epoch.
         duration_s: How long it took.
+        files: The stamps of the files that it wrote, imported or named in its results.
+        read: Those of other files that it read; later steps may change them, so that only warns.
     """
 
     output: Path
     results: dict[str, Any]
     begun: float
     duration_s: float
+    files: dict[str, str] = field(default_factory=dict)
+    read: dict[str, str] = field(default_factory=dict)
 
     @property
     def id(self) -> str:
         """Tells this execution from all others."""
         return f"{self.output.parent.name}@{self.begun}"
+
+    def changed_file(self, *, among_read: bool = False) -> str:
+        """Return the name of one of ``files``, or of ``read``, that has changed; else nothing."""
+        stamps = self.read if among_read else self.files
+        return next((Path(p).name for p in stamps if str(file_stamp(Path(p))) != stamps[p]), "")
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,9 +102,7 @@ class NotebookCache:
         """Return the cached run for a key, if it started at ``since`` or later."""
         try:
             entry = json.loads((self._folder / f"{key}.json").read_text(encoding="utf-8"))
-            run = CachedRun(
-                Path(entry["output"]), entry["results"], entry["begun"], entry["duration_s"]
-            )
+            run = CachedRun(**entry | {"output": Path(entry["output"])})
         except (OSError, ValueError, KeyError, TypeError):
             return None
         return run if run.begun >= since and run.output.is_file() else None
@@ -115,12 +127,13 @@ class NotebookCache:
                 stream.write(json.dumps({"run": flow_run, "keys": keys, "before": before}).encode())
         return use
 
-    def latest_flow_run(self, notebook: Path) -> str:
-        """Return the ID of the last flow run that needed a notebook; empty if it is unknown."""
+    def latest(self, notebook: Path) -> tuple[str, list[CachedRun]]:
+        """Return the ID of the last flow run that needed a notebook, if known, and its runs."""
         try:
-            return str(json.loads((self._folder / f"{notebook.name}.latest").read_bytes())["run"])
+            latest = json.loads((self._folder / f"{notebook.name}.latest").read_bytes())
+            return latest["run"], [run for key in latest["keys"] if (run := self.find(key, 0))]
         except (OSError, ValueError, KeyError, TypeError):
-            return ""
+            return "", []
 
     def forget(self, key: str) -> None:
         """Remove an entry, because a new run that may fail is about to overwrite its files."""
@@ -129,8 +142,7 @@ class NotebookCache:
     def keep(self, key: str, run: CachedRun) -> None:
         """Remember a run under its key."""
         self._folder.mkdir(parents=True, exist_ok=True)
-        entry = {"output": str(run.output), "results": run.results, "begun": run.begun,
-                "duration_s": run.duration_s}  # fmt: skip
+        entry = asdict(run) | {"output": str(run.output)}
         (self._folder / f"{key}.json").write_text(
             json.dumps(entry) + "\n", encoding="utf-8", newline="\n"
         )
@@ -191,6 +203,22 @@ def files_in_key(notebook: Path, inputs: Sequence[str]) -> list[Path]:
     except (TargetError, OSError, ValueError, NotImplementedError):  # an absolute pattern
         return []
     return [*map(notebook.parent.joinpath, code), *declared]
+
+
+def with_files(run: CachedRun, notebook: Path, inputs: Sequence[str], guard: Guard) -> CachedRun:
+    """Return a run that has just ended, with the files that it has used beyond its key."""
+    report, folder = run.output.with_name(USED), notebook.parent
+    used = json.loads(report.read_bytes()) if report.is_file() else {}
+    texts = _JSON_TEXT.findall(json.dumps(list(run.results.values())))
+    used |= dict.fromkeys(map(json.loads, texts), True)
+    covered, run = {notebook, *files_in_key(notebook, inputs)}, replace(run, files={}, read={})
+    for name, is_output in used.items():
+        path = folder / _BYTECODE.sub(r"\1.py", name)
+        skip = path in covered or any(map(_FOREIGN.match, {*path.parts} - {*folder.parts}))
+        if not skip and os.path.isfile(path) and guard.allows_path(path):  # noqa: PTH113 - any text
+            stamps = run.files if is_output or path.name.endswith(_SUFFIXES) else run.read
+            stamps[str(path)] = str(file_stamp(path))
+    return run
 
 
 def _matches(notebook: Path, pattern: str) -> list[Path]:

@@ -23,6 +23,8 @@ LOG = "log.txt"
 APPENDS = "appends.jsonl"
 """The file with the `AppendLog` of a run."""
 
+USED = "used.json"
+"""The file that says of each file that a step's kernel has opened whether it was written."""
 
 RETRIED = "retried"
 """The folder, in the history of a retry, with the history of the run that it continues."""
@@ -68,7 +70,7 @@ def step_folder(job: Path, target: Path) -> Path:
 
 def files_of(folder: Path) -> list[Path]:
     """Return what a run left in its folder besides its log and record, in order of name."""
-    own = {APPENDS, LOG, RECORD, RESULTS, WARNINGS, WRITTEN}
+    own = {APPENDS, LOG, RECORD, RESULTS, USED, WARNINGS, WRITTEN}
     paths = (path for path in folder.rglob("*") if HISTORY not in path.relative_to(folder).parts)
     return sorted(path for path in paths if path.is_file() and path.name not in own)
 
@@ -94,7 +96,7 @@ def begin_appends(folder: Path, *, is_incomplete: bool = False) -> None:
 
 
 def warning_of(folder: Path) -> str:
-    """Return the warnings of a run about files that may have duplicate rows."""
+    """Return the warnings of a run, such as about files that may have duplicate rows."""
     file = folder / WARNINGS
     return " ".join(dict.fromkeys(file.read_text("utf-8").splitlines())) if file.is_file() else ""
 

@@ -20,6 +20,7 @@ from papermill.log import logger
 from traitlets.config import Config
 
 from vgd_kernel.features.jobs.running.child import ParentChannel
+from vgd_kernel.features.jobs.running.folder import USED
 from vgd_kernel.features.jobs.running.kernel_exit import (
     EXIT_GUARD,
     KernelEndedError,
@@ -39,6 +40,23 @@ import sys
 if module := sys.modules.get("vgd_kernel.notebook.job_flows"):
     module.finish_flows()
 """
+
+_WATCH_FILES = """
+import os, sys
+files = sys.vgd_files = {}
+
+def hear(event, arguments):
+    if (is_moved := event == "os.rename") or (event == "open" and not arguments[2] & os.O_APPEND):
+        if isinstance(path := arguments[is_moved], (str, os.PathLike)) and len(files) < 100_000:
+            path = os.path.abspath(os.fsdecode(path))
+            is_written = is_moved or bool(arguments[2] & (os.O_WRONLY | os.O_RDWR))
+            files[path] = files.get(path) or is_written
+
+sys.addaudithook(hear)
+"""
+"""Notes the files that Python opens, except logs; it misses those of programs and C libraries."""
+
+_USED_FILES = "__import__('IPython').display.JSON(__import__('sys').vgd_files.copy())"
 
 MERGED_CHARACTERS = 64_000
 """Consecutive prints are merged into outputs of this size; each output costs a dict."""
@@ -133,13 +151,17 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
     def _execute_cells(self, kernel: Mapping[str, Any]) -> None:
         if is_ipython := kernel.get("implementation") == "ipython":
             self._execute_hidden(KERNEL_GUARD, limit=MAX_PRINTED, has_secrets=bool(self._secrets))
-            self._execute_hidden(EXIT_GUARD)
+            self._execute_hidden(EXIT_GUARD + (_WATCH_FILES if self._task.get("is_step") else ""))
         super().papermill_execute_cells()
         has_stopped = self.nb.metadata.papermill.get("exception")
         if is_ipython and (not has_stopped or has_exited_cleanly(self._cell)):
             reply = self._execute_hidden(_FINISH_FLOWS)
             if reply["status"] == "error":
                 raise TargetError(masked(reply["evalue"] or reply["ename"], self._secrets))
+            request = self.kc.execute("", silent=True, user_expressions={"files": _USED_FILES})
+            answer = self.wait_for_reply(request)["content"]["user_expressions"]["files"]
+            if files := answer.get("data", {}).get("application/json"):  # only a step has them
+                Path(self._task["folder"], USED).write_bytes(json.dumps(files).encode())
 
     def _execute_hidden(self, source: str, **names: int) -> Any:
         code = f"exec({source!r}, {names!r})"

@@ -17,7 +17,7 @@ from vgd_kernel.engine.reporting.tracer import current_trace
 from vgd_kernel.features.jobs.kernel_launcher import rules_for
 from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.running import JobRunner, Outcome
-from vgd_kernel.features.jobs.running.cache import CachedRun, NotebookCache, key_of
+from vgd_kernel.features.jobs.running.cache import CachedRun, NotebookCache, key_of, with_files
 from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
 from vgd_kernel.features.jobs.running.folder import NOTEBOOK_VARIABLE, RUNS, new_folder, step_folder
 from vgd_kernel.features.jobs.running.notebook_parameters import (
@@ -32,6 +32,7 @@ from vgd_kernel.features.jobs.running.parameters import (
 )
 from vgd_kernel.features.jobs.running.results import add_result
 from vgd_kernel.features.jobs.running.targets import undeclared
+from vgd_kernel.model.runtime.append_log import WARNINGS, add_warning
 from vgd_kernel.model.security.guard import NO_GUARD, Guard
 from vgd_kernel.model.services import (
     DUE_PARAMETER_VARIABLE,
@@ -39,7 +40,7 @@ from vgd_kernel.model.services import (
     NotebookResult,
     StepRun,
 )
-from vgd_kernel.services.run_record import FOLDER_VARIABLE
+from vgd_kernel.services.run_record import APPENDS_VARIABLE, FOLDER_VARIABLE
 from vgd_kernel.system.paths import relative_path
 
 
@@ -85,15 +86,21 @@ class Notebooks:
         step = step or StepRun()
         used = values.keys() - parameters.keys()
         warnings += (text for name, text in step.ambiguous.items() if name in used)
-        if step.warn is not None and warnings:
+        if warnings:
             step.warn(" ".join(warnings))
         key = await asyncio.to_thread(
             key_of, notebook, values, inputs, self._due_time, step.lineage
         )
         before = await asyncio.to_thread(_reusable, cache, notebook, key, step, since, guard)
-        result = before or await self._execute(notebook, values, report, guard, runs)
+        result = before or await self._execute(notebook, values, report, guard, runs, step)
         if before is None:
+            result = await asyncio.to_thread(with_files, result, notebook, inputs, guard)
             await asyncio.to_thread(cache.keep, key, result)
+        elif name := await asyncio.to_thread(before.changed_file, among_read=True):
+            text = f"{notebook.name} was reused, but {name} has changed. Add it to Input files."
+            step.warn(text)
+            if self._job is not None:
+                add_warning(self._job, text)
         if output is not None:
             await asyncio.to_thread(_copy, result.output, output)
         if self._job is not None:
@@ -133,6 +140,7 @@ class Notebooks:
         report: Callable[[str], None],
         guard: Guard,
         runs: Path,
+        step: StepRun,
     ) -> CachedRun:
         slots = self._slots.setdefault(asyncio.get_running_loop(), asyncio.Semaphore(self._at_once))
         if slots.locked():
@@ -156,10 +164,16 @@ class Notebooks:
                     run=secrets.token_hex(8),
                     folder=folder,
                     progress=lambda progress: report(_shown(progress)),
+                    variables={APPENDS_VARIABLE: str(step.nested_log or "")},
                     **traced,
                 )
             except TargetError as error:
                 raise await asyncio.to_thread(_with_copy, error, notebook, folder) from None
+            finally:
+                file = (step.nested_log or folder / WARNINGS).with_name(WARNINGS)
+                if file.is_file():
+                    step.warn(" ".join(file.read_text("utf-8").splitlines()))
+                    file.unlink()
             assert outcome.output is not None, "a notebook leaves its executed copy"
             return CachedRun(outcome.output, outcome.results, begun, time.time() - begun)
 
@@ -173,7 +187,8 @@ def _reusable(
         step.may_repeat or not use.is_repeated
     )
     run = cache.find(key, since) if since is not None and is_valid else None
-    if run is None or not guard.allows_path(run.output):  # a sandboxed notebook can write entries
+    # a sandboxed notebook can write entries
+    if run is None or not guard.allows_path(run.output) or run.changed_file():
         cache.forget(key)
         return None
     return run

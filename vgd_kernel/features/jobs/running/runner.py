@@ -124,7 +124,9 @@ class Runner:
             prepared.environment.update(variables)
         if self.cache is not None and declarations(prepared.entries):
             own = JobEnvironment(self.cache, prepared.entries, progress, has_consent)
-        appends = self._environment.get(APPENDS_VARIABLE) or str(prepared.folder / APPENDS)
+        prepared.task["is_step"] = APPENDS_VARIABLE in prepared.environment
+        appends = {**prepared.environment, **self._environment}.get(APPENDS_VARIABLE)
+        appends = appends or str(prepared.folder / APPENDS)
         prepared.environment[APPENDS_VARIABLE] = appends if sandbox is None else ""
         if sandbox is not None:
             prepared.task["sandbox"] = sandbox
