@@ -8,9 +8,11 @@ extract a secret, for example reversed or one character at a time.
 
 from __future__ import annotations
 
+import html
 import json
+import re
 from base64 import b64encode
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from urllib.parse import quote, quote_plus
 
 REDACTED = "[secret]"
@@ -53,12 +55,34 @@ def redact(text: str) -> str:
     return text
 
 
+def without(text: str, forms: Iterable[str]) -> str:
+    """Return a text without some forms of secrets, even where a table has shortened them.
+
+    >>> without("open sesame, open ses... and open...", ["open sesame"])
+    '[secret], [secret]... and open...'
+    """
+    found = (form for form in forms if len(form) >= SHORTEST and form[:SHORTEST] in text)
+    for form in (longest_first := sorted(found, key=len, reverse=True)):
+        text = text.replace(form, REDACTED)
+    for form in longest_first:
+        cut = rf"{re.escape(form[:SHORTEST])}.{{0,{len(form) - SHORTEST}}}?(?=\.\.\.|…)"
+        for start in filter(form.startswith, sorted(set(re.findall(cut, text)), reverse=True)):
+            text = text.replace(start, REDACTED)
+    return text
+
+
 def encoded_forms(secret: str) -> Iterator[str]:
-    """Yield the forms of a secret: plain, escaped for JSON, URL-encoded and in Base64."""
+    """Yield the forms of a secret: plain, escaped for JSON or HTML, URL-encoded and in Base64."""
     yield secret
     yield repr(secret)[1:-1]
     yield json.dumps(secret)[1:-1]
     yield json.dumps(secret, ensure_ascii=False)[1:-1]
+    for text in (secret, repr(secret)[1:-1]):  # libraries differ in how they escape quotes
+        yield (escaped := html.escape(text, quote=False))
+        yield escaped.replace('"', "&quot;")
+        yield escaped.replace('"', "&quot;").replace("'", "&#39;")
+        yield escaped.replace('"', "&#34;").replace("'", "&#39;")
+        yield html.escape(text)
     yield quote(secret, safe="")
     yield quote_plus(secret)
     data = secret.encode("utf-8", "surrogatepass")

@@ -9,7 +9,7 @@ import re
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from vgd_kernel.model.security.redaction import REDACTED, SHORTEST, encoded_forms
+from vgd_kernel.model.security.redaction import REDACTED, SHORTEST, encoded_forms, without
 
 _CONTENT = ("text", "data", "evalue", "traceback")
 _SHORTEST_WORD = 4
@@ -27,8 +27,7 @@ def masked(value: Any, secrets: Collection[str]) -> Any:
         return [masked(item, secrets) for item in value]
     for secret in sorted(secrets, key=len, reverse=True) if isinstance(value, str) else ():
         if len(secret) >= SHORTEST:
-            for form in encoded_forms(secret):
-                value = value.replace(form, REDACTED)
+            value = without(value, set(encoded_forms(secret)))
         elif len(secret) >= _SHORTEST_WORD:
             value = re.sub(rf"(?<!\w){re.escape(secret)}(?!\w)", REDACTED, value)
     return value
