@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 from pathlib import Path
 
+from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.security.literal_secrets import references_in
@@ -23,14 +25,11 @@ def with_own_secrets(server: BaseClient, entries: list[Entry]) -> list[Entry]:
     if not moved:
         return entries
     store = _own_store()
-    available = {entry["id"] for entry in moved} - {
-        problem.node for problem in store.missing(moved)
-    }
-    problems = server.check_flow(entries) if available else []
-    missing_ids = available & {
-        each["node"] for each in problems if (each["code"], each["severity"]) == ("secret", "error")
-    }
-    resolved = store.with_moved_secrets([entry for entry in moved if entry["id"] in missing_ids])
+    incomplete = {problem.node for problem in store.missing(moved)}
+    available, there = [entry for entry in moved if entry["id"] not in incomplete], set()
+    with contextlib.suppress(VgdError):  # a guest may not list them
+        there = {each["node"] for each in server.secrets()} if available else set()
+    resolved = store.with_moved_secrets([e for e in available if store.used_by([e]).keys() - there])
     by_id = {entry["id"]: entry for entry in resolved}
     return [by_id.get(entry["id"], entry) for entry in entries]
 
