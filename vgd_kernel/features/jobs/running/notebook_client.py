@@ -149,7 +149,7 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
         return limited(self.km.provisioner.pid, Policy(**self._task["sandbox"]["limits"]))
 
     def _execute_cells(self, kernel: Mapping[str, Any]) -> None:
-        if is_ipython := kernel.get("implementation") == "ipython":
+        if is_ipython := kernel.get("implementation") in ("ipython", "vgd"):
             self._execute_hidden(KERNEL_GUARD, limit=MAX_PRINTED, has_secrets=bool(self._secrets))
             self._execute_hidden(EXIT_GUARD + (_WATCH_FILES if self._task.get("is_step") else ""))
         super().papermill_execute_cells()
