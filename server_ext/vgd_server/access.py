@@ -38,7 +38,7 @@ def allowed(
     The server's Authorizer must grant the permission's action (``read``, ``write``, ``execute``) on
     the resource ``vgd``, and one of the user's roles must grant the permission itself. If the
     platform runs in another process, the request is forwarded there. Everything that is sent to a
-    user who cannot edit is masked (`vgd_server.viewers`).
+    user who cannot edit the item is masked (`vgd_server.viewers`).
 
     Args:
         permission: One of `vgd_kernel.model.rights.PERMISSIONS`.
@@ -73,10 +73,14 @@ async def _is_authorized(handler: Any, permission: str) -> bool:
     return bool(await ensure_async(authorizer.is_authorized(handler, user, action, RESOURCE)))
 
 
-async def is_viewer(handler: Any) -> bool:
-    """Return whether the user of a request can edit neither flows, deployments nor jobs."""
-    may_edit = [await has_permission(handler, name) for name in EDITING]
-    return not (any(may_edit) or person_of(handler).is_editor)
+async def is_viewer(handler: Any, resource: str) -> bool:
+    """Return whether the user cannot edit ``flows``, ``deployments`` or ``jobs``.
+
+    For any other resource, such as ``workers``, return whether they can edit none of the three.
+    """
+    needed = EDITING & {f"{resource}:change"} or EDITING
+    may_edit = [await has_permission(handler, name) for name in needed]
+    return not any(may_edit) and needed.isdisjoint(person_of(handler).may_edit)
 
 
 def _guarded(
@@ -93,7 +97,8 @@ def _guarded(
             if permission not in person.permissions:
                 raise web.HTTPError(403, refusal(permission, is_guest=person.is_guest))
             respond = partial(run, self, *args, **kwargs)
-            if not permission.endswith(":change") and await is_viewer(self):
+            resource, _, action = permission.partition(":")
+            if action != "change" and await is_viewer(self, resource):
                 return await answer_viewer(self, respond, verbatim=verbatim)
             return await respond()
 

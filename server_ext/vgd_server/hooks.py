@@ -20,7 +20,7 @@ class ExtensionHooks(NamedTuple):
         after_change: Gets the handler and the permission of such a request once this server has
             answered or refused it.
         definitions: Gets the platform and the names in a viewer's request, in a thread. For each
-            flow or job that may hold secrets, it yields a version and a function that loads it.
+            item that may hold secrets, it yields a version and a function that loads it.
     """
 
     link: Callable[[Any], None] | None = None

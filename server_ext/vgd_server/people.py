@@ -37,7 +37,7 @@ class Person:
         is_partial: The permissions apply only to this request and do not reflect their role,
             because it used a cookie or accesses a share.
         is_guest: They can access only what is shared with them in the space.
-        is_editor: They could edit the item with a token, but the request used a cookie.
+        may_edit: The permissions to edit that they lack only because the request used a cookie.
     """
 
     username: str
@@ -47,11 +47,11 @@ class Person:
     space: str = ""
     is_partial: bool = False
     is_guest: bool = False
-    is_editor: bool = False
+    may_edit: tuple[str, ...] = ()
 
     def header(self) -> str:
-        """Return the person as the value of `HEADER`; older releases do not know `is_editor`."""
-        return json.dumps({k: v for k, v in asdict(self).items() if v or k != "is_editor"})
+        """Return the person as the value of `HEADER`; older releases do not know `may_edit`."""
+        return json.dumps({k: v for k, v in asdict(self).items() if v or k != "may_edit"})
 
 
 def person_of(handler: Any) -> Person:

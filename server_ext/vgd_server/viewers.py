@@ -25,11 +25,12 @@ from tornado.websocket import WebSocketHandler
 from vgd_kernel.app import Platform
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.security.hidden_values import likely_secrets, map_values, masked_value
-from vgd_kernel.model.security.redaction import REDACTED, SHORTEST, encoded_forms
+from vgd_kernel.model.security.redaction import REDACTED, encoded_forms, without
 from vgd_server.forwarding import ElsewhereError
 from vgd_server.hooks import hooks
 
 _BASE64 = re.compile(r"[A-Za-z0-9+/\n]{8,}={0,2}\n?")
+_COMPUTED = re.compile(r"\.(?:results|parameters|payload)\b")
 _VERBATIM = re.compile(r"((?:<|&lt;)script\b.*?/script|;base64,[\w+/=\n]+)", re.DOTALL)
 
 
@@ -44,13 +45,12 @@ class Mask:
 
     def __init__(self, forms: frozenset[str] = frozenset()) -> None:
         self._forms = forms
+        self._secrets: frozenset[str] = frozenset()
         self._names: set[str] = set()
         self._learned: set[Hashable] = set()
 
     def refresh(self, platform: Platform, names: list[str]) -> None:
         """Learn the secrets of what has changed in a space; see `ExtensionHooks.definitions`."""
-        with contextlib.suppress(PlatformError):  # then no flow has them either
-            self.learn([{"headers": value} for value in platform.secrets.values()])
         for definitions in hooks("definitions"):
             for version, load in definitions(platform, names):
                 if version not in self._learned:
@@ -61,16 +61,14 @@ class Mask:
         """Hide the likely secrets in JSON data from now on, but never an item's ID or name."""
         rows = [row for row in data if isinstance(row, dict)] if isinstance(data, list) else []
         self._names |= {str(row.get(key)) for row in rows for key in ("id", "name", "target")}
-        for secret in likely_secrets(data).keys() - self._forms:
-            escaped = html.escape(secret)
-            forms = (*encoded_forms(secret), unquote(secret), escaped, html.escape(escaped))
-            self._forms |= {form for form in forms if len(form) >= SHORTEST}
+        for secret in likely_secrets(data).keys() - self._secrets:
+            forms = {*encoded_forms(secret), unquote(secret)}
+            self._forms |= forms | {*map(html.escape, forms)}  # a report is a page in a page
+            self._secrets |= {secret}
 
     def known(self, text: str) -> str:
         """Return a text without the secrets that were learned."""
-        for form in sorted((form for form in self._forms if form in text), key=len, reverse=True):
-            text = text.replace(form, REDACTED)
-        return text
+        return without(text, self._forms)
 
     def content(self, content: bytes, place: str = "") -> bytes:
         """Return a response or a file, masked. ``place`` is that of the ``value`` of a query.
@@ -99,6 +97,11 @@ class Mask:
         return content if not place and masked == json.dumps(data) else masked.encode()
 
     def _scalar(self, place: str, value: Any) -> Any:
+        if _COMPUTED.search(place) and not isinstance(value, bool):  # also short ones and numbers
+            for secret in (secret for secret in self._secrets if secret in str(value)):
+                word = rf"(?<![\w.]){re.escape(secret)}(?!\w)"
+                if re.search(word, str(value)):
+                    value = re.sub(word, REDACTED, self.known(str(value)))
         if not isinstance(value, str):
             return masked_value(place, value)
         if value in self._names:

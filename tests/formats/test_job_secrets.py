@@ -1,4 +1,4 @@
-"""The secret parameters that earlier releases stored in a notebook's job and runs."""
+"""The secret parameters that earlier releases stored in a job and its runs."""
 
 import json
 import sqlite3
@@ -74,3 +74,29 @@ async def test_a_migrated_job_runs_with_its_password(stored, site):
         await schedule.wait(run.id, timeout_s=100)
         run = await schedule.run(old["job"], run.id)
     assert (run.state, run.error) == ("succeeded", "")
+
+
+@pytest.mark.parametrize("stored", [1], indirect=True)
+@pytest.mark.parametrize("name", ["db_password", "LOGIN"])
+async def test_the_secret_parameters_of_a_flow_move_too(stored, site, name):
+    tab = {"id": "tab", "type": "tab", "env": [{"name": name, "type": "cred"}]}
+    if name == "LOGIN":  # the other flow has been deleted since
+        (stored.work / "old.flow.json").write_text(json.dumps([tab]))
+    values = {"site": "north", name: PASSWORD}
+    with closing(sqlite3.connect(stored.state / "vgd.sqlite")) as database, database:
+        database.execute("UPDATE copy SET worker = ''")
+        for table, field, value in (("job", "target", "old.flow.json"), ("run", "output", "")):
+            ((body,),) = database.execute(
+                f"UPDATE scheduled_{table} "
+                "SET body = json_set(body, '$.parameters', json(?), ?, ?) "
+                "WHERE json_extract(body, '$.parameters.site') = 'north' RETURNING body",
+                (json.dumps(values), f"$.{field}", value),
+            ).fetchall()
+    old = json.loads(body)
+    (stored.work / old["folder"] / "run.json").write_text(json.dumps({"parameters": values}))
+    async with run_platform(stored.work, site, store={"state_dir": stored.state}) as platform:
+        (run,) = await platform[Schedule].runs(old["job"])
+        assert (await platform[Schedule].get(run.job)).parameters == run.parameters
+        assert platform.secrets.with_variables(run.parameters) == values
+        files = [file for file in stored.work.parent.rglob("*") if file.is_file()]
+        assert [file for file in files if PASSWORD.encode() in file.read_bytes()] == []

@@ -1,8 +1,10 @@
 """Viewers get no header value, query value or notification path, unless it is harmless."""
 
 import json
+import re
 
 import pytest
+from plain_values import PLAIN, typed_everywhere
 
 from vgd_kernel.model.security.hidden_values import likely_secrets, map_values, masked_value
 
@@ -58,3 +60,9 @@ def test_harmless_values_stay(data):
 def test_words_and_dates_are_no_likely_secrets():
     url = "/a?state=succeeded&from=2026-01-01&lat=52.520008&q=New+Amsterdam&sid=4f9a1c77"
     assert likely_secrets(url) == {"4f9a1c77": "sid"}
+
+
+def test_no_field_of_any_node_type_shows_a_query_value_or_a_header():
+    entries = typed_everywhere()
+    assert json.dumps(entries).count(PLAIN) > 500
+    assert re.findall(rf"{PLAIN}\w+", json.dumps(map_values(entries, masked_value))) == []

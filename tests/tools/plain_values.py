@@ -5,6 +5,8 @@ import re
 
 from nbformat.v4 import new_code_cell, new_notebook
 
+from vgd_kernel.model.registry import installed
+
 PLAIN = "pl41n0"
 
 
@@ -44,3 +46,28 @@ def notebook_with_values():
     code = f'headers = {{\n    "Badge": "{plain("cell")}",\n}}\nprint(*headers.values())'
     metadata = {"kernelspec": {"name": "python3", "display_name": "Python", "language": "python"}}
     return json.dumps(new_notebook(cells=[new_code_cell(code)], metadata=metadata)).encode()
+
+
+def typed_everywhere():
+    """Return a node of each type, with a URL in each text field and a value in each header."""
+    entries = []
+    for type, node_class in installed().classes.items():
+        entry = {"id": f"n{len(entries)}", "type": type, "wires": []}
+        fields = {field.alias or name: field for name, field in node_class.model_fields.items()}
+        texts = [name for name, field in fields.items() if field.annotation is str]
+        for name in {*texts, "name", "info"} - {*entry, "z", "g"}:
+            entry[name] = f"https://plant.example/a?who={plain(f'{type} {name}')}"
+        if "headers" in fields:
+            value = plain(f"{type} header")
+            row = {
+                "keyType": "other",
+                "keyValue": "Gate",
+                "valueType": "other",
+                "valueValue": value,
+            }
+            is_list = str(fields["headers"].annotation).startswith("list")
+            entry["headers"] = [row] if is_list else {"Gate": value}
+        if type in ("job", "notebook"):
+            entry["parameters"] = [{"p": "db_password", "v": plain(type), "vt": "str"}]
+        entries.append(entry)
+    return entries

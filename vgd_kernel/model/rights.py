@@ -62,7 +62,7 @@ PERMISSIONS: Mapping[str, Permission] = MappingProxyType(
 """Every permission there is."""
 
 EDITING = frozenset({"flows:change", "deployments:change", "jobs:change"})
-"""Responses to a user who has none of these are masked."""
+"""Responses about an item are masked for a user who lacks its permission among these."""
 
 _VIEWER = (
     "flows:read", "deployments:read", "jobs:read", "palette:read", "workers:read", "spaces:read",

@@ -1,14 +1,18 @@
 """A notebook job's secrets are in the secret store, and in none of the files of its runs."""
 
+import html
 import json
 
 import nbformat
+import pandas as pd
 import pytest
 from servers import run_platform
+from vgd_server.viewers import Mask
 
 from vgd_kernel import secret
 from vgd_kernel.features.jobs.errors import FieldError
 from vgd_kernel.features.jobs.run_report import RunReport
+from vgd_kernel.features.jobs.running.masking import masked
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.validation import JobValidator, read_job
 from vgd_kernel.model.errors import FlowError, PlatformError
@@ -23,11 +27,11 @@ SECRETS = {
 PLAIN = {"site": "north", "use_token": True, "sort_key": "day", "commit": "0a1b" * 10}
 
 
-def write(folder, *sources):
+def write(folder, *sources, kernel="python3"):
     sources = ("db_password = ''\npin_secret: int = 0", *sources)
     notebook = nbformat.v4.new_notebook(cells=list(map(nbformat.v4.new_code_cell, sources)))
     notebook.cells[0].metadata["tags"] = ["parameters"]
-    notebook.metadata["kernelspec"] = {"name": "python3", "display_name": "Python"}
+    notebook.metadata["kernelspec"] = {"name": kernel, "display_name": "Python"}
     nbformat.write(notebook, folder / "weekly.ipynb")
 
 
@@ -76,7 +80,8 @@ def test_a_named_secret_is_read_or_the_error_says_how_to_store_it(tmp_path, monk
 
 @pytest.mark.integration
 @pytest.mark.asyncio
-async def test_a_run_gets_its_secrets_and_leaves_none_behind(tmp_path, monkeypatch):
+@pytest.mark.parametrize("kernel", ["python3", "vgd"])
+async def test_a_run_gets_its_secrets_and_leaves_none_behind(tmp_path, monkeypatch, kernel):
     monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path / "state"))
     monkeypatch.delenv("PYTEST_CURRENT_TEST")  # ipykernel would not capture subprocesses
     write(
@@ -86,6 +91,7 @@ async def test_a_run_gets_its_secrets_and_leaves_none_behind(tmp_path, monkeypat
         "os.system(f'echo {named} {PGPASSWORD}')\nvalues",
         "open('got.txt', 'w').write(json.dumps([values, named]))",
         "if site == 'south': raise ValueError(f'refused {url} {named}')",
+        kernel=kernel,
     )
     async with run_platform(tmp_path) as platform:
         platform.secrets.set("warehouse", {"value": "Zq7-named"})
@@ -104,3 +110,28 @@ async def test_a_run_gets_its_secrets_and_leaves_none_behind(tmp_path, monkeypat
     files = [file for file in tmp_path.rglob("*") if file.is_file() and file != got]
     marks = (b"Zq7-", b"Zq7abc", b"ss word", b": 471108", b"= 471108")
     assert [file for file in files if any(mark in file.read_bytes() for mark in marks)] == []
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("target", ["weekly.ipynb", "weekly.flow.json"])
+async def test_a_trigger_passes_a_secret_by_reference(tmp_path, target):
+    write(tmp_path)
+    tab = {"id": "tab", "type": "tab", "env": [{"name": "db_password", "type": "str"}]}
+    (tmp_path / "weekly.flow.json").write_text(json.dumps([tab]))
+    trigger = {"kind": "topic", "topic": "keys", "parameter": "db_password"}
+    async with run_platform(tmp_path) as platform:
+        made = await platform[Schedule].create({"target": target, "trigger": trigger})
+        await platform[Schedule].happened("keys", "Zq7-event")
+        (run,) = await platform[Schedule].runs(made.id)
+        assert "Zq7" not in str(run)
+        assert platform.secrets.with_variables(run.parameters) == {"db_password": "Zq7-event"}
+
+
+@pytest.mark.parametrize("value", ['Zq7p@ss w\\rd&"x', "Zq7Tr0ub&dor'3<", "Zq7" + "f3a9c1d2" * 8])
+def test_a_secret_is_masked_where_a_table_escapes_or_shortens_it(value):
+    table, mask = pd.DataFrame({"k": [value, "north"]}), Mask()
+    mask.learn({"password": value})
+    for text in (repr(table), table._repr_html_()):
+        hidden = masked(text, [value]) + mask.known(text) + mask.known(html.escape(text))
+        assert "Zq7" not in hidden
+        assert hidden.count("north") == 3

@@ -13,27 +13,47 @@ from vgd_server.hooks import ExtensionHooks
 
 from vgd_kernel.app import Platform
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.features.jobs.approvals import text_of, used_files
 from vgd_kernel.features.jobs.run_history.stored import INDEX
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
+from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.run_record import HISTORY
+from vgd_kernel.services.secrets.intake import VALUE, VARIABLES
 from vgd_kernel.services.secrets.secret_store import flow_in
 
 
 def _definitions(
     platform: Platform, names: list[str]
 ) -> Iterator[tuple[Hashable, Callable[[], Any]]]:
-    """Yield all deployments and jobs, and the code as it ran in the runs that a request names."""
+    """Yield all secrets, deployments and jobs, and the code of the runs that a request names."""
     table, runs = platform.store[DeploymentTable], platform.store[RunTable]
 
     def revisions(name: str) -> list[Any]:
         flows = (revision.flow for revision in table.revisions(name))
         return [{"name": name}, *(entry for flow in flows for entry in flow)]
 
+    def secret(place: str, name: str, value: str) -> list[Any]:
+        with contextlib.suppress(PlatformError):  # then no run gets it either
+            value = (name == VALUE and platform.secrets.named(place)) or value
+        return [value, {"headers": value, "password": "" if "user" in name.lower() else value}]
+
+    def with_steps(file: Path) -> list[Any]:
+        steps = steps_of(file, text_of(file), platform.root) if file in targets else []
+        return [each for path in (file, *steps) for each in code_in(path)]
+
+    stored = {}
+    with contextlib.suppress(PlatformError):  # then no flow has them either
+        stored = platform.secrets.export() or {}
+    for place, values in stored.items():
+        for name, value in () if place.startswith(VARIABLES) else values.items():  # often words
+            is_external = name == VALUE and "${" in value  # each run may get another value
+            seen = [(run.id, run.state) for run in runs.last().values()] if is_external else []
+            yield hash((name, value, *seen)), partial(secret, place, name, value)
     for row in table.all():
         yield (row.name, row.created, row.revision), partial(revisions, row.name)
     jobs = [row.job for row in platform.store[JobTable].all()]
-    files = {platform.root / job.target for job in jobs}
+    files = targets = frozenset(platform.root / job.target for job in jobs)
     named = [run for name in names if (run := runs.get(name) or runs.last_of(name))]
     for text in (each.model_dump_json() for each in (*jobs, *named)):
         yield hash(text), partial(json.loads, f"[{text}]")
@@ -41,7 +61,13 @@ def _definitions(
         files |= {*folder.rglob("*.ipynb"), *folder.rglob(INDEX)}
     for file in files:
         with contextlib.suppress(OSError):
-            yield (file, file.stat().st_mtime_ns), partial(code_in, file)
+            yield (file, file.stat().st_mtime_ns), partial(with_steps, file)
+
+
+def steps_of(file: Path, text: str, root: Path) -> list[Path]:
+    """Return the notebooks and flows below a root folder that a file with this text runs."""
+    used = (path for path in used_files(file, text, root) if path.suffix in (".ipynb", ".json"))
+    return sorted(path for path in used if path.resolve().is_relative_to(root.resolve()))
 
 
 def code_in(file: Path) -> list[Any]:

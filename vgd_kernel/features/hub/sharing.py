@@ -6,7 +6,7 @@ share it further.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping
 from pathlib import PurePosixPath
 from typing import Any, Literal, get_args
 
@@ -116,6 +116,14 @@ class Share(SharePlan):
     def is_for(self, username: str, groups: Collection[str]) -> bool:
         """Return whether a user is a recipient; a user named ``@plant`` is not that group."""
         return self.to[1:] in groups if self.to.startswith("@") else self.to == username
+
+
+def secrets_warning(item: str, secrets: Iterable[Mapping[str, Any]], may: Level) -> str:
+    """Return the warning that lists an item's secrets in plain text."""
+    rows = "".join(f"\n  {secret['place']}: {secret['name']}" for secret in secrets)
+    risk = "Recipients will see [secret] instead, unless the code encodes or splits them"
+    risk = "Recipients who can edit will read them" if may == "edit" else risk
+    return f"{item} has secrets in plain text. {risk}:{rows}"
 
 
 def granted_by(shares: Iterable[SharePlan], role: frozenset[str]) -> Grants:

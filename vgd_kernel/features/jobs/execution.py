@@ -351,7 +351,7 @@ class Execution:
                     now,
                     id=secrets.token_hex(8),
                     cause=cause,
-                    value=value,
+                    value=self._launcher.event_value(job, value),
                     after=after,
                     busy=self.line.busy(job.id),
                     limits=self._limits,

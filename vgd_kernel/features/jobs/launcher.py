@@ -34,6 +34,7 @@ from vgd_kernel.features.jobs.running.written import WRITTEN
 from vgd_kernel.features.jobs.timetable import due_text
 from vgd_kernel.features.jobs.validation import JobValidator
 from vgd_kernel.model.errors import FlowError, VgdError
+from vgd_kernel.model.security.recognition import is_secret_name
 from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
 
 MAX_LOG_BYTES = 1024 * 1024
@@ -77,6 +78,13 @@ class RunLauncher:
             with contextlib.suppress(TargetError):  # the run reports it
                 source = stack.enter_context(self._approved_copy(job))
             return self._checks.values(job, arguments, source)
+
+    def event_value(self, job: Job, value: Any) -> Any:
+        """Return a trigger's value, or a reference if its parameter has a secret's name."""
+        if is_secret_name(name := getattr(job.trigger, "parameter", "")):
+            with contextlib.suppress(VgdError):  # the run reports an unusable target or value
+                return self.values(job, {name: value})[name]
+        return value
 
     @contextlib.contextmanager
     def _approved_copy(self, job: Job) -> Iterator[Path | None]:

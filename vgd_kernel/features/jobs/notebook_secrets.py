@@ -46,13 +46,17 @@ def with_references(store: SecretStore, values: Mapping[str, Any]) -> dict[str, 
     """Return parameters with references in place of those that hold a secret."""
 
     def move(intake: Intake, name: str, value: Any) -> Any:
-        if is_reference(name, value) or not secrets_in(value, name):
-            return value
-        if isinstance(value, str):
-            return intake.reference(_place(name), value)
-        return intake.reference(_place(name) + _JSON, json.dumps(value))
+        is_plain = not is_reference(name, value) and secrets_in(value, name)
+        return reference(intake, name, value) if is_plain else value
 
     return store.take_in(PREFIX, lambda intake: {k: move(intake, k, v) for k, v in values.items()})
+
+
+def reference(intake: Intake, name: str, value: Any) -> str:
+    """Return the reference that replaces a parameter's entire value."""
+    if isinstance(value, str):
+        return intake.reference(_place(name), value)
+    return intake.reference(_place(name) + _JSON, json.dumps(value))
 
 
 def revealed(store: SecretStore | None, values: Mapping[str, Any]) -> dict[str, Any]:

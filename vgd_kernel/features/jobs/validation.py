@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 from collections.abc import Iterator, Mapping
@@ -246,7 +247,9 @@ class JobValidator:
         """
         try:
             path = source or self.path(job.target)
-            values = typed_values(path, revealed(self._secrets, arguments))
+            values = typed_values(path, given := revealed(self._secrets, arguments))
+            if kind_of(path) == "notebook":  # what was moved before sharing stays in the store
+                values |= {k: v for k, v in arguments.items() if v != given[k] == values[k]}
             return stored_parameters(self._secrets, path, values) if self._secrets else values
         except TargetError as error:
             raise FieldError(("target", str(error))) from None
@@ -450,7 +453,6 @@ def stored_parameters(
     """Return the values of parameters with references in place of secrets.
 
     Raises:
-        TargetError: The flow cannot be read.
         PlatformError: The secrets cannot be stored.
     """
     if kind_of(target) == "notebook":
@@ -458,7 +460,9 @@ def stored_parameters(
     texts = {k: v for k, v in values.items() if isinstance(v, str) and k not in STARTING}
     if not texts:
         return dict(values)
-    declared = secret_parameters(read_flow(target).entries())
+    declared = set[str]()
+    with contextlib.suppress(TargetError):  # an old job's file may be gone
+        declared = secret_parameters(read_flow(target).entries())
     return dict(values) | store.take_in(
         target,
         lambda intake: {

@@ -26,9 +26,11 @@ from vgd_kernel.features.hub.web_service.auth import HubHandler
 from vgd_kernel.features.hub.web_service.gateway import WITHDRAWN, routes
 from vgd_kernel.features.hub.web_service.sharing import ShareManager
 from vgd_kernel.features.jobs.model import JobRun
+from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.notebook import server as notebook_server
 from vgd_kernel.services.rights import RightsSettings
+from vgd_kernel.services.secrets.external import ExternalSecrets
 from vgd_kernel.services.server_discovery import ServerPlace
 
 ACCESS = "access:services!service=vgd"
@@ -37,6 +39,7 @@ PEOPLE = {
     "ben": ("operator", ["office"]),
     "eve": ("viewer", ["office", "plant"]),
     "rui": ("runner", ["plant"]),
+    "edi": ("editor", ["plant"]),
 }
 
 
@@ -446,12 +449,18 @@ async def test_a_viewer_gets_no_value_of_a_job_its_report_or_its_files(
     shown = (await ask("rui", f"GET jobs/{job}/runs/r"))["parameters"]
     run = await ask("rui", f"POST jobs/{job}/runs", {"parameters": shown}, expect=202)
     assert (await ask("ada", f"GET jobs/{job}/runs/{run['id']}"))["parameters"] == {"site": url}
-    # Only the notification can be moved.
+    for who, may_read in (("ada", True), ("edi", False)):  # it depends on the right to the job
+        for login in (as_token(who), {"Cookie": f"name={who}"}):
+            for path in ("jobs", f"jobs/{job}", "files/weekly.ipynb"):
+                answer = await service.http.get(f"spaces/@plant/vgd/api/{path}", headers=login)
+                text = base64.b64decode(answer.json().get("content", "")).decode() or answer.text
+                assert (PLAIN in text) == (may_read or path.startswith("files")), (who, path)
+    # The notebook's code cannot be moved.
     left = (await ask("ada", f"POST plain-secrets?kind=job&name={job}"))["secrets"]
-    assert [(each["name"], each["is_movable"]) for each in left] == [
-        ("sid", False),
-        ("Badge", False),
-    ]
+    assert [(each["name"], each["is_movable"]) for each in left] == [("Badge", False)]
+    stored = await keeper.platform[Schedule].change(job, {"at_once": 2})
+    assert PLAIN not in str(stored)
+    assert (await ask("ada", f"GET jobs/{job}"))["parameters"] == {"site": url}
     (to,) = (each["to"] for each in (await ask("ada", f"GET jobs/{job}"))["notify"])
     assert PLAIN not in to
     assert keeper.platform.secrets.resolve(to) == notify[0]["to"]
@@ -489,3 +498,56 @@ async def test_sharing_lists_the_secrets_in_plain_text_and_moves_them(
     echoed = str(await service.ask("ada", "GET deployments/b/messages?wait_s=30"))
     assert "'statusCode': 200" in echoed
     assert "${secret" not in echoed
+
+
+async def test_a_viewer_gets_no_secret_that_a_run_has_recorded(
+    service, keeper, jp_root_dir, monkeypatch
+):
+    (jp_root_dir / "weekly.ipynb").write_bytes(notebook_with_values())
+    values = {"db_password": "Correct Horse", "pin_secret": 4711, "db": {"password": "tiger"}}
+    plan = {"target": "weekly.ipynb", "parameters": values}
+    job = (await service.ask("ada", "POST jobs", plan, expect=201))["id"]
+    keeper.platform.secrets.set("warehouse", {"value": "sunshine"})
+    keeper.platform.secrets.set("outside", {"value": "${env:DB_KEY}"})
+    monkeypatch.setattr(ExternalSecrets, "_variable", lambda *_: "moonlight")
+    results = {
+        "a": "is Correct Horse",
+        "b": [4711, 47110],
+        "c": "sunshine, tiger",
+        "d": "moonlight",
+    }
+    run = JobRun(id="r", job=job, state="succeeded", scheduled=1, results=results)
+    keeper.platform.store[RunTable].add(run)
+    await service.share("job", job, "eve")
+    assert (await service.ask("ada", f"GET jobs/{job}/runs/r"))["results"] == results
+    assert (await service.ask("eve", f"GET jobs/{job}/runs/r"))["results"] == {
+        "a": "is [secret]", "b": ["[secret]", 47110], "c": "[secret], [secret]", "d": "[secret]",
+    }  # fmt: skip
+
+
+async def test_sharing_a_pipeline_warns_about_its_steps_and_moves_its_parameters(
+    service, keeper, jp_root_dir, monkeypatch, caplog
+):
+    (jp_root_dir / "line").mkdir()
+    (jp_root_dir / "line/step.ipynb").write_bytes(notebook_with_values())
+    flow = [
+        {"id": "tab", "type": "tab", "env": [{"name": "SITE", "type": "str", "value": ""}]},
+        {"id": "step", "type": "notebook", "z": "tab", "notebook": "line/step.ipynb", "wires": []},
+    ]
+    await service.ask("ada", "PUT flows/a.flow.json", {"flow": flow}, expect=201)
+    await service.ask("ada", "PUT deployments/a", {"flow": flow}, expect=201)
+    values = {"SITE": f"http://127.0.0.1:1/?sid={plain('parameter')}"}
+    plan = {"target": "a.flow.json", "parameters": values}
+    job = (await service.ask("ada", "POST jobs", plan, expect=201))["id"]
+
+    monkeypatch.setenv("VGD_HUB_SERVICE", service.url)
+    monkeypatch.setenv("JUPYTERHUB_API_TOKEN", "ada")
+    await asyncio.to_thread(lambda: vgd.Job(job, "@plant").share("ben"))
+    assert "the job's parameters: sid\n  the step step.ipynb: Badge\nTo move" in caplog.text
+
+    step = {"place": "the step step.ipynb", "name": "Badge", "is_movable": False}
+    for item in (f"job&name={job}", "flow&name=a.flow.json", "deployment&name=a"):
+        assert await service.ask("ada", f"POST plain-secrets?kind={item}") == {"secrets": [step]}
+    stored = (await keeper.platform[Schedule].get(job)).parameters
+    assert stored != values
+    assert keeper.platform.secrets.with_variables(stored) == values

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.features.hub.sharing import KINDS, LEVELS
+from vgd_kernel.features.hub.sharing import KINDS, LEVELS, secrets_warning
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.server_discovery import path_on_server
 
@@ -103,10 +103,7 @@ def _warn(client: Client, arguments: argparse.Namespace, name: str, *, move: boo
     secrets = client.plain_secrets(arguments.kind, name, move=move)
     if not secrets:
         return
-    rows = "".join(f"\n  {secret['place']}: {secret['name']}" for secret in secrets)
-    risk = "Recipients will see [secret] instead, unless the code encodes or splits them"
-    risk = "Recipients who can edit will read them" if arguments.may == "edit" else risk
-    say(f"vgd: warning: {arguments.name} has secrets in plain text. {risk}:{rows}", error=True)
+    say(f"vgd: warning: {secrets_warning(arguments.name, secrets, arguments.may)}", error=True)
     if move or not any(secret["is_movable"] for secret in secrets):
         say("These cannot be moved automatically. See `vgd secret --help`.", error=True)
     elif arguments.json or not (sys.stdin.isatty() and sys.stdout.isatty()):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from vgd_kernel.features.deployments.notebook.base_deployment import BaseDeployment
-from vgd_kernel.features.hub.notebook.sharing import Shares
+from vgd_kernel.features.hub.notebook.sharing import Shares, share_item
 from vgd_kernel.features.hub.sharing import Level
 
 
@@ -19,7 +19,7 @@ class DeploymentSharing(BaseDeployment):
                 also allows starting it, stopping it and sending it messages. ``edit`` also allows
                 deploying other flows under its name, which run with this space's files and secrets.
         """
-        return Shares([self._server().share("deployment", self.name, to, may)])
+        return share_item(self._server(), "deployment", self.name, to, may)
 
     def unshare(self, to: str = "") -> None:
         """Revoke access for a user, a group or everyone, and disconnect their live views."""

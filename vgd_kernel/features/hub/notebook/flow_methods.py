@@ -26,11 +26,11 @@ class FlowSharing(FlowJobs):
                 starting and stopping the deployment named after the file. ``edit`` also allows
                 saving and deploying it, and therefore running code in your space.
         """
-        from vgd_kernel.features.hub.notebook.sharing import Shares
+        from vgd_kernel.features.hub.notebook.sharing import share_item
 
         file = self._save_own_file()
         path = path_on_server(file.resolve(), connect().url)
-        return Shares([connect().share("flow", path, to, may)])
+        return share_item(connect(), "flow", path, to, may)
 
     def unshare(self, to: str = "") -> None:
         """Revoke access to the flow's file for a user, a group or everyone."""

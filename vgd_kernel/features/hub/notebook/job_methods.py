@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from vgd_kernel.features.hub.notebook.sharing import Shares
+from vgd_kernel.features.hub.notebook.sharing import Shares, share_item
 from vgd_kernel.features.hub.sharing import Level
 from vgd_kernel.features.jobs.notebook.base_job import BaseJob
 
@@ -19,7 +19,7 @@ class JobSharing(BaseJob):
                 allows running, canceling and pausing the job. ``edit`` also allows changing its
                 schedule, parameters and notifications, but not its file.
         """
-        return Shares([self._server().share("job", self.id, to, may)])
+        return share_item(self._server(), "job", self.id, to, may)
 
     def share_report(self, to: str) -> Shares:
         """Give a user or ``@GROUP`` access to `report_url` only."""

@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
+import logging
 from typing import Any
 
+from vgd_kernel.features.hub.client import HubCalls
+from vgd_kernel.features.hub.sharing import Kind, Level, secrets_warning
+from vgd_kernel.model.errors import VgdError
 from vgd_kernel.notebook.cards import card
 from vgd_kernel.notebook.server import connect
 
@@ -15,6 +20,19 @@ class Shares(list[dict[str, Any]]):
         fields = ("kind", "title", "space", "to", "may", "by")
         rows = [[share[field] for field in fields] for share in self]
         return card("Shares", about="" if rows else "none", columns=fields, rows=rows)
+
+
+def share_item(client: HubCalls, kind: Kind, name: str, to: str, may: Level) -> Shares:
+    """Warn about an item's secrets in plain text, and share it."""
+    secrets = []
+    with contextlib.suppress(VgdError):  # sharing reports it
+        secrets = client.plain_secrets(kind, name)
+    if secrets:
+        text = secrets_warning(f"This {kind}", secrets, may)
+        if any(secret["is_movable"] for secret in secrets):
+            text += "\nTo move them to the secret store, use `vgd share add --move-secrets`."
+        logging.getLogger(__name__).warning(text)  # a warning would end scripts under -W error
+    return Shares([client.share(kind, name, to, may)])
 
 
 def shares(space: str = "") -> Shares:

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import re
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 from tornado import web
@@ -14,8 +16,11 @@ from vgd_server.base import VGDHandler
 from vgd_kernel.app import secret_store
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
-from vgd_kernel.features.hub.extension import code_in
+from vgd_kernel.features.hub.extension import code_in, steps_of
+from vgd_kernel.features.jobs.approvals import text_of
 from vgd_kernel.features.jobs.extension import saving
+from vgd_kernel.features.jobs.notebook_secrets import reference
+from vgd_kernel.features.jobs.running.flow_parameters import STARTING
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.model.document.file_style import FileStyle
 from vgd_kernel.model.errors import FlowError
@@ -52,7 +57,7 @@ class PlainSecretsHandler(VGDHandler):
 
         def moved(rows: list[Any]) -> list[Any]:
             own = secret_store(installed())  # checks and notebooks may have a store of their own
-            rows = own.take_in(f"{kind}:{name}", partial(_moved, rows))
+            rows = own.take_in(f"{kind}:{name}", partial(_moved, rows, path))
             platform.secrets.add_places(own.used_by(rows))
             wait_until_shared(platform.secrets.folder)
             return rows
@@ -60,17 +65,20 @@ class PlainSecretsHandler(VGDHandler):
         def in_revision(revision: Revision) -> list[Any]:
             return moved(revision.flow) if revision.deployment == name else revision.flow
 
-        rows, path = [], name
+        rows, path, text = [], name, ""
         if kind == "job":
             job = (await platform[Schedule].get(name)).model_dump(mode="json")
             rows, path = [{field: job[field]} for field in _JOB_FIELDS], job["target"]
             if move and (new := await asyncio.to_thread(moved, rows)) != rows:
-                await platform[Schedule].change(name, (rows := new)[0], by=self.user)
+                await platform[Schedule].change(name, (rows := new)[0] | new[1], by=self.user)
         if kind == "deployment":  # a reference runs like its value, so nothing restarts
             if move:
                 change = platform.store[DeploymentTable].change_flows
                 await asyncio.to_thread(change, "id", in_revision)  # every flow has an "id"
-            rows = [e for each in await platform[Deployments].revisions(name) for e in each.flow]
+            revisions = await platform[Deployments].revisions(name)
+            rows = [entry for revision in revisions for entry in revision.flow]
+            file = platform.root / revisions[-1].origin.folder / f"{name}.flow.json"
+            text = json.dumps(revisions[-1].flow)
         elif (file := (platform.root / path).resolve()).is_relative_to(platform.root):
             code = await asyncio.to_thread(code_in, file)
             is_movable = move and file.suffix == ".json"
@@ -79,12 +87,29 @@ class PlainSecretsHandler(VGDHandler):
                     text = FileStyle(await asyncio.to_thread(file.read_text, "utf-8")).write(new)
                     await asyncio.to_thread(write_atomic, file, text.encode())
                 code = new
-            rows += code
-        self.answer({"secrets": await asyncio.to_thread(_listed, rows)})
+            rows, text = rows + code, await asyncio.to_thread(text_of, file)
+        in_steps = await asyncio.to_thread(_in_steps, file, text, platform.root) if text else []
+        self.answer({"secrets": await asyncio.to_thread(_listed, rows, path) + in_steps})
 
 
-def _moved(rows: list[Any], intake: Intake) -> list[Any]:
+def _in_steps(file: Path, text: str, root: Path) -> list[dict[str, Any]]:
+    return [
+        {"place": f"the step {step.name}", "name": name, "is_movable": False}
+        for step in steps_of(file, text, root)
+        for name in dict.fromkeys(likely_secrets(code_in(step)).values())
+    ]
+
+
+def _moved(rows: list[Any], target: str, intake: Intake) -> list[Any]:
     """Return entries, or a job's fields, with references in place of their likely secrets."""
+
+    def parameter(name: str, value: Any) -> Any:
+        if not likely_secrets({"parameters": {name: value}}):
+            return value
+        if target.endswith(".ipynb"):
+            return reference(intake, name, value)
+        is_movable = isinstance(value, str) and name not in STARTING
+        return intake.parameter(name, value, is_secret=True) if is_movable else value
 
     def replaced(value: Any, secrets: list[str]) -> Any:
         if isinstance(value, dict):
@@ -96,16 +121,18 @@ def _moved(rows: list[Any], intake: Intake) -> list[Any]:
         return re.sub("|".join(secrets), lambda match: intake.reference("moved", match[0]), value)
 
     def in_row(row: dict[str, Any]) -> dict[str, Any]:
+        if row.keys() == {"parameters"}:
+            return {"parameters": {k: parameter(k, v) for k, v in row["parameters"].items()}}
         secrets = sorted(map(re.escape, likely_secrets(row)), key=len, reverse=True)
-        fields = row.keys() - DOCUMENT_FIELDS if "id" in row else row.keys() & {"notify"}
+        fields = row.keys() - DOCUMENT_FIELDS
         return row | {key: replaced(row[key], secrets) for key in fields}
 
     return [in_row(row) if isinstance(row, dict) else row for row in rows]
 
 
-def _listed(rows: list[Any]) -> list[dict[str, Any]]:
+def _listed(rows: list[Any], target: str) -> list[dict[str, Any]]:
     listed: dict[tuple[str, str], bool] = {}
-    for row, moved in zip(rows, _moved(rows, Intake({}, "", installed())), strict=True):
+    for row, moved in zip(rows, _moved(rows, target, Intake({}, "", installed())), strict=True):
         place, left = "the notebook's code", likely_secrets(moved)
         if isinstance(row, dict):
             label = row.get("name") or row.get("label") or row.get("id")

@@ -77,7 +77,7 @@ class _ProxyHandler(HubHandler):
         kind, name = GUEST_ROUTES.thing_of("GET", path) or ("job", "")
         grants = self.grants_in(space, user, with_token=True)
         rights = {*member.permissions, *grants.get(("job" if kind == "report" else kind, name), ())}
-        return replace(person, is_editor=not self.has_token and bool(rights & EDITING))
+        return replace(person, may_edit=() if self.has_token else tuple(rights & EDITING))
 
     async def _shared(
         self, space: str, grants: Grants, path: str, whole: frozenset[str]

@@ -15,9 +15,7 @@ from vgd_kernel.features.jobs.notebook_secrets import PREFIX, revealed
 async def answer(handler: VGDHandler, data: str | dict[str, Any], status: int = 200) -> None:
     """Finish a request with an object or its JSON text."""
     text = data if isinstance(data, str) else json.dumps(data)
-    if PREFIX in text and any(
-        [await has_permission(handler, name) for name in ("jobs:change", "flows:change")]
-    ):
+    if PREFIX in text and await has_permission(handler, "jobs:change"):
         store = (await handler.platform()).secrets
 
         def reveal(row: dict[str, Any]) -> dict[str, Any]:

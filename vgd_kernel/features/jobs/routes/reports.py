@@ -50,7 +50,7 @@ class ReportHandler(VGDHandler):
         run = _chosen(job, runs, named)
         report = RunReport(Path(self.contents_manager.root_dir), job.name, run)
         name, pdf = self.get_query_argument("file", ""), None
-        if (name or form == "pdf") and await is_viewer(self):  # text in a PDF cannot be masked
+        if (name or form == "pdf") and await is_viewer(self, "jobs"):  # a PDF is masked earlier
             pdf = await asyncio.to_thread(report.masked_pdf, name, (await mask_of(self)).content)
         if pdf:
             self._download(name.rpartition("/")[2] or f"{file_stem(job.name)}.pdf", pdf)

@@ -55,7 +55,7 @@ class RunsHandler(VGDHandler):
         cause = f"asked by {self.user}"
         trace = TraceContext.parse(self.request.headers)
         hidden = [name for name, value in body.parameters.items() if REDACTED in str(value)]
-        for name in hidden if await is_viewer(self) else ():  # a runner repeats a run
+        for name in hidden if await is_viewer(self, "jobs") else ():  # a runner repeats a run
             used = [run.parameters.get(name) for run in await schedule.runs(id)]
             if not used or any(value != used[0] for value in used):
                 text = f"The parameter {name} is hidden from you, and earlier runs differ in it."
