@@ -17,6 +17,7 @@ import re
 import zipfile
 import zlib
 from collections.abc import Awaitable, Callable, Hashable
+from functools import lru_cache
 from typing import Any
 from urllib.parse import unquote
 
@@ -93,7 +94,7 @@ class Mask:
             return "".join(parts).encode()
         if place and isinstance(data, dict) and "value" in data:
             data["value"] = map_values(data["value"], self._scalar, place)
-        masked = json.dumps(map_values(data, self._scalar))
+        masked = json.dumps(map_values(data, lru_cache(None, typed=True)(self._scalar)))
         return content if not place and masked == json.dumps(data) else masked.encode()
 
     def _scalar(self, place: str, value: Any) -> Any:

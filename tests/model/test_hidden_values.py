@@ -47,6 +47,7 @@ def test_a_value_is_hidden_by_its_place(data):
         {"headers": [HEADER | {"valueType": "msg", "valueValue": "tenant"}]},
         {"url": "https://plant.example/a/b?page=2&format=json&q={{payload}}&all=true"},
         {"nodes": {"query": {"received": 1, "status": {"fill": "green"}}, "token": ["main"]}},
+        {"code": "get('/a?from=2026-01-01', params={'p':password,'w':w})"},
         {"metrics": {"headers": {"rate": 0.5}}},
         {"query": "select * from t where a = ?", "parameters": {"region": "north", "days": 7}},
         {"notify": [{"to": "mailto:ada@plant.example"}, {"to": "flow:pumps/in"}]},
@@ -55,6 +56,13 @@ def test_a_value_is_hidden_by_its_place(data):
 )
 def test_harmless_values_stay(data):
     assert map_values(data, masked_value) == data
+
+
+def test_a_sentence_keeps_its_period():
+    assert (
+        masked_value("", "Cannot get /a?w=a.b. Try again.")
+        == "Cannot get /a?w=[secret]. Try again."
+    )
 
 
 def test_words_and_dates_are_no_likely_secrets():

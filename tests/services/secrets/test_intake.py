@@ -51,6 +51,7 @@ def as_run(entry):
             {"t": "set", "p": 'headers["Cookie"]', "to": f"session={SECRET}", "tot": "str"},
         ]),
         node("inject", props=[{"p": "payload"}, {"p": "token", "v": SECRET, "vt": "str"}]),
+        node("notebook", parameters=[{"p": "api_key", "v": SECRET, "vt": "str"}]),
         node("tab", env=[{"name": "DB_PASSWORD", "type": "str", "value": SECRET}]),
         node("http request", headers=[{"keyType": "Cookie", "valueValue": f"session={SECRET}"}]),
         node("read table", path=f"https://a/b?sig={SECRET}&X-Amz-Signature={SECRET}"),

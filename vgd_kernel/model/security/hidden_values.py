@@ -28,6 +28,7 @@ _HARMLESS = re.compile(
     r"|(?:content-length|page|per_?page|page_?size|limit|offset|skip|count|top)=\d{1,9}"
     r"|(?:format|lang|sort|order|units|connection|(?:accept|content|transfer)-(?:encoding|language)"
     r")=(?:[a-z]{1,12}\b[,_ -]{0,2}){1,3}"
+    r"|(?:from|to|start|end|since|until|date)=\d{4}-\d\d-\d\d"
     r"|run=[0-9a-f]{16}|file=[^=]+\.[a-z]{3,7}"  # the links of a report
     r"|[^=]*=(?:true|false|(?:bearer|basic|token)?\W*)",
     re.IGNORECASE,
@@ -45,9 +46,9 @@ _ROWS = (
 _REFERRING_TYPES = ("msg", "flow", "global", "env")
 
 _QUOTE = r"""(?:\\?["'`]|&(?:amp;)?(?:quot|#x27|#39|#34);)"""
-_WORD = rf"""(?:(?!{_QUOTE})[^\s<>\\])"""
+_WORD = rf"""(?:(?!{_QUOTE}|\.\s)[^\s<>\\])"""
 _VALUE = rf"""(?P<quote>{_QUOTE})(?P<value>[^\n]*?)(?P=quote)"""
-_PAIR = rf"(?<![\w-])(?P<name>[\w-]+){_QUOTE}?\]?\s*[:=,]\s*[frb]?{_VALUE}"
+_PAIR = rf"(?<![\w-])(?P<name>[\w-]+)(?:{_QUOTE}?\]?\s*[:=]|{_QUOTE}\s*,)\s*[frb]?{_VALUE}"
 _BLOCK = re.compile(
     rf"(?:headers|cookies|params|query){_QUOTE}?\]?(?:\.update\(|\s*[:=])\s*"
     r"(?:\{(?:[^{}]|\{[^{}]*\})*|dict\([^()]*)",

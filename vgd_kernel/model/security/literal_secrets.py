@@ -55,6 +55,7 @@ _ROWS = {
     "env": ("name", "value", "type"),
     "rules": ("p", "to", "tot"),
     "props": ("p", "v", "vt"),
+    "parameters": ("p", "v", "vt"),
 }
 """Fields whose rows set a variable or property, with the keys of its name, value and type."""
 

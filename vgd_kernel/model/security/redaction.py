@@ -61,6 +61,8 @@ def without(text: str, forms: Iterable[str]) -> str:
     >>> without("open sesame, open ses... and open...", ["open sesame"])
     '[secret], [secret]... and open...'
     """
+    if len(text) < SHORTEST:
+        return text
     found = (form for form in forms if len(form) >= SHORTEST and form[:SHORTEST] in text)
     for form in (longest_first := sorted(found, key=len, reverse=True)):
         text = text.replace(form, REDACTED)

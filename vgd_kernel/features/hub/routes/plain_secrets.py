@@ -135,7 +135,7 @@ def _listed(rows: list[Any], target: str) -> list[dict[str, Any]]:
     for row, moved in zip(rows, _moved(rows, target, Intake({}, "", installed())), strict=True):
         place, left = "the notebook's code", likely_secrets(moved)
         if isinstance(row, dict):
-            label = row.get("name") or row.get("label") or row.get("id")
+            label = row.get("name") or row.get("label") or row.get("notebook") or row.get("id")
             place = f'{row["type"]} "{label}"' if label else _JOB_FIELDS[next(iter(row))]
         listed |= {(place, name): text not in left for text, name in likely_secrets(row).items()}
     return [{"place": p, "name": name, "is_movable": can} for (p, name), can in listed.items()]
