@@ -22,6 +22,7 @@ HEADER = {"keyType": "other", "keyValue": "Tenant", "valueType": "other"}
         {"rules": [{"p": "headers", "to": '{"Tenant": "abc" & payload}', "tot": "jsonata"}]},
         {"pin": {"json": '[[{"headers": {"Tenant": "abc"}}]]'}},
         {"parameters": {"db_password": "abc", "login": {"token": ["abc"]}}},
+        {"parameters": {"zugang": "abc17zugang8EfK2m9"}},
         {"parameters": [{"p": "api_key", "v": "abc", "vt": "str"}]},
         {"notify": [{"to": "https://chat.example/T0/abc"}]},
         {"undelivered": {"https://chat.example/abc": "https://chat.example/abc refused it"}},

@@ -13,6 +13,7 @@ from vgd_kernel import secret
 from vgd_kernel.features.jobs.errors import FieldError
 from vgd_kernel.features.jobs.run_report import RunReport
 from vgd_kernel.features.jobs.running.masking import masked
+from vgd_kernel.features.jobs.running.notebook_process import _at_line
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.validation import JobValidator, read_job
 from vgd_kernel.model.errors import FlowError, PlatformError
@@ -135,3 +136,12 @@ def test_a_secret_is_masked_where_a_table_escapes_or_shortens_it(value):
         hidden = masked(text, [value]) + mask.known(text) + mask.known(html.escape(text))
         assert "Zq7" not in hidden
         assert hidden.count("north") == 3
+
+
+def test_a_shortened_line_or_status_shows_no_part_of_a_secret():
+    value, mask = "Zq7" + "a1b2c3d4" * 5, Mask()
+    mask.learn({"headers": {"Shop": value}})
+    assert mask.known(value[:32] + "...") == "[secret]..."
+    for indent in range(80):
+        line = _at_line(1, f"get('{'a' * indent}', headers={{'Shop': '{value}'}})")
+        assert "Zq" not in mask.known(line)

@@ -28,6 +28,7 @@ FEATURE = Feature(
     requires=("audit", "deployments", "environments", "tables"),
     exports=(
         "apprise_urls",
+        "approvals",
         "cli.progress",
         "cli.retry_prompt",
         "client",
@@ -41,6 +42,7 @@ FEATURE = Feature(
         "notebook.base_job",
         "notebook.flow_methods",
         "notebook.job_runs",
+        "notebook_secrets",
         "routes.report_page",
         "run_history.graph",
         "run_history.indexing",
@@ -49,6 +51,7 @@ FEATURE = Feature(
         "run_history.stored",
         "run_history.values",
         "running.active_run",
+        "running.flow_parameters",
         "running.folder",
         "running.runner",
         "service",

@@ -36,6 +36,7 @@ _HARMLESS = re.compile(
 _TEMPLATE = re.compile(r"\[secret\]|\$\{[\w:.-]+\}|\{\{+ ?[\w.]+ ?\}\}+|\{[A-Za-z_.]+\}")
 _WORDS = re.compile(r"(?:[A-Za-z][a-z]{0,14}(?![a-z])[\W_]*)*|\d{4}-\d\d-[\d:.TZ+-]+|-?\d+\.\d+")
 _FAILS_CLOSED = re.compile(r"(?:headers|cookies)(?:$|[.\[])|(?:^|\.)query[.\[]", re.IGNORECASE)
+_KEY = re.compile(r"(?=.*[a-z])(?=.*[A-Z])(?=.*\d)[^\W_]{12,}")
 _RECEIVER = re.compile(r"notify\.to$|undelivered")
 _ROWS = (
     ("keyValue", "valueValue", "valueType"), ("keyType", "valueValue", "valueType"),
@@ -118,6 +119,7 @@ def masked_value(place: str, value: Any, replace: Replace = lambda *_: REDACTED)
     if (
         _FAILS_CLOSED.search(place)
         or any(map(is_secret_name, parameter.split(".")))
+        or (parameter and _KEY.fullmatch(text))
         or (text is value and is_secret_name(name) and looks_secret(text))
     ):
         return value if _is_harmless(name, text) else replace(name, text)

@@ -206,11 +206,16 @@ def _line(error: Any) -> str:
     lines = (error.source or "").strip().split("\n")
     if match := _NO_PYTHON.search(error.evalue):
         return _at_line(int(match[1]), lines[int(match[1]) - 1])
-    return f" ({lines[0][:80]})"
+    return f" ({_shortened(lines[0], 80)})"
 
 
 def _at_line(number: int, source: str) -> str:
-    return f", line {number} ({source.strip()[:80]})"
+    return f", line {number} ({_shortened(source.strip(), 80)})"
+
+
+def _shortened(code: str, length: int) -> str:
+    """Cut code between words, because a part of a secret might not be recognized."""
+    return code if len(code) <= length else re.sub(r"""[^\s"'(]*$""", "", code[:length]) + "..."
 
 
 def _language(notebook: Path, kernel: str | None) -> str | None:
@@ -241,7 +246,7 @@ class _Cells:
         self.number = cell_index + 1 - _count(self._cells[: cell_index + 1], _INJECTED)
         if cell["cell_type"] != "code" or _count([cell], _INJECTED):
             return
-        line = cell["source"].strip().partition("\n")[0].lstrip("#% ")[:60]
+        line = _shortened(cell["source"].strip().partition("\n")[0].lstrip("#% "), 60)
         text = f"cell {self.number}: {line}"
         sys.stderr.write(f"--- {text}\n")
         total = len(self._cells) - _count(self._cells, _INJECTED)
