@@ -6,10 +6,10 @@
         return payload * factor
 
 If the first parameter is named ``msg``, the function takes and returns the message. Otherwise it
-takes and returns the payload. ``None`` sends nothing. A parameter ``ctx`` gets the node's context,
-all others are form fields, and the docstring is the help. The function may be ``async``, and a
-generator sends each value as a separate message. The annotations of the payload and the result are
-the port types, so a wire that carries another type is an error.
+takes and returns the payload. ``None`` sends nothing, except as the result of a tool. A parameter
+``ctx`` gets the node's context, all others are form fields, and the docstring is the help. The
+function may be ``async``, and a generator sends each value as a separate message. The annotations
+of the payload and the result are the port types, so a wire that carries another type is an error.
 
 ``function_node(run_in="process")`` runs it in a thread, in a process or on the Dask cluster, and
 each node can override that in its form. An ``async`` function, or one that takes ``ctx``, always
@@ -54,6 +54,9 @@ MESSAGE, CONTEXT = "msg", "ctx"
 
 ARGUMENTS = "_arguments"
 """The property in which a *tool* node passes values for `FunctionNode.open_fields`."""
+
+AWAITED = "_awaited"
+"""The property by which a *tool* node says that the value only goes back to it, even ``None``."""
 
 _EMPTY: dict[Any, Any] = {str: "", int: 0, float: 0.0, bool: False, list: [], dict: {}}
 
@@ -148,6 +151,11 @@ class FunctionNode(Node):
             else:
                 emit_result(ctx, value)
 
+        def answer(msg: Message, value: Any) -> None:
+            if value is None and msg.get(AWAITED) and not self.wants_context:  # it may send later
+                ctx.send({**msg, "payload": None})
+            send(msg, value)
+
         if self.run_in != "loop":
             heavy = ctx.service(HeavyWork)  # type: ignore[type-abstract]  # asked for by protocol
 
@@ -160,7 +168,7 @@ class FunctionNode(Node):
                 self.run_in,
                 self._work(fields),
                 take=take,
-                send=send_all if inspect.isgeneratorfunction(function) else send,
+                send=send_all if inspect.isgeneratorfunction(function) else answer,
             )
         if inspect.isasyncgenfunction(function):
 
@@ -173,7 +181,7 @@ class FunctionNode(Node):
         if inspect.iscoroutinefunction(function):
 
             async def receive_later(msg: Message) -> None:
-                send(msg, await call(msg))
+                answer(msg, await call(msg))
 
             return receive_later
         if inspect.isgeneratorfunction(function):
@@ -186,7 +194,7 @@ class FunctionNode(Node):
             return receive_many
 
         def receive(msg: Message) -> None:
-            send(msg, call(msg))
+            answer(msg, call(msg))
 
         return receive
 

@@ -129,6 +129,18 @@ def test_a_description_has_its_help_once_and_no_layout():
     assert "broker:" in tools.describe_python_method(None, "mqtt in")["signature"]
 
 
+def test_descriptions_take_a_third_of_the_palettes_entries():
+    palette = [describe(cls) for cls in installed().classes.values()]
+    keys = "help", "inputs", "outputs", "config", "schema"
+    whole = json.dumps([{key: kind[key] for key in keys} for kind in palette], ensure_ascii=False)
+    workspace = SimpleNamespace(palette=lambda: palette)
+    lean = {kind["type"]: describe_node_type(workspace, kind["type"]) for kind in palette}
+    sent = json.dumps([*lean.values()], ensure_ascii=False, separators=(",", ":"))
+    assert len(sent) <= len(whole) / 3
+    assert "`return [[first, second]]`.\nAvailable objects: node (send," in lean["python"]["help"]
+    assert lean["inject"]["inputs"] == 0
+
+
 def test_a_viewer_is_offered_no_more_and_gets_no_more_than_a_viewer_may(home, monkeypatch):
     monkeypatch.setenv("VGD_DEFAULT_ROLES", "viewer")
 

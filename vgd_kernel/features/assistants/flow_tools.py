@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from typing import Annotated, Any, Protocol
 
@@ -16,6 +17,13 @@ CanvasId = Annotated[
 ]
 
 _ESSENTIAL = ("$defs", "$ref", "anyOf", "const", "default", "enum", "items", "properties", "type")
+_USUAL = (("inputs", 1), ("outputs", 1), ("config", False))
+_LAYOUT = re.compile(
+    r"`(\w[\w./:-]*(?:\(\))?)`|(```.*?```|`[^`]*`)|"
+    r"\*\*?(\w[\w ,-]*)\*\*?|(\n)\n|\n *(?=[\w`(])",
+    re.S,
+)
+"""Matches Markdown and line wrapping; the group is the part that a model needs."""
 
 
 class Workspace(Protocol):
@@ -42,14 +50,20 @@ def describe_node_type(client: Workspace, type: str, full: bool = False) -> Any:
     """Return the help, the ports and the JSON Schema of the fields of a node type.
 
     A field that an entry leaves out has its default, except for those in "when_omitted". A field
-    with "node" takes the ID of a config node of that type. A field without a default is empty,
-    and takes a string unless it says otherwise. Every node may have a name. With full, the schema
-    also has each field's label, description and limits.
+    with "node" takes the ID of a config node of that type. A field without a default has
+    the first value of its enum, or else is empty, and takes a string unless it says otherwise.
+    Every node may have a name. Unless stated, a type has one input and one output, and is no config
+    node. With full, the schema also has each field's label, description and limits.
     """
     palette = client.palette()
     for kind in palette:
         if kind["type"] == type:
             facts = {key: kind[key] for key in ("help", "inputs", "outputs", "config")}
+            if not full:
+                facts = {key: value for key, value in facts.items() if (key, value) not in _USUAL}
+                facts["help"] = _LAYOUT.sub(
+                    lambda mark: "".join(mark.groups("")) or " ", kind["help"]
+                )
             fields = {k: v for k, v in kind["schema"].get("properties", {}).items() if k != "name"}
             schema = {"properties": fields, "$defs": kind["schema"].get("$defs")}
             facts["schema"] = _without_layout(schema, full=full)
@@ -84,8 +98,10 @@ def _without_layout(schema: Any, *, full: bool) -> Any:
         lean.setdefault("enum", list(hints.get("labels", ())))
     if not full and lean.keys() & {"default", "enum", "properties", "items"}:
         lean.pop("type", None)  # these imply it
-    if not full and lean.get("default") in ("", []):
+    if not full and lean.get("default", ...) in (lean.get("enum", ())[:1] or ("", [])):
         del lean["default"]
+    if not full and lean == {"type": "string"}:
+        return {}
     options = [each for each in lean.get("anyOf", ()) if each != {"type": "null"}]
     if not full and len(options) == 1:
         del lean["anyOf"]

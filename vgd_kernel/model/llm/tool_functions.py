@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable
+from types import GeneratorType
 from typing import Any
 
 from vgd_kernel.model.message import Message
@@ -32,6 +33,10 @@ def takes_arguments(function: Callable[..., Any]) -> bool:
     )
 
 
+def _listed(result: Any) -> Any:
+    return list(result) if isinstance(result, (GeneratorType, map, filter, zip)) else result
+
+
 def answering_calls(function: Callable[..., Any]) -> Callable[[Message], Any]:
     """Return a function of the message that also answers the calls of a *tool* node."""
     if not inspect.isfunction(function) or not takes_arguments(function):
@@ -40,13 +45,13 @@ def answering_calls(function: Callable[..., Any]) -> Callable[[Message], Any]:
     def answer(msg: Message) -> Any:
         if CALL not in msg:
             return function(msg)
-        msg["payload"] = function(**msg.pop(CALL))
+        msg["payload"] = _listed(function(**msg.pop(CALL)))
         return msg
 
     async def answer_later(msg: Message) -> Any:
         if CALL not in msg:
             return await function(msg)
-        msg["payload"] = await function(**msg.pop(CALL))
+        msg["payload"] = _listed(await function(**msg.pop(CALL)))
         return msg
 
     return answer_later if inspect.iscoroutinefunction(function) else answer

@@ -11,19 +11,29 @@ from __future__ import annotations
 import mimetypes
 import re
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
+from pathlib import Path, PurePath
 from typing import Any, Literal, Protocol, runtime_checkable
 
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import CallError, FlowError
 from vgd_kernel.model.llm.schemas import Validator
+from vgd_kernel.model.runtime.folders import folder_of
+from vgd_kernel.model.security.guard import guard_of
 
 Effect = Literal["reads", "changes", "asks"]
 """The effect of a call: it only reads, changes something, or always needs approval."""
 
 LONGEST_NAME = 64
 """Characters; the limit of OpenAI's and Anthropic's APIs."""
+
+NO_RESULT = "The tool finished and returned no result."
+TRUNCATED = "[This answer is incomplete: its model stopped at the token limit]"
+
+NOTE = "visualgriddev/note"
+"""The metadata key of an offer's remarks for models, which are not part of the value."""
 
 
 class ArgumentError(CallError):
@@ -64,6 +74,24 @@ class File:
     description: str = ""
     size_bytes: int | None = None
 
+    def facts(self) -> str:
+        """Return its name, type and size."""
+        media_type = self.media_type or media_type_of(self.data or b"", self.name)
+        size = self.size_bytes if self.data is None else len(self.data)
+        facts = [self.name, self.url, media_type or "unknown type", self.description]
+        return ", ".join(filter(None, [*facts, "" if size is None else f"{size:,} bytes"]))
+
+
+def describe_path(path: PurePath, ctx: Context, name: str) -> str:
+    """Return ``name``, with the type and size if the path is a file that the flow may read."""
+    with suppress(OSError, ValueError, FlowError):
+        file = Path(folder_of(ctx.service).locate(str(path)))
+        if guard_of(ctx.service).allows_path(file) and file.is_file():
+            return (
+                f"[file: {File(name, size_bytes=file.stat().st_size).facts()}; content not shown]"
+            )
+    return name
+
 
 @dataclass(frozen=True, slots=True)
 class ToolResult:
@@ -76,6 +104,7 @@ class ToolResult:
         images: Images besides those in the value, as bytes or data URLs.
         parts: The texts, data and `File` objects that a model gets instead, if there is more to
             the result than the value.
+        usage: The ``msg.usage`` of a model that produced it.
     """
 
     value: Any
@@ -83,6 +112,7 @@ class ToolResult:
     is_untrusted: bool = False
     images: Sequence[Any] = ()
     parts: Sequence[Any] = ()
+    usage: Any = None
 
 
 @dataclass(frozen=True)

@@ -74,6 +74,13 @@ def labeled_table(value: Any, *, keeps_numbers: bool = False) -> Any:
     return value
 
 
+def spelled_number(value: Any) -> Any:
+    """Return an infinity as text and NaN as None, since JSON has neither; else the value."""
+    if not isinstance(value, float) or math.isfinite(value):
+        return value
+    return None if math.isnan(value) else "Infinity" if value > 0 else "-Infinity"
+
+
 def native_list(value: Any) -> Any:
     """Return a DataFrame as rows, a column or an array as a list, every other value as it is."""
     rows = native_rows(value)

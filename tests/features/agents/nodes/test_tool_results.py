@@ -9,17 +9,23 @@ from langchain_core.tools import StructuredTool, tool
 from mcp import types
 from mcp.server import MCPServer
 from model_flows import ModelFlow
-from model_server import Call, ModelServer, text_of
+from model_server import Call, ModelServer, Say, text_of
 from pydantic import BaseModel, Field
 
 from vgd_kernel import Flow
 from vgd_kernel.features.ai.nodes._results import ResultReader
-from vgd_kernel.model.llm.tools import ToolResult
+from vgd_kernel.features.deployments.notebook.portable import portable
+from vgd_kernel.model.llm.tools import NO_RESULT, TRUNCATED, ToolResult
 
 
 def value(message: str):
-    import pandas as pd
+    from pathlib import Path
 
+    import pandas as pd
+    import polars as pl
+    import pyarrow as pa
+
+    days = pd.Series(pd.to_datetime(["2026-01-05"]))
     sales = pd.DataFrame({"city": ["Oslo", "Rome", "Oslo"], "units": [1, 2, 3]})
     return {
         "text": "Grüße",
@@ -33,6 +39,19 @@ def value(message: str):
         "pdf": b"%PDF-1.7 \xff\xff",
         "image": b"\x89PNG....",
         "long": "x" * 50_000,
+        "path": [Path(pd.__file__), Path("missing.csv")],
+        "empty": {"late": sales.head(0)},
+        "sorted": sales["units"].sort_values(ascending=False),
+        "record": [{"type": "text", "text": "hi", "author": "ada"}],
+        "months": days.groupby(days.dt.to_period("M")).size(),
+        "types": sales.dtypes,
+        "zoned": days.dt.tz_localize("Europe/Oslo"),
+        "days": pd.DataFrame({"naive": days, "zoned": days.dt.tz_localize("Europe/Oslo")}),
+        "duration": pd.Timedelta(days=2),
+        "engines": [pl.DataFrame({"a": [1]}), pa.table({"b": [2]})],
+        "pairs": {("Oslo", 1): 2},
+        "id": {"id": 2**53 + 1},
+        "infinite": [float("inf"), pd.DataFrame({"growth": [float("-inf")]})],
     }[message]
 
 
@@ -48,7 +67,20 @@ READS = {
     "table": ['"city":"Oslo"', '"units":1'],
     "grouped": ['"sums":[', '"city":"Rome"', '"units":2'],
     "statistics": ['"index":"max"', '"units":3'],
-    "none": ["noresult|null"],
+    "none": ["noresult"],
+    "path": ["__init__.py,text/x-python,", "bytes;", '"missing.csv"'],
+    "empty": ["city", "units"],
+    "sorted": ['"index":2,"units":3|labels[2,1,0]'],
+    "record": ['"author":"ada"'],
+    "months": ["2026-01"],
+    "types": ["units", "int64"],
+    "zoned": ["2026-01-05T00:00:00+01:00"],
+    "days": ['"naive":"2026-01-05T00:00:00"|"naive":"2026-01-05T00:00:00.000"', "00+01:00"],
+    "duration": ["P2D|2days"],
+    "engines": ['"a":1', '"b":2'],
+    "pairs": ["Oslo"],
+    "id": ["9007199254740993"],
+    "infinite": ['"Infinity"', '"growth":"-Infinity"'],
     "pdf": ["application/pdf,11bytes"],
     "image": ["[image"],
     "long": ["x" * 40_000 + "[10000morecharactersareleftout]"],
@@ -141,6 +173,67 @@ def test_mcp_text_data_links_and_files_all_arrive(server):
     assert listed == '{"result": ["Oslo", "Rome"]}'
 
 
+def forget(name: str):
+    return None
+
+
+def squares(count: int):
+    return (number**2 for number in range(count))
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_exported", [False, True])
+def test_a_function_node_without_a_result_answers_but_still_filters(server, is_exported):
+    flow = ModelFlow(server.url, "agent")
+    kind = flow.node(forget)
+    flow["node"].set(tools=[kind, squares])
+    guarded = flow.add("tool", name="guarded", timeout_s=0.2)
+    guarded >> flow.add(kind) >> flow.add("change") >> flow.add("link out", mode="return")
+    flow["node"].set(tools=[*flow["node"].entry["tools"], guarded])
+    if is_exported:
+        for entry in portable(flow, flow.registry, strict=True):
+            if entry["type"] != flow[entry["id"]].entry["type"]:
+                flow.update(entry["id"], entry)
+                assert flow[entry["id"]].entry["type"] == "python"
+    calls = [Call("forget", name="a"), Call("squares", count=3), Call("guarded", name="a")]
+    nothing, listed, filtered = read(server, flow, calls)
+    assert (nothing, listed, "no response" in filtered) == (NO_RESULT, "[0, 1, 4]", True)
+
+
+@pytest.mark.integration
+def test_notes_for_a_model_do_not_change_what_programs_get():
+    remote, flow = Flow("Remote"), Flow()
+    remote.tool(name="value").python(value).link_out(mode="return")
+    try:
+        server = flow.mcp_server(f"{remote.offer('mcp').url}/mcp")
+        flow.inject().mcp_tool(server=server, tool="value").debug()
+        assert flow.call({"payload": {"message": "sorted"}}, timeout_s=60)["payload"] == "[3,2,1]"
+    finally:
+        remote.stop()
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("kind", ["flow", "mcp", "a2a"])
+def test_a_model_behind_a_tool_is_counted_and_its_cut_answer_is_marked(server, kind):
+    flow, remote = ModelFlow(server.url, "agent"), Flow("Remote")
+    home = flow if kind == "flow" else remote
+    inner = tool = home.add("tool", name="ask", parameters=[{"name": "message"}])
+    model = home.chat_model(url=server.url, model="inner")
+    tool.change(payload="Total?").agent(model=model).link_out(mode="return")
+    if kind != "flow":
+        url = remote.offer(kind).url
+        inner = flow.mcp_server(f"{url}/mcp") if kind == "mcp" else flow.a2a_agent(url, name="ask")
+    flow["node"].set(tools=[inner])
+    server.script(Call("ask", message="Total?"), Say("It is 12", finish="length"))
+    try:
+        with flow.run():
+            answer = flow.ask("Go")
+    finally:
+        remote.stop()
+    assert answer["payload"].endswith(f"It is 12\n{TRUNCATED}")
+    assert answer["usage"]["requests"] == (3 if kind == "flow" else 2)
+
+
 class Trip(BaseModel):
     city: str = Field(description="Where to.")
     nights: int = 2
@@ -186,7 +279,10 @@ def test_langchain_tools_keep_their_names_schemas_and_defaults(server):
         ("pd.DataFrame({'a': ['x']}).groupby('a')['a'].count()", '[{"a": "x", "a.1": 1}]'),
         ("pd.DataFrame(columns=['city'])", '{"columns": ["city"], "rows": []}'),
         ("{'t': pd.DataFrame({'a': range(300)})}", '{"a": 299}]}'),
-        ("pd.DataFrame({'a': range(90_000)})", "left out]\n[The whole table has 90000 rows]"),
+        (
+            "pd.DataFrame({'a': range(90_000)})",
+            "[The rest is left out]\n[The whole table has 90000 rows]",
+        ),
         ("[Trip(city='Oslo')]", '[{"city": "Oslo", "nights": 2}]'),
         ("[ValueError('x' * 300 + 'end')]", "xend')\"]"),
         ("{'file': bytes(3)}", '{"file": "[file: unknown type, 3 bytes; content not shown]"}'),

@@ -178,3 +178,18 @@ def test_an_approval_outlives_restarts_and_its_call_is_made_once(server, tmp_pat
         assert deletions(run) == 0
     assert (answer["payload"], answer["topic"]) == ("Deleted", "mine")
     assert answer["tools"][0]["result"] == {"name": "a"}
+
+
+def test_the_status_shows_a_waiting_approval_also_after_another_answer(server):
+    flow = ModelFlow(server.url, "agent")
+    flow.add_tool("junction", name="pay", effect="asks")
+    server.script(Call("pay"), "Hello", "Paid")
+    with flow.run() as run:
+        flow.follow("Pay")
+        question = question_of(run)
+        assert flow.ask("Hi")["payload"] == "Hello"
+        flow.settled()
+        assert flow.statuses()[-1] == "1 waiting for approval"
+        run.answer(question, "yes")
+        assert flow.settled()[-1]["payload"] == "Paid"
+        assert "waiting" not in flow.statuses()[-1]

@@ -9,7 +9,7 @@ import sys
 import types
 
 import pytest
-from model_server import Call, ModelServer
+from model_server import Call, ModelServer, Refuse, Say
 from releases import unpack
 
 from vgd_kernel import Flow
@@ -427,3 +427,132 @@ def test_the_models_of_a_graph_are_counted_across_a_restart_and_limited(tmp_path
             with pytest.raises(CallError, match="spent 5 of 5"):
                 run.call("Again", timeout_s=60)
     assert (usage["input_tokens"], usage["cost"], len(server.requests)) == (5, 5, 2)
+
+
+AGENT = """
+from langchain.agents import create_agent
+from langchain_openai import ChatOpenAI
+from langgraph.graph import START, MessagesState, StateGraph
+from langgraph.types import RetryPolicy
+
+model = ChatOpenAI(base_url=URL, api_key="x", streaming=True)
+
+def pay():
+    "Pays."
+    return "paid"
+
+def own(retry_policy=None):
+    def ask(state):
+        return {"messages": [model.invoke(state["messages"])]}
+
+    return StateGraph(MessagesState).add_node(ask, retry_policy=retry_policy).add_edge(START, "ask")
+"""
+TOO_LONG = Refuse(400, "context_length_exceeded")
+
+
+def talking(server, graph):
+    server.keeps_alive = False
+    return around(
+        "langgraph", code=f"{AGENT.replace('URL', repr(server.url))}graph = {graph}"
+    ).run()
+
+
+def say(run, text, **msg):
+    return run.call({"payload": text, "session": "s", **msg}, timeout_s=120)
+
+
+def last_prompt(server):
+    return [turn["content"] for turn in server.requests[-1]["messages"]]
+
+
+@pytest.mark.parametrize(
+    "graph", ["create_agent(model, [pay])", "own(RetryPolicy(retry_on=OSError))"]
+)
+def test_a_safe_step_is_repeated_after_an_empty_answer_or_a_long_prompt(server, graph):
+    paying = [Call("pay")] * ("pay" in graph)
+    server.script(*paying, "", "<think>hmm</think>", "A", "B", TOO_LONG, "C", "", "", "", "E")
+    with talking(server, graph) as run:
+        assert say(run, "a")["payload"] == "A"
+        assert last_prompt(server).count("paid") == len(paying)
+        assert [say(run, text)["payload"] for text in "bc"] == ["B", "C"]
+        with pytest.raises(CallError, match="empty answer"):
+            say(run, "d")
+        assert say(run, "e")["payload"] == "E"
+    assert last_prompt(server) == ["b", "B", "c", "C", "e"]
+    assert server.requests[0]["stream_options"] == {"include_usage": True}
+
+
+def test_another_step_is_not_repeated_and_its_conversation_recovers(server):
+    server.script("A", "", TOO_LONG, Say("D", finish="length"), TOO_LONG, "F", "G")
+    with talking(server, "own()") as run:
+        assert "truncated" not in say(run, "a")
+        for text, reason in (("b", "retry_policy"), ("c" * 99, "context_length")):
+            with pytest.raises(CallError, match=reason):
+                say(run, text)
+        assert (say(run, "d")["truncated"], last_prompt(server)) == (True, ["a", "A", "d"])
+        with pytest.raises(CallError, match="context_length"):
+            say(run, "e")
+        assert (say(run, "f")["payload"], last_prompt(server)) == ("F", ["d", "D", "f"])
+        assert (say(run, "g", reset=True)["payload"], last_prompt(server)) == ("G", ["g"])
+
+
+def test_the_question_is_not_passed_off_as_the_answer(server):
+    graph = "StateGraph(MessagesState).add_node('skip', lambda _: {}).set_entry_point('skip')"
+    with talking(server, graph) as run:
+        for text in "aab":
+            with pytest.raises(CallError, match="empty answer"):
+                say(run, text)
+
+
+def test_reset_reaches_every_model_of_a_drawn_graph(server):
+    flow = Flow()
+    model, start = flow.chat_model(url=server.url, model="test"), flow.inject().langgraph()
+    start >> flow.add("chat", model=model) >> flow.add("chat", model=model) >> flow.add("debug")
+    with flow.run() as run:
+        for reset in (False, False, True):
+            assert say(run, "a", reset=reset)["usage"]["requests"] == 2
+    assert [len(each["messages"]) for each in server.requests] == [1, 1, 3, 3, 1, 1]
+
+
+FACTORIES = """
+from contextlib import asynccontextmanager, contextmanager
+from langgraph.graph import START, StateGraph
+from langgraph.types import interrupt
+
+connections = []
+
+def plain(config):
+    def greet(state):
+        return {"said": [interrupt("Word?"), config["configurable"]["user"], len(connections)]}
+
+    return StateGraph(dict).add_node(greet).add_edge(START, "greet")
+
+@contextmanager
+def opened(config):
+    connections.append(1)
+    try:
+        yield plain(config)
+    finally:
+        connections.pop()
+
+@asynccontextmanager
+async def awaited(settings: "RunnableConfig"):
+    with opened(settings) as graph:
+        yield graph.compile()
+
+@asynccontextmanager
+async def bare():
+    with opened({"configurable": {"user": "nobody"}}) as graph:
+        yield graph
+"""
+
+
+@pytest.mark.parametrize("name", ["plain", "opened", "awaited", "bare"])
+def test_a_factory_gets_the_config_of_each_run_and_is_open_only_during_it(name):
+    with around("langgraph", code=f"{FACTORIES}graph = {name}").run() as run:
+        for user in ("ada", "bob"):
+            run.send("graph", {"payload": {}, "thread": user, "configurable": {"user": user}})
+            answer_one(run, "hi")
+            said = ["hi", "nobody" if name == "bare" else user, int(name != "plain")]
+            assert run.values("out")[-1] == {"said": said}
+        assert run.history("ada")

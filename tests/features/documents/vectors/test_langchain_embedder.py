@@ -5,10 +5,12 @@ from __future__ import annotations
 import json
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from types import SimpleNamespace
 
 import pytest
 
 from vgd_kernel.features.documents.model import EmbeddingChoice
+from vgd_kernel.features.documents.vectors import langchain_embedder
 from vgd_kernel.features.documents.vectors.service import SharedVectors
 from vgd_kernel.model.errors import FlowError, PeerError
 
@@ -65,3 +67,33 @@ def test_a_refused_key_is_reported_without_the_key(server):
 def test_what_is_no_embedding_model_is_named(kind, model, reason):
     with pytest.raises(FlowError, match=f"Could not initialize .*: .*{reason}"):
         SharedVectors().embedder(EmbeddingChoice(kind, model))
+
+
+@pytest.mark.parametrize(
+    ("errors", "waits", "succeeds"),
+    [
+        (["429 {'retryDelay': '7s'}", "Please try again in 1.5s."], [7, 1.5], True),
+        (["Try again in 2s"] * 4, [2, 2, 2], False),
+        (["Try again in 3h"], [], False),
+        (["Wrong key"], [], False),
+    ],
+)
+def test_a_delay_in_the_body_is_awaited(monkeypatch, errors, waits, succeeds):
+    waited, remaining = [], list(errors)
+    monkeypatch.setattr(
+        langchain_embedder, "time", SimpleNamespace(time=float, sleep=waited.append)
+    )
+
+    def embed_query(text):
+        if remaining:
+            raise RuntimeError(remaining.pop(0))
+        return [1.0]
+
+    model = SimpleNamespace(embed_query=embed_query)
+    embedder = langchain_embedder.LangChainEmbedder(model, EmbeddingChoice("class", "a:B"))
+    if succeeds:
+        assert embedder.question("a").tolist() == [1]
+    else:
+        with pytest.raises(PeerError, match=errors[-1]):
+            embedder.question("a")
+    assert waited == waits

@@ -147,7 +147,7 @@ class A2aConnection:
             failure = CallFailedError(f"The task is {view.state}: {reason}", "ETASK")
             failure.cause["task"] = task
             raise failure
-        return Reply(view.answer(), {"task": task, "untrusted": True}, parts=parts)
+        return Reply(view.answer(), {"task": task, "untrusted": True}, parts=parts + view.notes())
 
     async def close(self) -> None:
         if self._http is not None:

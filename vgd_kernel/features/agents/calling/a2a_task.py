@@ -9,7 +9,7 @@ from typing import Any
 from a2a.types import Artifact, Message, Part, Role, StreamResponse, Task, TaskState, TaskStatus
 from google.protobuf.json_format import MessageToDict
 
-from vgd_kernel.model.llm.tools import File
+from vgd_kernel.model.llm.tools import NOTE, File
 
 _AT_WORK = ("unspecified", "submitted", "working")
 
@@ -126,6 +126,12 @@ class TaskView:
             *(value for value in values if not isinstance(value, str)),
         ]
         return [value for value in values if not _is_blank([value])]
+
+    def notes(self) -> list[str]:
+        """Return an offer's remarks on the `parts`."""
+        holders: list[Artifact | Message] = [*self.task.artifacts, self.message or Message()]
+        metadata = (part.metadata for each in holders for part in each.parts)
+        return [str(each[NOTE]) for each in metadata if NOTE in each]
 
     def answer(self) -> Any:
         """Return the `parts` as a string, value or list."""

@@ -28,7 +28,7 @@ from vgd_kernel.features.agents.calling.sdk_http import Exchange, causes, exchan
 from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Site, Target, too_large
 from vgd_kernel.features.agents.routing.link import RouterLink
 from vgd_kernel.model.llm.schemas import Validator
-from vgd_kernel.model.llm.tools import File, shortened
+from vgd_kernel.model.llm.tools import NOTE, File, shortened
 from vgd_kernel.system.json_schema import import_jsonschema
 
 FRESH_S = 60.0
@@ -345,6 +345,7 @@ def _text(value: Any) -> str:
 
 def _value(blocks: list[dict[str, Any]]) -> Any:
     """Return text blocks joined, a single image or file as bytes, and a mixture as a list."""
+    blocks = [block for block in blocks if NOTE not in block.get("_meta", ())]
     values = [_block_value(block.get("resource", block)) for block in blocks]
     if all(isinstance(value, str) for value in values):
         return "\n".join(values)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import math
 import re
 from typing import Any
 
@@ -11,7 +12,7 @@ import msgspec
 
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.values.table_values import labeled_table
+from vgd_kernel.model.values.table_values import native_value, spelled_number
 from vgd_kernel.model.values.well_formed import well_formed
 
 JSON = "application/json"
@@ -26,11 +27,10 @@ def as_json(payload: Any) -> Any:
     return msgspec.json.decode(_json_bytes(payload))
 
 
-def _json_bytes(payload: Any, *, keeps_labels: bool = False) -> bytes:
-    hook = (lambda value: _simpler(labeled_table(value))) if keeps_labels else _simpler
+def _json_bytes(payload: Any) -> bytes:
     try:
         with contextlib.suppress(UnicodeEncodeError):  # lone surrogates from JavaScript
-            return msgspec.json.encode(payload, enc_hook=hook)
+            return msgspec.json.encode(payload, enc_hook=_simpler)
         return msgspec.json.encode(well_formed(payload))
     except (TypeError, ValueError, RecursionError) as error:
         text = f"The payload is not JSON serializable ({error}). Convert it first."
@@ -40,23 +40,42 @@ def _json_bytes(payload: Any, *, keeps_labels: bool = False) -> bytes:
 def _simpler(value: Any) -> Any:
     if value is UNDEFINED:
         return None
-    if hasattr(value, "to_dict") and hasattr(value, "columns"):
-        return json.loads(value.to_json(orient="records", date_format="iso", double_precision=15))
-    if hasattr(value, "tolist"):
-        return value.tolist()
+    if hasattr(value, "itertuples"):
+        return _rows(value)
+    for method in ("to_dicts", "to_pylist", "tolist", "to_list"):  # polars, Arrow, NumPy, Series
+        if hasattr(value, method):
+            return getattr(value, method)()
+    if type(value).__module__.partition(".")[0] in ("pandas", "numpy"):  # a time, period or dtype
+        text = value.isoformat() if hasattr(value, "isoformat") else str(value)
+        return None if native_value(value) is None else text
     raise TypeError(f"it contains a value of type {type(value).__name__}")
 
 
-def encode(payload: Any, *, keeps_labels: bool = False) -> tuple[bytes, str]:
-    """Return bytes as they are, a text as UTF-8 and all else as JSON, each with its media type.
+def _rows(table: Any) -> Any:
+    """Return the rows of a pandas table, also with the values that ``to_json`` would spoil."""
+    table = table.copy(deep=False)
+    for position, (_, column) in enumerate(table.items()):
+        if str(getattr(column.dtype, "tz", "UTC")) != "UTC":
+            table.isetitem(position, column.map(lambda time: time.isoformat(), na_action="ignore"))
+        elif column.dtype.name.startswith(("period", "interval", "category")):
+            table.isetitem(position, column.astype(object).map(_label, na_action="ignore"))
+        elif column.dtype.kind == "f" and column.abs().eq(math.inf).any():
+            table.isetitem(position, column.astype(object).map(spelled_number))
+    options = {"date_format": "iso", "double_precision": 15, "default_handler": str}
+    return json.loads(table.to_json(orient="records", **options))
 
-    With ``keeps_labels``, the row labels of a Series or DataFrame become columns.
-    """
+
+def _label(value: Any) -> Any:
+    return str(value) if type(value).__name__ in ("Period", "Interval") else value
+
+
+def encode(payload: Any) -> tuple[bytes, str]:
+    """Return bytes as they are, a text as UTF-8 and all else as JSON, each with its media type."""
     if isinstance(payload, (bytes, bytearray, memoryview)):
         return bytes(payload), "application/octet-stream"
     if isinstance(payload, str):
         return well_formed(payload).encode(), "text/plain; charset=utf-8"
-    return _json_bytes(payload, keeps_labels=keeps_labels), JSON
+    return _json_bytes(payload), JSON
 
 
 def decode(data: bytes, content_type: str) -> Any:

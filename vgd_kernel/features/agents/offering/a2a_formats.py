@@ -18,6 +18,7 @@ from vgd_kernel.features.agents.offering.answers import Answer
 from vgd_kernel.features.agents.offering.catalogue import Entry
 from vgd_kernel.features.agents.offering.needs import arguments_from
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.llm.tools import NOTE
 
 
 def request_of(message: types.Message) -> dict[str, Any]:
@@ -89,17 +90,28 @@ def parts_of(answer: Answer) -> list[types.Part]:
     value = answer.value
     if isinstance(value, bytes):
         return [types.Part(raw=value, filename=answer.filename, media_type=answer.media_type)]
-    if isinstance(value, str):
-        return [types.Part(text=value)]
     try:
-        return [_of_block(block) for block in answer.blocks] or [data_part(value)]
+        parts = [_of_block(block) for block in answer.blocks]
+        parts = parts or [types.Part(text=value) if isinstance(value, str) else data_part(value)]
     except (ParseError, ValueError, TypeError, OverflowError) as error:
         raise FlowError(f"The response cannot be sent over A2A ({error!s:.200}).") from None
+    if answer.note:
+        parts[0].metadata[NOTE] = answer.note
+    return parts
 
 
 def data_part(value: Any) -> types.Part:
     """Return JSON data as a part."""
-    return types.Part(data=ParseDict(value, Value()))
+    return types.Part(data=ParseDict(_exact(value), Value()))
+
+
+def _exact(value: Any) -> Any:
+    """Return JSON data with large integers as text, because protobuf's numbers are doubles."""
+    if isinstance(value, dict):
+        return {key: _exact(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return [_exact(item) for item in value]
+    return str(value) if isinstance(value, int) and abs(value) > 2**53 else value
 
 
 def _of_block(block: dict[str, Any]) -> types.Part:

@@ -246,7 +246,9 @@ class Tasks:
         whole = self._artifact(job, parts, append=False, is_last=True)
         job.task.artifacts.append(whole.artifact)
         if streamed and isinstance(answer.value, str) and answer.value.startswith(streamed):
-            rest = [types.Part(text=answer.value[len(streamed) :])]
+            rest = [
+                types.Part(text=answer.value[len(streamed) :], metadata=parts[0].metadata or None)
+            ]
             self._publish(
                 job, self._artifact(job, rest, append=True, is_last=True), is_pushed=False
             )

@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from pathlib import PurePath
 from typing import Any
 
 import msgspec
 
 from vgd_kernel.features.agents.calling.payloads import encode
 from vgd_kernel.features.agents.calls import CallFailedError
-from vgd_kernel.model.llm.tools import media_type_of
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.llm.tools import NO_RESULT, TRUNCATED, describe_path, media_type_of
 from vgd_kernel.model.message import UNDEFINED, Message
+from vgd_kernel.model.values.serialize import MAX_DEPTH
+from vgd_kernel.model.values.table_values import labeled_table, spelled_number
 
 MAX_ANSWER_BYTES = 16_000_000
 """Matches the router's response limit, so that flows can call each other."""
@@ -24,6 +28,9 @@ _BLOCKS = {
 }
 """The MCP content block types and their required string fields."""
 
+_BLOCK_FIELDS = {"type", "resource", "mimeType", "annotations", "_meta"}
+_LINK_FIELDS = {"title", "description", "size", "icons"}
+
 
 @dataclass(frozen=True, slots=True)
 class Answer:
@@ -34,6 +41,7 @@ class Answer:
         data: The value encoded as ``media_type``.
         filename: The name of a binary value; may be empty.
         reply: ``msg.reply``, which chooses the form of an A2A response.
+        note: What a model needs to know besides the value.
     """
 
     value: Any
@@ -41,6 +49,7 @@ class Answer:
     media_type: str
     filename: str = ""
     reply: str = ""
+    note: str = ""
 
     @property
     def blocks(self) -> list[dict[str, Any]]:
@@ -49,17 +58,19 @@ class Answer:
         return self.value if is_list and all(map(_is_block, self.value)) else []
 
 
-def answer_of(msg: Message) -> Answer:
+def answer_of(msg: Message, ctx: Context) -> Answer:
     """Return the answer in a message that has come back.
 
     Raises:
         CallFailedError: It is too large, or no JSON data.
     """
     payload = msg.get("payload")
-    payload = None if payload is UNDEFINED else payload
+    notes = [NO_RESULT] if payload is None or payload is UNDEFINED else []
+    notes += [TRUNCATED] * (msg.get("truncated") is True)
+    payload = _with_labels(payload, ctx, notes, ())
     if isinstance(payload, (str, bytes, bytearray)):
         check_size(len(payload))  # before it is copied
-    data, media_type = encode(payload, keeps_labels=True)
+    data, media_type = encode(payload)
     check_size(len(data))
     filename, named, reply = (
         value if isinstance(value := msg.get(key), str) and value.isprintable() else ""
@@ -67,10 +78,33 @@ def answer_of(msg: Message) -> Answer:
     )
     if not isinstance(payload, (bytes, bytearray, memoryview)):
         value = data.decode() if isinstance(payload, str) else msgspec.json.decode(data)
-        return Answer(value, data, media_type, reply=reply)
+        return Answer(value, data, media_type, reply=reply, note="\n".join(notes))
     filename = filename.replace("\\", "/").rpartition("/")[2]  # do not expose the directory
     named = named if named.isascii() else ""
     return Answer(data, data, named or media_type_of(data, filename) or media_type, filename, reply)
+
+
+def _with_labels(value: Any, ctx: Context, notes: list[str], parents: tuple[int, ...]) -> Any:
+    """Return a value that keeps its labels in JSON; those that would change its form are noted."""
+    if isinstance(value, (dict, list, tuple)):
+        if id(value) in parents or len(parents) >= MAX_DEPTH:
+            return value
+        parents = (*parents, id(value))
+        if not isinstance(value, dict):
+            return [_with_labels(item, ctx, notes, parents) for item in value]
+        return {
+            str(key) if isinstance(key, tuple) else key: _with_labels(item, ctx, notes, parents)
+            for key, item in value.items()
+        }
+    if isinstance(value, PurePath):  # do not expose the directory
+        return describe_path(value, ctx, value.name if value.is_absolute() else str(value))
+    value = labeled_table(value)
+    columns = getattr(value, "column_names", getattr(value, "columns", None))
+    if columns is not None and getattr(value, "shape", (1,))[0] == 0:
+        notes.append(f"[The empty table has the columns {list(map(str, columns))}]")
+    elif hasattr(value, "reset_index") and (labels := list(value.index)) != [*range(len(value))]:
+        notes.append(f"[The rows have the labels {labels}]")
+    return spelled_number(value)
 
 
 def check_size(size_bytes: int) -> None:
@@ -90,6 +124,11 @@ def check_size(size_bytes: int) -> None:
 
 def _is_block(block: Any) -> bool:
     if not isinstance(block, dict) or not isinstance(kind := block.get("type"), str):
+        return False
+    fields = _BLOCK_FIELDS.union(
+        _BLOCKS.get(kind, ()), _LINK_FIELDS if kind == "resource_link" else ()
+    )
+    if not block.keys() <= fields:  # a record that only resembles a block
         return False
     if kind == "resource":
         return isinstance(block.get("resource"), dict) and "uri" in block["resource"]

@@ -347,7 +347,7 @@ class Calls:
         call, piece = self._open.get(id), piece_of(msg)
         if call is not None and call.outcome is None and (piece is None or piece.kind == END):
             try:
-                self._end(call, answer_of(msg))
+                self._end(call, answer_of(msg, self._ctx))
             except CallFailedError as error:
                 self._end(call, error, is_caught=True)
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import sys
+from collections.abc import Awaitable, Callable
+from contextlib import AsyncExitStack
 from functools import partial
 from typing import TYPE_CHECKING, cast
 
@@ -16,6 +18,9 @@ from vgd_kernel.model.context import Context
 if TYPE_CHECKING:
     from vgd_kernel.features.ai.graphs.program import Program
     from vgd_kernel.features.ai.graphs.saver import JournalSaver, StateStore
+    from vgd_kernel.features.ai.graphs.written import Graph
+
+    Builder = Callable[[Thread, AsyncExitStack], Awaitable[Program]]
 
 
 class Loader:
@@ -29,7 +34,7 @@ class Loader:
         self._records = records
         self._steps = cast("NodeContext", ctx).graph_steps() if settings.source == "drawn" else None
         self._lock = asyncio.Lock()
-        self._program: Program | None = None
+        self._program: Program | Builder | None = None
         self._shape: object = None
         self._saver: JournalSaver | None = None
         self._store: StateStore | None = None
@@ -46,7 +51,7 @@ class Loader:
             self._ctx.status("red", "ring", "no graph")
             raise
 
-    async def _current(self) -> Program:
+    async def _current(self) -> Program | Builder:
         shape = self._steps and self._steps.shape
         if self._program is None or shape is not self._shape:
             async with self._lock:
@@ -54,12 +59,12 @@ class Loader:
                     self._program, self._shape = await self._make(), shape
         return self._program
 
-    async def _make(self) -> Program:
+    async def _make(self) -> Program | Builder:
         await asyncio.to_thread(_import_langgraph)
         from vgd_kernel.features.ai.graphs.code_module import CodeSerializer, new_module
         from vgd_kernel.features.ai.graphs.program import DrawnProgram, MessageSerializer
         from vgd_kernel.features.ai.graphs.saver import JournalSaver, StateStore
-        from vgd_kernel.features.ai.graphs.written import WrittenProgram, load_graph
+        from vgd_kernel.features.ai.graphs.written import WrittenProgram, build_graph, load_graph
 
         if self._steps is not None:
             self._saver = self._saver or JournalSaver(MessageSerializer(self.packing), self._append)
@@ -67,22 +72,38 @@ class Loader:
         sys.modules.pop(self._module_name, None)  # of an attempt that failed
         module = new_module(self._settings.code)
         self._module_name = module.__name__
-        graph = await load_graph(self._settings, module)
+        source = await load_graph(self._settings, module)
         warn, loop = partial(self._ctx.log, level="warn"), asyncio.get_running_loop()
         serializer = CodeSerializer(module, lambda text: loop.call_soon_threadsafe(warn, text))
-        self._saver = JournalSaver(serializer, self._append)
-        if graph.store is None:
-            self._store = StateStore(self._ctx, serializer)
-            graph = graph.copy({"store": self._store})
-        return WrittenProgram(self._ctx, graph, self._saver, self._settings, self._records)
+        saver = self._saver = JournalSaver(serializer, self._append)
 
-    async def program(self, thread: Thread) -> Program:
+        def program_of(graph: Graph) -> Program:
+            if graph.store is None:
+                self._store = self._store or StateStore(self._ctx, serializer)
+                graph = graph.copy({"store": self._store})
+            return WrittenProgram(self._ctx, graph, saver, self._settings, self._records)
+
+        if not callable(source):
+            return program_of(source)
+
+        async def build(thread: Thread, stack: AsyncExitStack) -> Program:
+            msg = thread.msg or self.packing.unpack(thread.record["msg"])
+            return program_of(await build_graph(source, self._settings, msg, thread.id, stack))
+
+        return build
+
+    async def program(self, thread: Thread, stack: AsyncExitStack | None = None) -> Program:
         """Return the program, with the checkpoints of a thread at hand.
+
+        It can run until ``stack`` closes. Without one, it can only read checkpoints.
 
         Raises:
             FlowError: There is no such graph as the node names.
         """
         program = await self._current()
+        if callable(program):
+            async with AsyncExitStack() as own:
+                program = await program(thread, stack or own)
         assert self._saver is not None, "made with the program"
         self._saver.load(thread.id, lambda: self._records.journal(thread))
         return program

@@ -17,6 +17,7 @@ from vgd_kernel.features.ai.attachments import JUST_ATTACHED
 from vgd_kernel.features.ai.graphs.drawn import DrawnGraph, node_name
 from vgd_kernel.features.ai.graphs.packing import MessagePacker
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
+from vgd_kernel.features.ai.nodes._exchange import EARLIER_USAGE
 from vgd_kernel.features.ai.nodes._turns import is_untrusted
 from vgd_kernel.features.ai.overrides import OVERRIDES
 from vgd_kernel.model.context import Context
@@ -26,11 +27,14 @@ from vgd_kernel.model.message import SHARED_KEYS, Message, clone
 
 _OF_ONE_TURN = frozenset(
     ("reset", "images", "filter", "system", "caller", OVERRIDES, JUST_ATTACHED)
-) | {"sources", "search_query", "truncated", "reasoning", "fallback"}
+) | {"sources", "search_query", "truncated", "reasoning", "fallback", "usage"}
 """Properties of one question or its answer, which the next message of a thread does not inherit."""
 
 _turn: ContextVar[Message] = ContextVar("turn")
 """The message that began the turn of the thread that this task works for."""
+
+_was_reset: ContextVar[set[str] | None] = ContextVar("was_reset", default=None)
+"""The steps that have forgotten their conversation, if the turn began with ``reset``."""
 
 
 class Program(Protocol):
@@ -101,6 +105,15 @@ class DrawnProgram:
 
     async def take(self, step: str, msgs: Sequence[Message]) -> Outcome:
         """Hand messages to a node, with the open request of their thread."""
+        reset = _was_reset.get()
+        is_model = self.describe(step)[0] in ("chat", "agent")
+        if (
+            is_model and reset is not None and step not in reset
+        ):  # the first one consumes the property
+            reset.add(step)
+            msgs = [msg | {"reset": True} for msg in msgs]
+        if is_model:
+            msgs = [msg | {EARLIER_USAGE: msg.get("usage")} for msg in msgs]
         return await self._steps.take(step, [_with_request(msg) for msg in msgs])
 
     async def answer(self, question: Question, answer: Any) -> Outcome:
@@ -127,6 +140,7 @@ class DrawnProgram:
     ) -> dict[str, Question]:
         """Run the graph; its steps send the results themselves."""
         _turn.set(msg)
+        _was_reset.set(set() if msg.get("reset") is True and isinstance(input, dict) else None)
         modes: list[Any] = ["updates"] if self.asks else []  # nobody reads the other events
         interrupts: list[Interrupt] = []
         async for _, update in self.graph.astream(

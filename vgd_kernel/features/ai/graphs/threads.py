@@ -8,6 +8,7 @@ checkpointed. After a restart, a process therefore only has to run the ``running
 from __future__ import annotations
 
 from collections import Counter
+from contextlib import AsyncExitStack
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, cast
 
@@ -173,7 +174,9 @@ class ThreadRunner:
         error, node = "cancelled", ""
         try:
             with self._ctx.commons.cancellable(str(msg.get("_msgid", ""))):
-                status, error = await self._advance(thread, msg), ""
+                async with AsyncExitStack() as stack:
+                    outcome = await self._advance(thread, msg, stack)
+                status, error = outcome, ""
         except StepError as failure:
             error, node = str(failure), failure.step
         except Exception as failure:  # noqa: BLE001 - the boundary of a graph
@@ -186,7 +189,7 @@ class ThreadRunner:
             self._remove(old)
         await self.records.save(thread)
 
-    async def _advance(self, thread: Thread, msg: Message) -> Status:
+    async def _advance(self, thread: Thread, msg: Message, stack: AsyncExitStack) -> Status:
         """Invoke the graph with the pending input or answers in a thread's record."""
         record, settings = thread.record, self._settings
         if record.get("restarts", 0) > MAX_RESTARTS:
@@ -194,7 +197,7 @@ class ThreadRunner:
                 f"The flow stopped {MAX_RESTARTS + 1} times during the same step of thread "
                 f"{thread.id!r}. If the step was not the cause, retry the thread."
             )
-        program = await self.loader.program(thread)
+        program = await self.loader.program(thread, stack)
         from langgraph.errors import GraphRecursionError
 
         each_step = program.asks if settings.durability == "auto" else settings.durability == "step"

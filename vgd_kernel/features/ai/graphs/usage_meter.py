@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 import threading
 from dataclasses import replace
+from functools import cache
 from typing import Any
 from uuid import UUID
 
 from langchain_core.callbacks import BaseCallbackHandler
+from langchain_core.runnables import ensure_config
 
 from vgd_kernel.features.ai.chat_models import ChatModels, ModelSettings, Usage
 from vgd_kernel.features.ai.models.spending import (
@@ -17,6 +20,7 @@ from vgd_kernel.features.ai.models.spending import (
     need_price,
     record_usage,
 )
+from vgd_kernel.features.ai.models.streaming import TRUNCATED, ending_of
 from vgd_kernel.model.context import Context
 
 _REMEDY = "The graph calls it, so add a chat model with this model name and its prices to the flow."
@@ -39,11 +43,14 @@ class UsageMeter(BaseCallbackHandler):
         self._calls: dict[UUID, tuple[ModelSettings, list[str], TokenCount, float]] = {}
         self._unrecorded: list[Usage] = []
         self._lock = threading.Lock()
+        self.is_truncated = False  # the latest answer
 
     def on_llm_start(
         self, serialized: Any, prompts: list[str], *, run_id: UUID, **run: Any
     ) -> None:
         """Refuse a call that a budget does not allow. LangChain calls this for chat models too."""
+        if "langchain_openai" in sys.modules:
+            _request_stream_usage()
         settings = self._settings_of(run.get("metadata") or {})
         budgets = [model.budget for model in self._models]
         need_price(settings, budgets, _REMEDY)
@@ -73,6 +80,8 @@ class UsageMeter(BaseCallbackHandler):
         message = getattr(answers[0], "message", None)
         if hasattr(message, "usage_metadata") and not count.tokens["input_tokens"]:
             count.add(message)
+        metadata = (answers[0].generation_info or {}) | getattr(message, "response_metadata", {})
+        self.is_truncated = bool(TRUNCATED.fullmatch(ending_of(metadata)))
         contents = answers[0].text, *map(str, getattr(message, "tool_calls", ()))
         usage = replace(count.usage(settings, prompts, contents), seconds=self._ctx.now() - began)
         with self._lock:
@@ -92,3 +101,20 @@ class UsageMeter(BaseCallbackHandler):
                 record_usage(self._ctx, usage)
                 self._thread["usage"] = (Usage(**self._thread.get("usage", {})) + usage).to_json()
             self._unrecorded.clear()
+
+
+@cache
+def _request_stream_usage() -> None:
+    """Patch ChatOpenAI to ask for token counts in a metered graph, unless ``stream_usage`` is set.
+
+    Needed as long as it omits them from streams whenever it has a ``base_url``.
+    """
+    model: Any = sys.modules["langchain_openai.chat_models.base"].BaseChatOpenAI
+    original = model._should_stream_usage
+
+    def should_stream_usage(self: Any, *args: Any, **kwargs: Any) -> bool:
+        handlers = getattr(ensure_config().get("callbacks"), "handlers", ())
+        is_metered = any(isinstance(each, UsageMeter) for each in handlers)
+        return original(self, *args, **kwargs) or (is_metered and self.stream_usage is None)
+
+    model._should_stream_usage = should_stream_usage

@@ -5,15 +5,22 @@ from __future__ import annotations
 import asyncio
 import inspect
 import pkgutil
-from collections.abc import Sequence
-from itertools import chain
+from collections.abc import Callable, Iterator
+from contextlib import (
+    AbstractAsyncContextManager,
+    AbstractContextManager,
+    AsyncExitStack,
+    contextmanager,
+)
+from itertools import chain, count
 from types import ModuleType
 from typing import Any
 
-from langchain_core.messages import AIMessageChunk, BaseMessage
+from langchain_core.messages import AIMessageChunk, BaseMessage, RemoveMessage
 from langchain_core.runnables import RunnableConfig
 from langgraph.channels import LastValue
-from langgraph.graph import END, StateGraph
+from langgraph.graph import END, StateGraph, add_messages
+from langgraph.graph.message import REMOVE_ALL_MESSAGES
 from langgraph.pregel import Pregel
 from langgraph.types import Command, Durability, Interrupt
 from pydantic import BaseModel
@@ -26,49 +33,108 @@ from vgd_kernel.features.ai.graphs.code_module import execute
 from vgd_kernel.features.ai.graphs.records import Records
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
 from vgd_kernel.features.ai.graphs.usage_meter import UsageMeter
+from vgd_kernel.features.ai.models.failures import is_overflow
+from vgd_kernel.features.ai.models.streaming import split_thinking
 from vgd_kernel.features.ai.models.turns import said_with_calls
 from vgd_kernel.features.ai.nodes._sessions import exchanges_of
 from vgd_kernel.features.ai.nodes._turns import question_turn, system_turns
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.questions import Question
+from vgd_kernel.model.llm.streaming import Pieces
 from vgd_kernel.model.message import Message, clone_value
+from vgd_kernel.model.python.signatures import read_signature
 from vgd_kernel.model.values.serialize import to_jsonable
 
 PAUSE = "pause"
 """In place of the id of an interrupt: the graph stopped by ``interrupt_before`` or ``_after``."""
 
+RETRIES = 2
 
-async def load_graph(settings: GraphSettings, module: ModuleType) -> Pregel[Any, Any, Any, Any]:
-    """Import or execute what a node names, and return its graph, compiled.
+_EMPTY = (
+    "The graph ended with an empty answer. Check its last step and its model. If that step is safe "
+    "to repeat, give it a retry_policy."
+)
+_MODEL_STEPS = ("create_agent.<locals>.model_node", "create_react_agent.<locals>.call_model")
+
+Graph = Pregel[Any, Any, Any, Any]
+Factory = Callable[..., Any]
+_MANAGERS = (AbstractAsyncContextManager, AbstractContextManager)
+
+
+async def load_graph(settings: GraphSettings, module: ModuleType) -> Graph | Factory:
+    """Import or execute what a node names; return its graph, or the factory for `build_graph`.
+
+    As on LangGraph's server, a factory that takes a config or is a context manager serves one run.
 
     Raises:
         FlowError: That fails, or gives no graph.
     """
-    where = settings.graph if settings.source == "import" else "the code"
 
     def load() -> Any:
         is_imported = settings.source == "import"
-        value = pkgutil.resolve_name(where) if is_imported else execute(settings.code, module).graph
-        return value() if inspect.isfunction(value) else value
+        return (
+            pkgutil.resolve_name(settings.graph)
+            if is_imported
+            else execute(settings.code, module).graph
+        )
 
-    try:
-        value = await asyncio.to_thread(load)
-        if inspect.isawaitable(value):  # on the loop on which the graph will use its clients
-            value = await value
-        if isinstance(value, StateGraph):
-            value = await asyncio.to_thread(value.compile)
-    except (Exception, SystemExit) as error:
-        raise FlowError(
-            f"Could not load a graph from {where}: {error_text(error)}. Use an importable module, "
-            "or code that assigns a variable named graph."
-        ) from error
+    with _loading(settings):
+        value = source = await asyncio.to_thread(load)
+        if inspect.isfunction(source):
+            if _config_parameter(source):
+                return source
+            if isinstance(value := await asyncio.to_thread(source), _MANAGERS):
+                return source
+        return await _compiled(value)
+
+
+async def build_graph(
+    factory: Factory, settings: GraphSettings, msg: Message, thread: str, stack: AsyncExitStack
+) -> Graph:
+    """Call a factory for a message; ``stack`` releases what it has opened."""
+    config = {"configurable": _configurable(settings, msg) | {"thread_id": thread}}
+    with _loading(settings):
+        name = _config_parameter(factory)
+        value = await asyncio.to_thread(factory, **({name: config} if name else {}))
+        if isinstance(value, AbstractAsyncContextManager):
+            value = await stack.enter_async_context(value)
+        elif isinstance(value, AbstractContextManager):
+            value = await asyncio.to_thread(stack.enter_context, value)
+        return await _compiled(value)
+
+
+def _config_parameter(factory: Factory) -> str:
+    for name, each in read_signature(factory).parameters.items():
+        if "RunnableConfig" in str(each.annotation) or (
+            name == "config" and each.default is each.empty
+        ):
+            return name
+    return ""
+
+
+async def _compiled(value: Any) -> Graph:
+    if inspect.isawaitable(value):  # on the loop on which the graph will use its clients
+        value = await value
+    if isinstance(value, StateGraph):
+        value = await asyncio.to_thread(value.compile)
     if not isinstance(value, Pregel):
-        raise FlowError(
-            f"{where} provides a {type(value).__name__}; expected a StateGraph, a compiled graph, "
-            "or a function that takes no arguments and returns one."
+        raise TypeError(
+            f"it provides a {type(value).__name__}; expected a StateGraph or a compiled graph"
         )
     return value
+
+
+@contextmanager
+def _loading(settings: GraphSettings) -> Iterator[None]:
+    try:
+        yield
+    except (Exception, SystemExit) as error:
+        where = settings.graph if settings.source == "import" else "the code"
+        raise FlowError(
+            f"Could not load a graph from {where}: {error_text(error)}. Use an importable module, "
+            "or code that assigns a variable named graph. A factory can take only config."
+        ) from error
 
 
 class WrittenProgram:
@@ -88,6 +154,7 @@ class WrittenProgram:
         self._records = records
         self._settings = settings
         self.graph = graph.copy({"checkpointer": saver})
+        self._can_forget = getattr(graph.channels.get("messages"), "operator", None) is add_messages
         self._pauses = bool(graph.interrupt_before_nodes or graph.interrupt_after_nodes)
         self.asks = self._pauses or _calls_interrupt(graph)
 
@@ -97,7 +164,19 @@ class WrittenProgram:
         if self._is_chat(msg):
             text = {"role": "user", "content": payload}
             question = question_turn(msg) if msg.get("images") else text
-            return {"messages": [*await self._earlier(msg, config, is_first=is_first), question]}
+            record = self._records.find(config["configurable"]["thread_id"]).record
+            forget, is_reset = record.get("forget", ()), msg.get("reset") is True
+            if is_reset and not self._can_forget:
+                self._ctx.log(
+                    "msg.reset needs a graph whose messages use add_messages.", level="warn"
+                )
+            elif is_reset and not is_first:
+                fresh = [RemoveMessage(REMOVE_ALL_MESSAGES), *system_turns(msg.get("system"))]
+                return {"messages": [*fresh, question]}
+            stored = (await self.graph.aget_state(config)).values["messages"] if forget else ()
+            removed = [RemoveMessage(each.id) for each in stored if each.id in forget]
+            earlier = await self._earlier(msg, config, is_first=is_first)
+            return {"messages": [*removed, *earlier, question]}
         if isinstance(self.graph.output_channels, str) or isinstance(payload, (dict, BaseModel)):
             return payload
         raise FlowError(
@@ -127,28 +206,19 @@ class WrittenProgram:
     ) -> dict[str, Question]:
         """Run the graph and send its final state; stream model output to subscribers."""
         record = self._records.find(config["configurable"]["thread_id"]).record
+        record.pop("forget", None)
         if input is None or isinstance(input, Command):
             await self._check_steps(config)
         else:
             record.pop("usage", None)
         meter = UsageMeter(self._ctx, record)
-        config = {**config, "configurable": self._configurable(msg) | config["configurable"]}
+        config = {
+            **config,
+            "configurable": _configurable(self._settings, msg) | config["configurable"],
+        }
         config["callbacks"] = [meter]
-        state: Any = None
-        interrupts: Sequence[Interrupt] = ()
         with self._ctx.pieces(msg, send=False) as pieces:
-            modes: list[Any] = ["values", "updates", *["messages"] * pieces.is_heard]
-            events = self.graph.astream(
-                input, config, context=self._context(msg), stream_mode=modes, durability=durability
-            )
-            async for mode, event in events:
-                if mode == "messages":
-                    if isinstance(event[0], AIMessageChunk) and event[0].text:
-                        pieces.add(str(event[0].text))
-                elif mode == "values":
-                    state = event
-                elif isinstance(event, dict):
-                    interrupts = [*interrupts, *event.get("__interrupt__", ())]
+            state, interrupts = await self._converse(input, config, durability, msg, pieces)
             questions = {
                 each.id: as_approval(self._question(each.value, msg), each.response_schema)
                 for each in interrupts
@@ -157,6 +227,8 @@ class WrittenProgram:
                 text = f"Continue with {to}?"
                 questions[PAUSE] = Question("", self._ctx.id, text, ["yes"], msg=msg)
             meter.record()
+            if meter.is_truncated:
+                msg = {**msg, "truncated": True}
             if "usage" in record:
                 msg = {**msg, "usage": dict(record["usage"])}
                 pieces.add(msg["usage"], "usage")
@@ -164,6 +236,82 @@ class WrittenProgram:
         if not questions:
             self._ctx.send(result)
         return questions
+
+    async def _converse(
+        self,
+        input: Any,
+        config: RunnableConfig,
+        durability: Durability,
+        msg: Message,
+        pieces: Pieces,
+    ) -> tuple[Any, list[Interrupt]]:
+        """Run the graph; if its answer is empty or its prompt too long, repeat a step that may be.
+
+        If that does not help, the turns that caused it are removed before the next question.
+        """
+        thread = config["configurable"]["thread_id"]
+        newest: RunnableConfig = {"configurable": {"thread_id": thread}}
+        for attempt in count():
+            try:
+                state, interrupts, step = await self._stream(input, config, durability, msg, pieces)
+                if interrupts or not self._is_chat(msg) or not self._is_empty(state, msg):
+                    return state, interrupts
+                failure: Exception = ModelError(_EMPTY, code="empty")
+                if not self._can_forget:
+                    raise failure
+                forget = [each for each in state["messages"][-1:] if each.type == "ai"]
+            except Exception as error:
+                if not (self._is_chat(msg) and self._can_forget and is_overflow(error)):
+                    raise
+                stopped = await self.graph.aget_state(newest)
+                failure, state, step = error, stopped.values, ",".join(stopped.next)
+                forget = _older_half(state["messages"])
+            if attempt == RETRIES or not forget or not self._is_repeatable(step):
+                forget = [*forget, *_exchanges(state["messages"])[-1]]
+                self._records.find(thread).record["forget"] = [turn.id for turn in forget]
+                break
+            self._ctx.log(f"Repeating {step} without {len(forget)} turns: {failure}", level="warn")
+            input = Command(update={"messages": [RemoveMessage(t.id) for t in forget]}, goto=step)
+            config["configurable"].pop("checkpoint_id", None)
+        raise failure
+
+    async def _stream(
+        self,
+        input: Any,
+        config: RunnableConfig,
+        durability: Durability,
+        msg: Message,
+        pieces: Pieces,
+    ) -> tuple[Any, list[Interrupt], str]:
+        """Return the final state, the interrupts, and the last step."""
+        state, step = None, ""
+        interrupts: list[Interrupt] = []
+        modes: list[Any] = ["values", "updates", *["messages"] * pieces.is_heard]
+        async for mode, event in self.graph.astream(
+            input, config, context=self._context(msg), stream_mode=modes, durability=durability
+        ):
+            if mode == "messages":
+                if isinstance(event[0], AIMessageChunk) and event[0].text:
+                    pieces.add(str(event[0].text))
+            elif mode == "values":
+                state = event
+            elif isinstance(event, dict):
+                interrupts += event.get("__interrupt__", ())
+                step = next(iter(event), "")
+        return state, interrupts, step
+
+    def _is_empty(self, state: Any, msg: Message) -> bool:
+        turns = self.shown(state).get("messages")
+        question = {"role": "user", "content": msg["payload"]}
+        is_unanswered = bool(turns) and turns[-1] == question and turns[-2:-1] != [question]
+        return is_unanswered or (bool(turns) and _answer(turns) is _EMPTY)
+
+    def _is_repeatable(self, step: str) -> bool:
+        """Return whether a step only asks a prebuilt agent's model, or has a retry policy."""
+        if (node := self.graph.nodes.get(step)) is None:
+            return False
+        function = getattr(node.bound, "func", None)
+        return bool(node.retry_policy) or getattr(function, "__qualname__", "") in _MODEL_STEPS
 
     def _context(self, msg: Message) -> Any:
         """Return the node's context, extended by that of a message."""
@@ -181,18 +329,6 @@ class WrittenProgram:
             raise FlowError(text)
         self._ctx.log(f"{text} The graph runs without a context.", level="warn")
         return None
-
-    def _configurable(self, msg: Message) -> dict[str, Any]:
-        """Return the node's configurable, extended by the message's and its caller."""
-        own = {} if msg.get("configurable") is None else msg["configurable"]
-        if not isinstance(own, dict):
-            raise FlowError(f"msg.configurable is {own!r:.80}; expected an object.")
-        if keys := reserved_keys(own):
-            raise FlowError(
-                f"msg.configurable cannot set {keys}. Use msg.thread to select a thread."
-            )
-        sender = {name: msg[name] for name in ("caller", "session") if name in msg}
-        return {**clone_value(dict(self._settings.configurable)), **own, **sender}
 
     async def _check_steps(self, config: RunnableConfig) -> None:
         """Refuse to resume at a step that an edit has removed: LangGraph would report success."""
@@ -255,17 +391,43 @@ class WrittenProgram:
         return [self.shown(item) for item in values] if isinstance(values, list) else values
 
 
+def _configurable(settings: GraphSettings, msg: Message) -> dict[str, Any]:
+    """Return the node's configurable, extended by the message's and its caller."""
+    own = {} if msg.get("configurable") is None else msg["configurable"]
+    if not isinstance(own, dict):
+        raise FlowError(f"msg.configurable is {own!r:.80}; expected an object.")
+    if keys := reserved_keys(own):
+        raise FlowError(f"msg.configurable cannot set {keys}. Use msg.thread to select a thread.")
+    sender = {name: msg[name] for name in ("caller", "session") if name in msg}
+    return {**clone_value(dict(settings.configurable)), **own, **sender}
+
+
+def _exchanges(messages: list[Any]) -> list[list[Any]]:
+    """Split LangChain's messages before each question, leaving out the system's."""
+    exchanges: list[list[Any]] = [[]]
+    for each in messages:
+        if each.type == "human" and exchanges[-1]:
+            exchanges.append([])
+        exchanges[-1] += [each] * (each.type != "system")
+    return exchanges
+
+
+def _older_half(messages: list[Any]) -> list[Any]:
+    """Return the older half of the history; nothing if the last exchange outweighs all of it."""
+    *earlier, last = _exchanges(messages)
+    if sum(len(each.text) for each in last) > sum(len(each.text) for each in chain(*earlier)):
+        return []
+    return [*chain(*earlier[: (len(earlier) + 1) // 2])]
+
+
 def _answer(turns: list[Any]) -> Any:
     """Return the last turn's content; if a model left it empty, the text beside its tool calls."""
     match last := turns[-1]:
-        case {"role": "assistant", "content": str(text), **rest} if not (text.strip() or rest):
+        case {"role": "assistant", "content": str(text), **rest} if (
+            not rest and not split_thinking(text)[1].strip()
+        ):
             whole = [each for each in turns if isinstance(each, dict) and "role" in each]
-            if text := said_with_calls(whole):
-                return text
-            raise ModelError(
-                "The graph ended with an empty answer. Check its last step and its model.",
-                code="empty",
-            )
+            return said_with_calls(whole[:-1]) or _EMPTY
     return last.get("content") if isinstance(last, dict) else last
 
 

@@ -130,6 +130,11 @@ def explain(error: Exception, settings: ModelSettings) -> ModelError:
     return ModelError(text, code=code, status=unexplained)
 
 
+def is_overflow(error: Exception) -> bool:
+    """Return whether an error of any library says that the prompt is too long."""
+    return explain(error, ModelSettings("other", "")).code == "context"
+
+
 def is_bad_request(error: Exception) -> bool:
     """Return whether the provider or its library rejected the request's content."""
     return _status(error) in (400, 422) or type(error) in (ValueError, TypeError)

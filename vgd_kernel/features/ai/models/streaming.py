@@ -162,7 +162,7 @@ def _tool_calls(message: Any, *, is_truncated: bool) -> tuple[list[dict[str, Any
 _COMPLETE = re.compile(
     "stop|stop_sequence|end|end_turn|eos|eos_token|completed?|tool_calls?|tool_use|function_call"
 )
-_TRUNCATED = re.compile(
+TRUNCATED = re.compile(
     "(model_)?length|max_(output_)?tokens|model_context_window_exceeded|incomplete"
 )
 _FILTERED = re.compile("filter|safety|guardrail|recitation|block|prohibited|spii|sensitive|toxic")
@@ -195,7 +195,7 @@ def check_ending(settings: ModelSettings, message: Any, endings: Collection[str]
     for ending in unfinished:
         if _FILTERED.search(ending):
             raise failures.filtered(ending)
-        if not _TRUNCATED.fullmatch(ending):
+        if not TRUNCATED.fullmatch(ending):
             raise failures.incomplete(settings, ending)
     is_expected = settings.provider != "other" or metadata.get("model_provider") in _REPORT_ENDINGS
     if is_expected and not endings:

@@ -296,6 +296,7 @@ class OpenTurn:
         self._configs = observer_context(ctx).configs()
         self._steps = StepRecorder(turn.steps, self._configs)
         self._stream = self._error = ""
+        self._own_usage: Any = None
         self._usage_before: dict[str, Any] = {}
         self._changed = asyncio.Event()
         self._timer: Timer | None = None
@@ -329,7 +330,8 @@ class OpenTurn:
             return
         is_outermost = self._steps.ended(node, msg)
         if msg.get("usage") is not self._usage_before.pop(node, None):
-            self.turn.add_usage(msg.get("usage"))
+            self.turn.add_usage(self._own_usage or msg.get("usage"))
+        self._own_usage = None
         self.turn.take_details(msg)
         if is_outermost and not any(builtin_type(c) == "chat out" for c in self._configs.values()):
             self.turn.answer = answer_text(msg.get("payload"))
@@ -343,6 +345,8 @@ class OpenTurn:
             before = turn.answer if piece.id == self._stream else ""
             self._stream = piece.id
             turn.answer = before + payload[: max(0, MAX_RESPONSE_CHARS - len(before))]
+        elif piece.kind == "usage":  # unlike msg.usage, it leaves out other nodes
+            self._own_usage = payload
         elif piece.kind == "tool":
             self._stream = ""  # what comes after a tool replaces what led up to it
             turn.take_tool(payload)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import chain
 from typing import Any
@@ -18,6 +19,9 @@ from vgd_kernel.model import Context, Message
 from vgd_kernel.model.llm.streaming import Pieces
 from vgd_kernel.model.llm.tools import Tool
 
+EARLIER_USAGE = "_earlierUsage"
+"""The property in which a drawn graph passes the usage of the steps that led to a message."""
+
 _accepted: WeakKeyDictionary[ModelClient, int] = WeakKeyDictionary()
 """The size of the largest prompt that each model has accepted, in characters."""
 
@@ -31,6 +35,7 @@ class Exchange:
         turns: The question, and all that has followed.
         is_untrusted: Retrieved text has entered the conversation.
         usage: So far, as ``msg.usage``.
+        other_usage: That of models behind tools, and of a graph's earlier steps.
         overrides: The model parameters that the message set.
     """
 
@@ -40,6 +45,12 @@ class Exchange:
     is_untrusted: bool
     usage: dict[str, Any] = field(default_factory=dict)
     overrides: dict[str, Any] = field(default_factory=dict)
+    other_usage: dict[str, Any] = field(default_factory=dict)
+
+    def include(self, usage: Any) -> None:
+        """Count another node's ``msg.usage``."""
+        with suppress(TypeError):  # there is none, or the flow uses the name for something else
+            self.other_usage = (Usage(**self.other_usage) + Usage(**usage)).to_json()
 
     @classmethod
     async def begin(cls, msg: Message, system: str, sessions: Sessions) -> Exchange | None:
@@ -125,6 +136,8 @@ class Exchange:
             msg["untrusted"] = True
         report(ctx, msg, Usage(**self.usage), reply)
         pieces.add(msg["usage"], "usage")
+        self.include(msg.pop(EARLIER_USAGE, None))
+        msg["usage"] = (Usage(**self.usage) + Usage(**self.other_usage)).to_json()
         return pieces.end(msg)
 
 

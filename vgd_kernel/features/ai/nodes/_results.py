@@ -3,27 +3,34 @@
 from __future__ import annotations
 
 import dataclasses
+import datetime
 import hashlib
 import io
 import re
 from collections.abc import Mapping
 from contextlib import suppress
+from pathlib import PurePath
 from typing import Any
 
 from vgd_kernel.features.ai.nodes._turns import MAX_IMAGES, as_text, image_type, image_url
-from vgd_kernel.model import UNDEFINED
+from vgd_kernel.model import UNDEFINED, Context
 from vgd_kernel.model.errors import FlowError, MessageError
-from vgd_kernel.model.llm.tools import File, ToolResult, media_type_of, shortened
+from vgd_kernel.model.llm.tools import (
+    NO_RESULT,
+    File,
+    ToolResult,
+    describe_path,
+    media_type_of,
+    shortened,
+)
 from vgd_kernel.model.values.serialize import MAX_DEPTH, to_jsonable
-from vgd_kernel.model.values.table_values import labeled_table, native_rows, native_value
+from vgd_kernel.model.values.table_values import labeled_table, native_value, spelled_number
 
 MAX_RESULT_CHARS = 40_000
 """Characters of a result that the model reads: about 10,000 tokens."""
 
 MAX_ROWS = MAX_RESULT_CHARS // 8
 """Rows of a table that are converted; no more can fit."""
-
-NO_RESULT = "The tool finished and returned no result."
 
 _DATA_URL = re.compile(r"data:image/(png|jpeg|gif|webp);base64,[A-Za-z0-9+/=]+")
 
@@ -37,19 +44,22 @@ class ResultReader:
         value: The result for ``msg.tools``, as JSON data with these labels.
     """
 
-    def __init__(self, result: ToolResult) -> None:
-        """Convert a result.
+    def __init__(self, result: ToolResult, ctx: Context | None = None) -> None:
+        """Convert a result; ``ctx`` finds the files that its paths name.
 
         Raises:
             FlowError: There are too many images, or one is too large.
         """
         self.images: dict[str, dict[str, str]] = {}
+        self._ctx = ctx
         self._long_tables: list[int] = []
         self._labels: dict[int, tuple[Any, str]] = {}  # a figure is drawn once
         self.value = to_jsonable(self._labeled(result.value, ()))
         parts = [*(result.parts or [result.value]), *result.images]
         text = "\n".join(filter(None, (as_text(self._readable(part, ())) for part in parts)))
         self.text = shortened(text, MAX_RESULT_CHARS) if text.strip() else NO_RESULT
+        if any(rows > MAX_ROWS for rows in self._long_tables):  # not all characters were counted
+            self.text = f"{text[:MAX_RESULT_CHARS]}\n[The rest is left out]"
         if len(text) > MAX_RESULT_CHARS:
             self.text += "".join(f"\n[The whole table has {n} rows]" for n in self._long_tables)
 
@@ -69,7 +79,9 @@ class ResultReader:
         if label := self._label(value):
             return label
         if value is None or value is UNDEFINED or isinstance(value, (str, int, float)):
-            return value
+            return spelled_number(value)
+        if isinstance(value, PurePath) and self._ctx:
+            return describe_path(value, self._ctx, str(value))
         if id(value) in parents or len(parents) >= MAX_DEPTH:
             return "[left out: nested too deeply]"
         parents = (*parents, id(value))
@@ -80,12 +92,14 @@ class ResultReader:
         if isinstance(value, File):
             return self._file(value)
         value = self._unpacked(native_value(value, zone=None))
+        if isinstance(value, datetime.datetime):  # in its own zone, or without one
+            return value.isoformat()
         if isinstance(value, Mapping):
             return {key: self._readable(item, parents) for key, item in value.items()}
         if isinstance(value, (list, tuple, set, frozenset)):
             return [self._readable(item, parents) for item in value]
         try:
-            return to_jsonable(value, strict=True)
+            return to_jsonable(spelled_number(value), strict=True)
         except MessageError:
             return repr(value)
 
@@ -111,21 +125,20 @@ class ResultReader:
         if is_arrow:
             return table[:MAX_ROWS].to_pylist()
         head = table.head(MAX_ROWS)
-        return head.to_dicts() if hasattr(type(head), "to_dicts") else native_rows(head)
+        if hasattr(type(head), "to_dicts"):
+            return head.to_dicts()
+        names, rows = list(map(str, head.columns)), head.itertuples(index=False, name=None)
+        return [dict(zip(names, row, strict=True)) for row in rows]
 
     def _file(self, file: File) -> str:
         """Return a file's name, type and size, and its content if that is text or an image."""
         content = self._label(file.data)
-        media_type = file.media_type or media_type_of(file.data or b"", file.name)
         if not content and file.data is not None and not media_type_of(file.data):
             with suppress(FlowError):  # it is not text
                 content = "" if "\0" in (text := as_text(file.data)) else text
         if content and not (file.name or file.url):
             return content
-        size = file.size_bytes if file.data is None else len(file.data)
-        facts = [file.name, file.url, media_type or "unknown type", file.description]
-        facts += [] if size is None else [f"{size:,} bytes"]
-        about = ", ".join(filter(None, facts))
+        about = file.facts()
         return f"[file: {about}]\n{content}" if content else f"[file: {about}; content not shown]"
 
     def _label(self, value: Any) -> str:

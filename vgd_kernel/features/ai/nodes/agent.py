@@ -359,7 +359,9 @@ class AgentLoop:
             ):
                 return text
             tasks = [
-                asyncio.ensure_future(make_call(call, tools, context, is_untrusted=is_untrusted))
+                asyncio.ensure_future(
+                    make_call(self._ctx, call, tools, context, is_untrusted=is_untrusted)
+                )
                 for call in calls
             ]
             try:
@@ -404,7 +406,7 @@ class AgentLoop:
             return Outcome(**clone_value(state[key]))
         if is_approved:
             is_untrusted = progress.exchange.is_untrusted
-            outcome = await make_call(call, tools, context, is_untrusted=is_untrusted)
+            outcome = await make_call(self._ctx, call, tools, context, is_untrusted=is_untrusted)
         else:
             outcome = failed(call, REFUSED)
         outcome.record["approved"] = is_approved
@@ -418,6 +420,7 @@ class AgentLoop:
         content = blocks if outcome.images else outcome.text
         exchange.turns.append({"role": "tool", "tool_call_id": call["id"], "content": content})
         exchange.is_untrusted |= outcome.is_untrusted
+        exchange.include(outcome.usage)
         progress.records.append(outcome.record)
         pieces.add(outcome.record, "tool")
         if sources := [each for each in outcome.sources if each not in progress.sources]:
@@ -461,6 +464,7 @@ class Outcome:
     sources: list[Any] = field(default_factory=list)
     is_untrusted: bool = False
     images: list[dict[str, str]] = field(default_factory=list)
+    usage: Any = None
 
 
 def shown(call: Call) -> dict[str, Any]:
@@ -507,7 +511,7 @@ def next_calls(pending: list[Call], tools: Mapping[str, Tool]) -> list[Call]:
 
 
 async def make_call(
-    call: Call, tools: Mapping[str, Tool], context: Message, *, is_untrusted: bool
+    ctx: Context, call: Call, tools: Mapping[str, Tool], context: Message, *, is_untrusted: bool
 ) -> Outcome:
     """Call a tool with the question's context; a nested agent inherits the untrusted flag."""
     if reason := objection(call, tools):
@@ -515,7 +519,7 @@ async def make_call(
     tool, mark = tools[call["name"]], {"untrusted": True} if is_untrusted else {}
     try:
         result = await tool.call(call["args"], **clone(context), **mark)
-        reader = ResultReader(result)
+        reader = ResultReader(result, ctx)
     except (FlowError, PeerError) as error:
         return failed(call, str(error), is_untrusted=tool.is_untrusted)
     # where the call carried the mark, the result has it whatever the tool did
@@ -528,6 +532,7 @@ async def make_call(
         to_jsonable(list(result.sources)),
         is_outside,
         list(reader.images.values()),
+        to_jsonable(result.usage),
     )
 
 

@@ -18,9 +18,10 @@ from vgd_kernel.model.document.wiring import returns
 from vgd_kernel.model.errors import CallError, FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.function_node import AWAITED, FunctionNode
 from vgd_kernel.model.llm.schemas import Property, check_rows, rows_form
 from vgd_kernel.model.llm.streaming import piece_of
-from vgd_kernel.model.llm.tools import Effect, File, ToolResult, tool_name
+from vgd_kernel.model.llm.tools import TRUNCATED, Effect, File, ToolResult, tool_name
 from vgd_kernel.model.llm.tools import Tool as ModelTool
 from vgd_kernel.model.python.environment import installation_of
 from vgd_kernel.model.runtime.platform_context import platform
@@ -164,8 +165,16 @@ class WiredTool:
         assert self._described is not None, "the caller has the tool"
         _, tool, signature = self._described
         self._refuse_if_blocked(tool.name)
-        msg = signature.to_message(clone_value(arguments))
-        self._ctx.send({**properties, **msg, "topic": tool.name})
+        self._ctx.send({**properties, **self._message(tool.name, signature, arguments)})
+
+    def _message(self, name: str, signature: Signature, arguments: dict[str, Any]) -> Message:
+        msg = {**signature.to_message(clone_value(arguments)), "topic": name}
+        (id, work), *others = self._ctx.receivers(self._ctx.id) or [("", None)]
+        if work and not others and (isinstance(work, FunctionNode) or work.spec.type == "python"):
+            after = [n for _, n in self._ctx.receivers(id) if n and n.spec.type != "debug"]
+            # in a longer flow, None is a filter
+            msg[AWAITED] = all(returns({**n.to_raw(), "type": n.spec.type}) for n in after)
+        return msg
 
     async def _run(
         self,
@@ -176,7 +185,7 @@ class WiredTool:
     ) -> ToolResult:
         self._refuse_if_blocked(name)
         ctx, call, timeout_s = self._ctx, self._ctx.new_id(), self._config.timeout_s
-        msg = {**properties, **signature.to_message(clone_value(arguments)), "topic": name}
+        msg = {**properties, **self._message(name, signature, arguments)}
         answer = self._open[call] = asyncio.get_running_loop().create_future()
         late = (
             f"no response within {timeout_s:g} s. Make sure that the message reaches a link out "
@@ -198,11 +207,14 @@ class WiredTool:
         is_outside = self._config.untrusted or is_untrusted(outcome)
         images = outcome.get("images") or []
         images = images if isinstance(images, (list, tuple)) else [images]
-        value, files = outcome.get("payload"), []
+        value = outcome.get("payload")
+        parts = [value, TRUNCATED] if outcome.get("truncated") is True else []
         if isinstance(value, (bytes, bytearray)):
             filename = PureWindowsPath(str(outcome.get("filename") or "")).name  # either slash
-            files = [File(filename, str(outcome.get("mimeType") or ""), bytes(value))]
-        return ToolResult(value, sources_of(outcome), is_outside, images, files)
+            parts = [File(filename, str(outcome.get("mimeType") or ""), bytes(value))]
+        return ToolResult(
+            value, sources_of(outcome), is_outside, images, parts, outcome.get("usage")
+        )
 
     def _refuse_if_blocked(self, name: str) -> None:
         if fault := self._ctx.obstacle(returns):

@@ -16,7 +16,7 @@ from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX, RESERVED
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import FunctionCodeError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.function_node import ARGUMENTS, FunctionNode
+from vgd_kernel.model.function_node import ARGUMENTS, AWAITED, FunctionNode
 from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.notebook.dependencies import (
@@ -71,10 +71,11 @@ def _as_python(cls: type[FunctionNode], entry: Mapping[str, Any], *, is_tool: bo
     fields = cls.model_fields.keys() - FunctionNode.model_fields.keys()
     rest = {key: value for key, value in entry.items() if key not in fields}
     values = {name: getattr(config, name) for name in sorted(fields)}
+    open_fields = config.open_fields() if is_tool and not cls.whole else ()
     return rest | {
         "type": "python",
         "name": entry.get("name") or cls.spec.type,
-        "code": _code(cls, values, config.open_fields() if is_tool and not cls.whole else ()),
+        "code": _code(cls, values, open_fields, is_tool=is_tool),
         "outputs": len(entry.get("wires") or [[]]),
         "run_in": config.run_in,
     }
@@ -83,7 +84,9 @@ def _as_python(cls: type[FunctionNode], entry: Mapping[str, Any], *, is_tool: bo
 _WHOLE, _PAYLOAD = "msg", 'msg.get("payload")'
 
 
-def _code(cls: type[FunctionNode], fields: Mapping[str, Any], open_fields: Sequence[str]) -> str:
+def _code(
+    cls: type[FunctionNode], fields: Mapping[str, Any], open_fields: Sequence[str], *, is_tool: bool
+) -> str:
     """Return the code of a ``python`` node that calls the function of a type with its fields."""
     function = cls.function
     name = function.__name__
@@ -105,22 +108,24 @@ def _code(cls: type[FunctionNode], fields: Mapping[str, Any], open_fields: Seque
         texts[field] = f'msg.get("{ARGUMENTS}", {{}}).get("{field}", {texts[field]})'
     arguments = [f"{field}={text}" for field, text in texts.items()]
     call = f"{name}({', '.join([_WHOLE if cls.whole else _PAYLOAD, *arguments])})"
-    parts = ("\n".join(sorted(literals.imports)), needed.text(), source, _handle(cls, call))
+    handle = _handle(cls, call, is_tool=is_tool)
+    parts = ("\n".join(sorted(literals.imports)), needed.text(), source, handle)
     return "\n\n\n".join(part for part in parts if part) + "\n"
 
 
-def _handle(cls: type[FunctionNode], call: str) -> str:
+def _handle(cls: type[FunctionNode], call: str, *, is_tool: bool) -> str:
     """Return the source of ``handle(msg)`` for a plain, async or generator function."""
     function = cls.function
     many = inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
     waits = inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)
+    nothing = f'{{**msg, "payload": None}} if msg.get("{AWAITED}") else None' if is_tool else "None"
     if many:
         value = "value" if cls.whole else '{**msg, "payload": value}'
         loop = "async for" if waits else "for"
         lines = [f"return [[{value} {loop} value in {call} if value is not None]]"]
     elif cls.whole:
-        lines = [f"return {'await ' * waits}{call}"]
+        lines = [f"return {'await ' * waits}{call}" + f" or ({nothing})" * is_tool]
     else:
-        lines = [f"value = {'await ' * waits}{call}", "if value is None:", "    return None"]
+        lines = [f"value = {'await ' * waits}{call}", "if value is None:", f"    return {nothing}"]
         lines += ['msg["payload"] = value', "return msg"]
     return "\n    ".join([f"{'async ' * waits}def handle(msg):", *lines])

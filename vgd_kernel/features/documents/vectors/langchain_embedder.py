@@ -4,15 +4,20 @@ from __future__ import annotations
 
 import hashlib
 import pkgutil
+import time
 from collections.abc import Callable, Sequence
 from typing import Any, Self
 
+from vgd_kernel.features.ai.models.failures import retry_after_s
 from vgd_kernel.features.documents.model import EmbeddingChoice
 from vgd_kernel.features.documents.vectors.chunks import vector_of
 from vgd_kernel.model.errors import FlowError, PeerError
 
 TIMEOUT_S = 120
 """For one batch of a provider that speaks OpenAI's protocol; a local server may load its model."""
+
+RETRIES, MAX_DELAY_S = 3, 60
+"""For a provider that asks to wait; rate limits are counted per minute."""
 
 _ADVICE = {
     "429": "The provider's rate limit or quota was reached. Try again later",
@@ -85,10 +90,14 @@ class LangChainEmbedder:
             self._ask(self._embeddings.embed_query, self._choice.question_prefix + text)
         )
 
-    def _ask(self, method: Callable[[Any], Any], texts: Any) -> Any:
+    def _ask(self, method: Callable[[Any], Any], texts: Any, retries: int = RETRIES) -> Any:
         try:
             return method(texts)
         except Exception as error:  # noqa: BLE001 - each provider has errors of its own
+            delay_s = retry_after_s(error, time.time())
+            if retries and delay_s is not None and delay_s <= MAX_DELAY_S:
+                time.sleep(delay_s)
+                return self._ask(method, texts, retries - 1)
             place = f" at {self._choice.base_url}" if self._choice.base_url else ""
             cause = error if hasattr(error, "status_code") else error.__cause__
             status = getattr(cause, "status_code", None) or getattr(cause, "code", None)
