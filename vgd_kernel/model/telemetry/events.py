@@ -17,6 +17,7 @@ from vgd_kernel.model.message import SHARED_KEYS, UNDEFINED
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.telemetry.tracing import TRACE_KEY, TraceContext
 from vgd_kernel.model.values.serialize import Numbers, to_jsonable
+from vgd_kernel.model.values.table_values import with_row_labels
 
 StatusFill = Literal["", "red", "green", "yellow", "blue", "grey"]
 StatusShape = Literal["", "dot", "ring"]
@@ -113,7 +114,7 @@ class DebugMessage:
             "node": self.node,
             "name": self.name,
             "msg": to_jsonable(self.msg, strict=strict, numbers=numbers),
-            "value": to_jsonable(self.value, strict=strict, numbers=numbers),
+            "value": to_jsonable(with_row_labels(self.value), strict=strict, numbers=numbers),
             "property": self.property,
             "time": self.time_s,
             **(Origin.of(self.msg).to_json() if TRACE_KEY in self.msg else {}),

@@ -74,6 +74,15 @@ def labeled_table(value: Any, *, keeps_numbers: bool = False) -> Any:
     return value
 
 
+def with_row_labels(value: Any, depth: int = 4) -> Any:
+    """Apply `labeled_table` to a value, and to those in its dicts and lists down to a depth."""
+    if depth and isinstance(value, dict):
+        return {key: with_row_labels(item, depth - 1) for key, item in value.items()}
+    if depth and isinstance(value, list):
+        return [with_row_labels(item, depth - 1) for item in value]
+    return labeled_table(value)
+
+
 def spelled_number(value: Any) -> Any:
     """Return an infinity as text and NaN as None, since JSON has neither; else the value."""
     if not isinstance(value, float) or math.isfinite(value):

@@ -195,3 +195,16 @@ def test_a_session_continues_after_a_rejection_that_gives_no_reason(server):
         assert len(server.requests) == 2
         assert flow.ask("l", session="s")["payload"] == "alone"
     assert contents(server.requests[-1]) == ["l"]
+
+
+def test_a_node_catches_up_on_the_turns_that_another_branch_answered(server):
+    flow, history = ModelFlow(server.url), []
+    with flow.run():
+        for text, is_asked in (("a", True), ("b", False), ("c", True), ("d", True)):
+            if is_asked:
+                server.script(text.upper())
+                flow.ask(text, session="s", history=list(history))
+            history += [{"role": "user", "content": text}]
+            history += [{"role": "assistant", "content": text.upper()}]
+    prompts = ["".join(turn["content"] for turn in each["messages"]) for each in server.requests]
+    assert prompts == ["a", "aAbBc", "aAbBcCd"]

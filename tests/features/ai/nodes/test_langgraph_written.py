@@ -382,6 +382,7 @@ def test_properties_of_one_question_do_not_stick_to_a_drawn_thread():
     flow = Flow()
     flow.inject().langgraph().debug(id="out")
     once = {"reset": True, "images": [b"x"], "filter": {"file": "a"}, "system": "Be brief."}
+    once |= {"tools": [{"name": "total"}], "usage": {"requests": 2}}
     with flow.run() as run:
         run.call(
             {"payload": 1, "session": "s", "order": 17, "sources": ["a"], **once}, timeout_s=120
@@ -440,6 +441,10 @@ model = ChatOpenAI(base_url=URL, api_key="x", streaming=True)
 def pay():
     "Pays."
     return "paid"
+
+def broken():
+    "Fails."
+    raise KeyError("ledger")
 
 def own(retry_policy=None):
     def ask(state):
@@ -502,6 +507,18 @@ def test_the_question_is_not_passed_off_as_the_answer(server):
         for text in "aab":
             with pytest.raises(CallError, match="empty answer"):
                 say(run, text)
+
+
+def test_documents_arrive_once_and_a_failed_tool_call_gets_a_result(server):
+    server.script(Call("broken"), "B")
+    with talking(server, "create_agent(model, [broken])") as run:
+        attached = {"attached_documents": [{"text": "The note."}]}
+        with pytest.raises(CallError, match="ledger"):
+            say(run, "a", **attached)
+        assert say(run, "b", **attached)["payload"] == "B"
+    roles = [turn["role"] for turn in server.requests[-1]["messages"]]
+    assert roles == ["user", "assistant", "user", "assistant", "tool", "user"]
+    assert "The note." in last_prompt(server)[0]
 
 
 def test_reset_reaches_every_model_of_a_drawn_graph(server):

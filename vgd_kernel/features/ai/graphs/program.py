@@ -27,7 +27,7 @@ from vgd_kernel.model.message import SHARED_KEYS, Message, clone
 
 _OF_ONE_TURN = frozenset(
     ("reset", "images", "filter", "system", "caller", OVERRIDES, JUST_ATTACHED)
-) | {"sources", "search_query", "truncated", "reasoning", "fallback", "usage"}
+) | {"sources", "search_query", "truncated", "reasoning", "fallback", "usage", "tools"}
 """Properties of one question or its answer, which the next message of a thread does not inherit."""
 
 _turn: ContextVar[Message] = ContextVar("turn")

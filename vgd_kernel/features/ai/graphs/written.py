@@ -16,7 +16,7 @@ from itertools import chain, count
 from types import ModuleType
 from typing import Any
 
-from langchain_core.messages import AIMessageChunk, BaseMessage, RemoveMessage
+from langchain_core.messages import AIMessageChunk, BaseMessage, RemoveMessage, ToolMessage
 from langchain_core.runnables import RunnableConfig
 from langgraph.channels import LastValue
 from langgraph.graph import END, StateGraph, add_messages
@@ -26,6 +26,7 @@ from langgraph.types import Command, Durability, Interrupt
 from pydantic import BaseModel
 
 from vgd_kernel.engine.reporting.errors import error_text
+from vgd_kernel.features.ai.attachments import JUST_ATTACHED, attachment_turns
 from vgd_kernel.features.ai.chat_models import ModelError, Turn
 from vgd_kernel.features.ai.graph_model import GraphSettings, reserved_keys
 from vgd_kernel.features.ai.graphs.approvals import as_approval
@@ -55,6 +56,7 @@ _EMPTY = (
     "The graph ended with an empty answer. Check its last step and its model. If that step is safe "
     "to repeat, give it a retry_policy."
 )
+_UNFINISHED = "Error: the call did not finish. It may have had an effect."
 _MODEL_STEPS = ("create_agent.<locals>.model_node", "create_react_agent.<locals>.call_model")
 
 Graph = Pregel[Any, Any, Any, Any]
@@ -164,25 +166,31 @@ class WrittenProgram:
         if self._is_chat(msg):
             text = {"role": "user", "content": payload}
             question = question_turn(msg) if msg.get("images") else text
-            record = self._records.find(config["configurable"]["thread_id"]).record
-            forget, is_reset = record.get("forget", ()), msg.get("reset") is True
-            if is_reset and not self._can_forget:
-                self._ctx.log(
-                    "msg.reset needs a graph whose messages use add_messages.", level="warn"
-                )
-            elif is_reset and not is_first:
-                fresh = [RemoveMessage(REMOVE_ALL_MESSAGES), *system_turns(msg.get("system"))]
-                return {"messages": [*fresh, question]}
-            stored = (await self.graph.aget_state(config)).values["messages"] if forget else ()
-            removed = [RemoveMessage(each.id) for each in stored if each.id in forget]
-            earlier = await self._earlier(msg, config, is_first=is_first)
-            return {"messages": [*removed, *earlier, question]}
+            attached = attachment_turns(msg) if self._can_forget or JUST_ATTACHED in msg else []
+            attached = [turn | {"id": f"attached {turn['role']}"} for turn in attached]  # only once
+            if msg.get("reset") is not True:
+                earlier = await self._earlier(msg, config, is_first=is_first)
+                return {"messages": [*await self._repairs(config), *earlier, *attached, question]}
+            if not self._can_forget:
+                self._ctx.log("msg.reset needs messages that use add_messages.", level="warn")
+            cleared = [RemoveMessage(REMOVE_ALL_MESSAGES)] * self._can_forget
+            return {"messages": [*cleared, *system_turns(msg.get("system")), *attached, question]}
         if isinstance(self.graph.output_channels, str) or isinstance(payload, (dict, BaseModel)):
             return payload
         raise FlowError(
             f"msg.payload is {payload!r:.80}; expected an object with the graph's input, such as "
             f"{', '.join(self.graph.stream_channels_list)}."
         )
+
+    async def _repairs(self, config: RunnableConfig) -> list[Any]:
+        """Return the updates that make a conversation acceptable again after a failed question."""
+        forget = self._records.find(config["configurable"]["thread_id"]).record.get("forget")
+        saved = None if forget is None else await self._saver.aget_tuple(config)
+        stored = saved.checkpoint["channel_values"].get("messages", []) if saved else []
+        if not stored or forget:
+            return [RemoveMessage(each.id) for each in stored if each.id in forget]
+        calls = getattr(stored[-1], "tool_calls", ())
+        return [ToolMessage(_UNFINISHED, tool_call_id=call["id"], status="error") for call in calls]
 
     async def _earlier(self, msg: Message, config: RunnableConfig, *, is_first: bool) -> list[Turn]:
         """Return a message's ``system`` and ``history``, unless the thread already has them."""
@@ -206,7 +214,7 @@ class WrittenProgram:
     ) -> dict[str, Question]:
         """Run the graph and send its final state; stream model output to subscribers."""
         record = self._records.find(config["configurable"]["thread_id"]).record
-        record.pop("forget", None)
+        record["forget"] = [] if self._can_forget else None  # until the run has succeeded
         if input is None or isinstance(input, Command):
             await self._check_steps(config)
         else:
@@ -219,6 +227,7 @@ class WrittenProgram:
         config["callbacks"] = [meter]
         with self._ctx.pieces(msg, send=False) as pieces:
             state, interrupts = await self._converse(input, config, durability, msg, pieces)
+            del record["forget"]
             questions = {
                 each.id: as_approval(self._question(each.value, msg), each.response_schema)
                 for each in interrupts

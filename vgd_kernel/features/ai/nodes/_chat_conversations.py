@@ -345,7 +345,7 @@ class OpenTurn:
             before = turn.answer if piece.id == self._stream else ""
             self._stream = piece.id
             turn.answer = before + payload[: max(0, MAX_RESPONSE_CHARS - len(before))]
-        elif piece.kind == "usage":  # unlike msg.usage, it leaves out other nodes
+        elif piece.kind == "usage":  # unlike msg.usage, it leaves out a graph's earlier steps
             self._own_usage = payload
         elif piece.kind == "tool":
             self._stream = ""  # what comes after a tool replaces what led up to it

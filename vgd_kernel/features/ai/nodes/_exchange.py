@@ -35,7 +35,6 @@ class Exchange:
         turns: The question, and all that has followed.
         is_untrusted: Retrieved text has entered the conversation.
         usage: So far, as ``msg.usage``.
-        other_usage: That of models behind tools, and of a graph's earlier steps.
         overrides: The model parameters that the message set.
     """
 
@@ -45,12 +44,11 @@ class Exchange:
     is_untrusted: bool
     usage: dict[str, Any] = field(default_factory=dict)
     overrides: dict[str, Any] = field(default_factory=dict)
-    other_usage: dict[str, Any] = field(default_factory=dict)
 
     def include(self, usage: Any) -> None:
         """Count another node's ``msg.usage``."""
         with suppress(TypeError):  # there is none, or the flow uses the name for something else
-            self.other_usage = (Usage(**self.other_usage) + Usage(**usage)).to_json()
+            self.usage = (Usage(**self.usage) + Usage(**usage)).to_json()
 
     @classmethod
     async def begin(cls, msg: Message, system: str, sessions: Sessions) -> Exchange | None:
@@ -137,7 +135,7 @@ class Exchange:
         report(ctx, msg, Usage(**self.usage), reply)
         pieces.add(msg["usage"], "usage")
         self.include(msg.pop(EARLIER_USAGE, None))
-        msg["usage"] = (Usage(**self.usage) + Usage(**self.other_usage)).to_json()
+        msg["usage"] = self.usage
         return pieces.end(msg)
 
 

@@ -42,6 +42,17 @@ class History:
     is_untrusted: bool = False
 
 
+def _after(known: Sequence[list[Turn]], exchanges: Sequence[list[Turn]]) -> Sequence[list[Turn]]:
+    """Return the exchanges that follow the last known one, such as those of another branch."""
+    if not known:
+        return exchanges
+    for end in (-1, 0):  # the flow may have rewritten the answer or the question
+        texts = [each[end]["content"] for each in reversed(exchanges)]
+        if known[-1][end]["content"] in texts:
+            return exchanges[len(texts) - texts.index(known[-1][end]["content"]) :]
+    return ()
+
+
 def session_of(msg: Message) -> str:
     """Return the id of a message's session; empty when it has none.
 
@@ -80,15 +91,21 @@ class Sessions:
         return History(record["exchanges"][-self._max_exchanges :], record["untrusted"])
 
     def recall(self, msg: Message) -> History:
-        """Return what a message's session remembers; for an unknown one, ``msg.history``.
+        """Return what a message's session remembers, and what ``msg.history`` has after that.
 
         Raises:
             FlowError: ``msg.history`` is not a list of the user's and the assistant's texts.
         """
         known = self.read(session_of(msg))
-        if known.exchanges or not self._max_exchanges or msg.get("history") is None:
+        if not self._max_exchanges or msg.get("history") is None:
             return known
-        return History(exchanges_of(msg["history"])[-self._max_exchanges :], known.is_untrusted)
+        try:
+            missed = _after(known.exchanges, exchanges_of(msg["history"]))
+        except FlowError:
+            if known.exchanges:  # a flow may use the property for something else
+                return known
+            raise
+        return History([*known.exchanges, *missed][-self._max_exchanges :], known.is_untrusted)
 
     async def add(
         self,
@@ -100,12 +117,16 @@ class Sessions:
     ) -> None:
         """Remember an exchange, without its images, and return when it is stored.
 
-        A session that is new begins with the ``earlier`` exchanges.
+        Those of the ``earlier`` exchanges that the session has missed come first.
         """
         if not session or not self._max_exchanges:
             return
         state, before = self._ctx.state, self.read(session)
-        exchanges = [*(before.exchanges or earlier), list(map(_as_words, exchange))]
+        exchanges = [
+            *before.exchanges,
+            *_after(before.exchanges, earlier),
+            list(map(_as_words, exchange)),
+        ]
         del exchanges[: -self._max_exchanges]
         sizes = [
             sum(len(str(turn.get("native") or turn["content"])) for turn in each)

@@ -19,7 +19,7 @@ class Chat(Node):
     - `system`: more instructions, as a *prompt* node sets them.
     - `session`: an ID. The model then sees the earlier questions and answers with this ID, as many
       as fit its context. `reset: true` clears them.
-    - `history`: earlier turns (`role` and `content`), for a session that the node has not stored.
+    - `history`: earlier turns (`role` and `content`), if the node's session lacks them.
 
     **Output**: the answer in `payload`; tokens, cost and seconds in `usage`; `truncated: true` if
     the model reached its token limit. When it is **streamed**, each message has `msg.piece`, and

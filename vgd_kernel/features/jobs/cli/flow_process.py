@@ -43,6 +43,7 @@ from vgd_kernel.model.runtime.append_log import AppendLog
 from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.model.telemetry.events import DebugMessage, Event, StatusChanged
 from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.model.values.table_values import with_row_labels
 from vgd_kernel.services.heavy.pool import make_sleep_interruptible
 from vgd_kernel.services.interrupts import STOP_GRACE_S, interrupt_all
 from vgd_kernel.services.run_record import HISTORY
@@ -142,6 +143,7 @@ class _Watcher:
         self._print(event)
         match event:
             case DebugMessage(name=name, value=value) if name:
+                value = with_row_labels(value)
                 if self._recorded_bytes < MAX_RESULT_BYTES:
                     self._recorded_bytes += add_result(self._folder, name, to_jsonable(value))
                 else:
