@@ -29,6 +29,7 @@ FEATURE = Feature(
     exports=(
         "attachments",
         "chat_models",
+        "models.failures",
         "nodes._exchange",
         "nodes._model_nodes",
         "overrides",

@@ -66,7 +66,9 @@ def describe_node_type(client: Workspace, type: str, full: bool = False) -> Any:
                 )
             fields = {k: v for k, v in kind["schema"].get("properties", {}).items() if k != "name"}
             schema = {"properties": fields, "$defs": kind["schema"].get("$defs")}
-            facts["schema"] = _without_layout(schema, full=full)
+            lean = facts["schema"] = _without_layout(schema, full=full)
+            for field in () if full else lean["properties"].values():
+                _inline_items(field, lean)
             omitted = _when_omitted(type, kind["defaults"])
             return facts | ({"when_omitted": omitted} if omitted else {})
     types = {snake_case(kind["type"]): repr(kind["type"]) for kind in palette}
@@ -107,6 +109,15 @@ def _without_layout(schema: Any, *, full: bool) -> Any:
         del lean["anyOf"]
         return options[0] | lean
     return lean
+
+
+def _inline_items(field: dict[str, Any], schema: dict[str, Any]) -> None:
+    """Move the definition of a list's items to the field, if nothing else refers to it."""
+    reference = field.get("items", {}).get("$ref", "")
+    if reference and str(schema).count(repr(reference)) == 1:
+        field["items"] = schema["$defs"].pop(reference.rpartition("/")[2])
+        if not schema["$defs"]:
+            del schema["$defs"]
 
 
 def _when_omitted(type: str, defaults: dict[str, Any]) -> dict[str, Any]:
