@@ -141,7 +141,7 @@ def test_descriptions_take_a_third_of_the_palettes_entries():
     lean = {kind["type"]: describe_node_type(workspace, kind["type"]) for kind in palette}
     sent = json.dumps([*lean.values()], ensure_ascii=False, separators=(",", ":"))
     assert len(sent) <= len(whole) / 3
-    assert "`return [[first, second]]`.\nAvailable objects: node (send," in lean["python"]["help"]
+    assert "return `[[first, second]]`.\nAvailable objects: node (send," in lean["python"]["help"]
     assert lean["inject"]["inputs"] == 0
 
 

@@ -188,7 +188,7 @@ class WrittenProgram:
         saved = None if forget is None else await self._saver.aget_tuple(config)
         stored = saved.checkpoint["channel_values"].get("messages", []) if saved else []
         if not stored or forget:
-            return [RemoveMessage(each.id) for each in stored if each.id in forget]
+            return [RemoveMessage(each.id) for each in stored if each.id in (forget or ())]
         calls = getattr(stored[-1], "tool_calls", ())
         return [ToolMessage(_UNFINISHED, tool_call_id=call["id"], status="error") for call in calls]
 
