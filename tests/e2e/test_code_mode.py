@@ -261,7 +261,19 @@ def test_two_people_edit_one_cell_from_their_canvases(
     expect(mine.get_by_test_id("node-out")).to_have_text("theirs")
     expect(theirs.get_by_test_id("node-sales")).to_have_text("mine")
 
-    # 2. Each undoes only their own.
+    # 2. Code that has not run is named on both canvases, and stops Run.
+    cell = f"{NOTEBOOK}.context.model.sharedModel.cells[0]"
+    end = len(source_of(page, 0))
+    other_page.evaluate(f"{cell}.updateSource({end}, {end}, '\\n1')")
+    for editor in (mine, theirs):
+        expect(editor.get_by_test_id("banner")).to_contain_text("behind the code")
+    mine.get_by_test_id("tool-run").click()
+    expect(mine.get_by_test_id("notice")).to_contain_text("The flow was not started")
+    picture(page, "code-behind")
+    other_page.evaluate(f"{cell}.updateSource({end}, {end + 2}, '')")
+    expect(mine.get_by_test_id("banner")).to_have_count(0)
+
+    # 3. Each undoes only their own.
     use_tool(mine, "undo")
     expect_everywhere(FLOW.replace('"out"', '"theirs"'))
     use_tool(theirs, "undo")

@@ -98,7 +98,7 @@ export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
       </header>
       {Body ? <Body graph={graph} /> : null}
       {!panel && editing ? <FormStack key={editing.id} entry={editing} /> : null}
-      {!panel && !editing ? <p className="vgd-quiet">This node no longer exists.</p> : null}
+      {!panel && !editing ? <p className="vgd-panel-body">This node no longer exists.</p> : null}
     </aside>
   );
 }

@@ -150,7 +150,7 @@ export class FlowSession {
         this.onLost();
       }
     };
-    const pending = command === 'stop' ? null : this.code?.pending();
+    const pending = this.code?.pending(command);
     if (pending) void pending.then(send);
     else send(true);
   };
@@ -158,7 +158,8 @@ export class FlowSession {
   /** Sends a request once the kernel has the edits before it. Secrets go first: code refers to them. */
   private readonly ask: Host['ask'] = (question, args) => {
     const send = (): ReturnType<Host['ask']> => this.askNow(question, args);
-    if (!question.startsWith('editor.secrets.')) return this.code?.pending()?.then(send) ?? send();
+    if (!question.startsWith('editor.secrets.'))
+      return this.code?.pending(question)?.then(send) ?? send();
     const reply = send();
     this.secrets = Promise.allSettled([this.secrets, reply]);
     return reply;

@@ -12,6 +12,7 @@ from pycrdt import Doc
 
 from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.notebook import base_flow
 from vgd_kernel.notebook.cells import page, session
 from vgd_kernel.notebook.drawn import notebook, store
@@ -290,3 +291,148 @@ def test_stored_changes_keep_their_mode_until_they_are_moved_into_the_cell(lab):
     lab.restart()
     flow = lab.run(lab.sources["c"])
     assert (flow._tracker, flow.entry("drawn")["y"]) == (None, 300)
+
+
+ORDERS = """from vgd_kernel import Flow, col
+
+flow = Flow("orders")
+big = (
+    flow.read_table("orders.csv", name="orders")
+    .filter_rows((col("qty") > min_qty) & (col("item") != "c"), name="large")  # my comment
+    .add_column(gross=col("qty") * min_qty, name="gross")
+)
+"""
+
+
+@pytest.fixture
+def orders(lab):
+    lab.sources["p"], lab.names["min_qty"] = "min_qty = 25  # smallest\nunused = 1", 25
+    return View(lab, lab.run(ORDERS))
+
+
+def edit(view, change, **options):
+    """Plan the action after which the canvas shows what a function makes of a copy of the flow."""
+    document = FlowDocument(view.session._flow.entries())
+    change(document)
+    view.session._sync.preview = lambda update: document.entries()
+    return view.plan(base64.b64encode(Doc().get_update()).decode(), **options)
+
+
+def rename(view, id, name):
+    view.finish(edit(view, lambda flow: flow.update(id, {"name": name})))
+
+
+def replace_in(id, old, new):
+    def change(flow):
+        fields = {key: value for key, value in flow.entry(id).items() if key not in ("x", "y")}
+        flow.update(id, json.loads(json.dumps(fields).replace(old, new)))
+
+    return change
+
+
+def delete_filter(view):
+    """Delete the filter from its chain, and return the change that undoes that."""
+    entry = view.session._flow.entry("large")
+
+    def delete(flow):
+        flow.remove("large")
+        flow.wire("orders", "gross")
+
+    def undo(flow):
+        flow.insert(entry)
+        flow.unwire("orders", "gross")
+        flow.wire("orders", "large")
+
+    view.finish(edit(view, delete, step="1"))
+    return delete, undo
+
+
+def check(view, **options):
+    return view.session.check([*view.lab.sources.items()], view.name, **options)
+
+
+def test_undo_and_redo_of_a_deletion_keep_the_variable_and_later_edits(lab, orders):
+    delete, undo = delete_filter(orders)
+    rename(orders, "orders", "raw")
+    lab.sources["c"] = deleted = "# typed\n" + lab.sources["c"]
+    for _ in range(2):
+        orders.finish(edit(orders, undo, step="1", replay=True))
+        assert lab.sources["c"] == "# typed\n" + ORDERS.replace('name="orders"', 'name="raw"')
+        assert check(orders) == {"state": "done"}
+        orders.finish(edit(orders, delete, step="1", replay=True))
+        assert lab.sources["c"] == deleted
+
+
+def test_a_restored_node_follows_the_present_value_of_its_variable(lab, orders):
+    _, undo = delete_filter(orders)
+    choices = {"variable:gross:min_qty": "assign"}
+    orders.finish(edit(orders, replace_in("gross", "25", "30"), choices=choices))
+    # the flow's cell alone still matches, so the page tries twice
+    assert not orders.session.commit(edit(orders, undo, step="1", replay=True)["token"])
+    orders.finish(edit(orders, undo, step="1", replay=True))
+    assert lab.sources["c"] == ORDERS
+    assert "qty > 30" in json.dumps(orders.session._flow.entry("large"))
+
+
+@pytest.mark.parametrize("answer", ["assign", "replace"])
+def test_undo_of_a_changed_variable_asks_nothing_after_a_later_edit(lab, orders, answer):
+    before, choices = dict(lab.sources), {"variable:large:min_qty": answer}
+    orders.finish(edit(orders, replace_in("large", "25", "20"), step="1", choices=choices))
+    rename(orders, "large", "few")
+    undo = replace_in("large", "20", "25")
+    reply = edit(orders, undo, step="1", replay=True)
+    if answer == "assign":  # the parameters cell alone still matches, so the page tries twice
+        assert not orders.session.commit(reply["token"])
+        reply = edit(orders, undo, step="1", replay=True)
+    orders.finish(reply)
+    assert lab.sources == before | {"c": ORDERS.replace('"large"', '"few"')}
+    assert check(orders) == {"state": "done"}
+
+
+def test_an_undo_that_cannot_bring_a_variable_back_is_refused(lab, orders):
+    choices = {"variable:large:min_qty": "replace"}
+    orders.finish(edit(orders, replace_in("large", "25", "20"), step="1", choices=choices))
+    orders.finish(edit(orders, replace_in("large", "20", "21")))
+    reply = edit(orders, replace_in("large", "21", "25"), step="1", replay=True)
+    assert "min_qty cannot be put back" in reply["message"]
+
+
+def test_undo_in_a_cell_takes_the_canvas_along_after_a_comment_was_typed(lab, orders):
+    rename(orders, "large", "few")
+    lab.sources["c"] = typed = ORDERS.replace("my comment", "our comment")
+    assert check(orders)["cell"] == "c"
+    assert check(orders, has_typed=True) == {"state": "done"}
+    assert orders.session._flow.entry("large")["name"] == "large"
+    rename(orders, "large", "many")
+    assert lab.sources["c"] == typed.replace('"large"', '"many"')
+
+
+@pytest.mark.parametrize(
+    ("cell", "old", "new", "is_behind"),
+    [
+        ("c", "* min_qty", "* min_qty * 2", True),
+        ("c", "my comment", "other", False),
+        ("p", "25", "45", True),
+        ("p", "25", "5 * 9", True),
+        ("p", "25", "(", True),
+        ("p", "smallest", "least", False),
+        ("p", "unused = 1", "unused = 2", False),
+    ],
+)
+def test_typed_code_puts_the_canvas_behind(lab, orders, cell, old, new, is_behind):
+    lab.sources[cell] = lab.sources[cell].replace(old, new)
+    for reply in check(orders), edit(orders, lambda flow: flow.update("gross", {"name": "net"})):
+        assert reply.get("cell") == (cell if is_behind else None)
+
+
+def test_a_parameter_that_was_typed_before_the_flow_ran_puts_the_canvas_behind(lab, orders):
+    lab.sources["p"] = "min_qty = 45"
+    reply = check(View(lab, lab.run(ORDERS)))
+    assert reply["message"] == 'The cell "min_qty = 45" has changed since it ran. Run it first.'
+
+
+def test_a_change_of_another_flow_with_the_same_variable_does_not_count(lab):
+    lab.run(FLOW, "first")
+    view = View(lab, lab.run(FLOW.replace('"a"', '"b"')))
+    lab.sources["first"] = FLOW.replace('"a"', '"c"')
+    assert check(view) == {"state": "done"}

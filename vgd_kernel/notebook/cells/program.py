@@ -41,7 +41,8 @@ from vgd_kernel.notebook.cells.reading import read_cell
 from vgd_kernel.notebook.cells.recorder import Call, Execution, Recorder
 from vgd_kernel.notebook.cells.replay import Draft, Replay, ReplayError, with_cached_types
 from vgd_kernel.notebook.cells.text import CellText, other_cell
-from vgd_kernel.notebook.cells.unrun import check_unrun_cells
+from vgd_kernel.notebook.cells.undo import revert_text
+from vgd_kernel.notebook.cells.unrun import changed_input, check_unrun_cells
 from vgd_kernel.notebook.drawn.notebook import notebook_shell
 from vgd_kernel.notebook.node_ref import NodeRef
 from vgd_kernel.services.secrets.intake import Intake, has_moved_mark, marked
@@ -113,12 +114,14 @@ class Program(Recorder):
     Attributes:
         has_copies: Set it when a job or deployment was made from the flow.
         copied_ids: The IDs that those have, which edits keep.
+        ran: The text of each cell when it last ran, as far as a page has told.
     """
 
     def __init__(self, flow: BaseFlow) -> None:
         super().__init__(flow)
         self.has_copies = False
         self.copied_ids: set[str] = set()
+        self.ran: dict[str, str] = {}
         self._texts: dict[Execution, tuple[int, CellText]] = {}
         self._unchecked: set[Call] = set()
         self._sources: Mapping[str, str] = {}
@@ -138,6 +141,7 @@ class Program(Recorder):
         *,
         choices: Mapping[str, str] | None = None,
         may_write_files: bool = True,
+        reverts: tuple[Draft, Draft] | None = None,
     ) -> Plan:
         """Return the change of the code after which it builds some entries. Changes nothing.
 
@@ -146,6 +150,7 @@ class Program(Recorder):
             sources: The present text of all code cells by ID, in the notebook's order.
             choices: The answers to earlier `ChoiceNeeded` errors, by their keys.
             may_write_files: If False, all changes go into cells, also those of a loaded file.
+            reverts: For an undo or redo, the code before and after the edit that it takes back.
 
         Raises:
             EditRefused: A cell was deleted or has changed since it ran, or the edit has no code.
@@ -167,10 +172,10 @@ class Program(Recorder):
             writer.order_inputs(editor, previous)
         if not editor.todo:
             return Plan({}, list(editor.target.values()))
-        if refusal is not None:
+        if refusal := self._outdated(before, refusal):
             raise refusal
-        for cell, message in self.flow._reruns.stale.items() if self.flow._reruns else ():
-            raise EditRefused(message, cell)
+        if reverts is not None:
+            revert_text(editor, *reverts)
         changed = {each.id for each in editor.pending("field")}
         try:
             after = self._write(editor, previous, may_write_files=may_write_files)
@@ -265,6 +270,19 @@ class Program(Recorder):
 
     # The code as it is
 
+    def outdated(self, sources: Mapping[str, str]) -> EditRefused | None:
+        """Return why the flow may differ from what the present text of the cells builds."""
+        with suppress(EditRefused):  # a cell that cannot be read cannot be compared either
+            return self._outdated(*self._draft(sources))
+        return None
+
+    def _outdated(self, draft: Draft, refusal: EditRefused | None) -> EditRefused | None:
+        building = {each.cell_id for each in self.executions if each.changes}
+        if self.ran and (cell := changed_input(draft, building, self.ran, self.namespace)):
+            return _changed_cell(cell, draft.texts[cell].written)
+        stale = self.flow._reruns.stale if self.flow._reruns else {}
+        return refusal or next((EditRefused(text, id) for id, text in stale.items()), None)
+
     def _current(
         self, sources: Mapping[str, str] | None = None
     ) -> tuple[Replay, EditRefused | None]:
@@ -317,7 +335,7 @@ class Program(Recorder):
             if text is not None and source != text.written:
                 same = None if source is None else text.reformatted(source)
                 if execution and not same and any(c.method != "[]" for c in execution.calls):
-                    refusal = refusal or _changed_cell(id, is_deleted=source is None)
+                    refusal = refusal or _changed_cell(id, source)
                 else:
                     text = same
             texts[id] = text or other_cell(source or "")
@@ -388,9 +406,9 @@ class Program(Recorder):
         return [replay.to_live(entry) for entry in replay.flow]
 
     def restore(self, sources: Mapping[str, str]) -> Sequence[Entry] | None:
-        """Go back or forward to the committed version that has these texts, and return its entries.
+        """Go back or forward to the committed version that has this code, and return its entries.
 
-        Returns None if there is none, or if it is the present one.
+        Comments do not count. Returns None if there is none, or if it is the present one.
         """
         if not self._versions or self._committed is None:
             return None
@@ -399,14 +417,17 @@ class Program(Recorder):
         present = self._committed
         cells = {each.cell_id for each in self.executions if each.changes}
         cells |= {cell for version in self._versions for cell in version.cells}
+        typed = {cell: other_cell(sources.get(cell, "")).meaning for cell in cells}
 
         def matches(draft: Draft) -> bool:
-            return all(c in draft.texts and draft.texts[c].written == sources.get(c) for c in cells)
+            return all(c in draft.texts and draft.texts[c].meaning == typed[c] for c in cells)
 
         version = next((each for each in self._versions[::-1] if matches(each.draft)), None)
         if version is None or matches(present):
             return None
-        self._switch(present, version.draft)
+        texts = dict(version.draft.texts)
+        texts |= {c: texts[c].reformatted(sources.get(c, "")) or texts[c] for c in cells}
+        self._switch(present, replace(version.draft, texts=texts))
         live = self.flow.by_id()
         self._previous = [with_appearance(e, live.get(e["id"], e)) for e in version.entries]
         return self._previous
@@ -429,6 +450,7 @@ class Program(Recorder):
         for cell, text in after.texts.items():
             if cell in before.texts and text is not before.texts[cell]:
                 self._define(before.texts[cell], text)
+                self.ran |= {cell: text.written} if self.ran else {}
         self._bind(old, new)
 
     def _define(self, old: CellText, new: CellText) -> None:
@@ -557,14 +579,15 @@ def _aliases(replay: Replay) -> dict[str, str]:
     return {fresh: id for fresh, id in replay.live.items() if fresh != id and id in replay.entries}
 
 
-def _changed_cell(cell_id: str, *, is_deleted: bool) -> EditRefused:
-    if is_deleted:
+def _changed_cell(cell_id: str, source: str | None) -> EditRefused:
+    if source is None:
         return EditRefused(
             "A cell that built this flow is no longer in the notebook. Run the remaining cells "
             "again, starting with the one that creates the flow.",
             cell_id,
         )
-    return EditRefused("The cell has changed since it ran. Run it, then edit the flow.", cell_id)
+    line = _shortened(source.strip().partition("\n")[0])
+    return EditRefused(f'The cell "{line}" has changed since it ran. Run it first.', cell_id)
 
 
 @lru_cache(maxsize=4096)

@@ -16,7 +16,7 @@ import base64
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any
 from uuid import uuid4
@@ -27,6 +27,7 @@ from vgd_kernel.model.flow import Change, Entry, document_lock
 from vgd_kernel.notebook.cells.layout import Layout, layout_key
 from vgd_kernel.notebook.cells.page import Cells, Page, cell_changes, span_json
 from vgd_kernel.notebook.cells.program import ChoiceNeeded, EditRefused, Plan, Program
+from vgd_kernel.notebook.cells.replay import Draft
 from vgd_kernel.notebook.drawn.notebook import Cell, running_cell
 from vgd_kernel.notebook.drawn.store import Debouncer
 from vgd_kernel.notebook.output import saved_output
@@ -53,6 +54,15 @@ _sessions: WeakSet[CellSession] = WeakSet()
 
 
 @dataclass(slots=True)
+class _Step:
+    """What an action, or its latest undo or redo, did to the code, and the answers that it took."""
+
+    cells: Cells = field(default_factory=dict)
+    drafts: tuple[Draft, Draft] | None = None
+    choices: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass(slots=True)
 class _Transaction:
     """An action whose text change has been planned.
 
@@ -64,6 +74,7 @@ class _Transaction:
         target: The flow with the update.
         cells: The text change.
         plan: None for an undo or redo that returns to an earlier text.
+        choices: The user's answers.
     """
 
     token: str
@@ -74,6 +85,7 @@ class _Transaction:
     target: list[Entry]
     cells: Cells
     plan: Plan | None
+    choices: Mapping[str, str]
     began_s: float
     is_committed: bool = False
 
@@ -88,7 +100,7 @@ class CellSession:
     def __init__(self, flow: Flow, program: Program, cell: Cell) -> None:
         """Take over from the flow of an earlier execution of the cell that created this one."""
         self._flow, self._program, self._cell = flow, program, cell
-        self._sources = cell.notebook_sources
+        self._sources, program.ran = cell.notebook_sources, dict(cell.notebook_sources)
         self._page = Page.of(cell)
         self._is_replaced = False
         for other in list(_sessions):
@@ -100,7 +112,7 @@ class CellSession:
         self._key: str = layout_key(records, flow.name, cell.id, self._sources, taken)
         self._layout = Layout(flow, records.get(self._key))
         self._last: _Transaction | None = None
-        self._steps: dict[str, Cells] = {}
+        self._steps: dict[str, _Step] = {}
         self._posted: Mapping[str, Any] = {}
         self._output_timer = Debouncer(
             self._post_output, quiet_s=_OUTPUT_QUIET_S, latest_s=_OUTPUT_LATEST_S
@@ -135,6 +147,8 @@ class CellSession:
                 self._layout.apply(self._program.input_orders)
 
     def _after_cell(self) -> None:
+        if self._program.ran and (cell := running_cell()):
+            self._program.ran[cell.id] = cell.source
         self._note_request()
         self.settle()
         self._post_code()
@@ -198,7 +212,7 @@ class CellSession:
         def in_thread(handler: Callable[..., Any]) -> Ask:
             return wraps(handler)(lambda **args: asyncio.to_thread(handler, **args))
 
-        handlers = (self.plan, self.commit, self.revert, self.restore)
+        handlers = (self.plan, self.commit, self.revert, self.check)
         return {f"code.{handler.__name__}": in_thread(handler) for handler in handlers}
 
     @document_lock
@@ -230,13 +244,18 @@ class CellSession:
             return {"state": "busy"}
         data = base64.b64decode(update)
         target = self._sync.preview(data)
-        cells, plan = self._replayed(step, texts) if replay else {}, None
+        done = self._steps.get(step, _Step()) if replay else _Step()
+        cells, plan, choices = (
+            _replayed(done.cells, texts),
+            None,
+            {**done.choices, **(choices or {})},
+        )
         try:
             if not cells:
-                plan = self._plan(target, texts, choices or {})
+                plan = self._plan(target, texts, choices, done.drafts)
                 cells = plan.cells
         except EditRefused as refusal:
-            return {"state": "refused", "message": str(refusal), "cell": refusal.cell_id or ""}
+            return _refused(refusal)
         except ChoiceNeeded as choice:
             options = [{"value": value, "label": label} for value, label in choice.options.items()]
             question = {"key": choice.key, "question": choice.question, "options": options}
@@ -244,7 +263,7 @@ class CellSession:
         self._sources, self._page = texts, Page(page, self._page.session)
         token, base = uuid4().hex, self._flow.by_id()
         self._last = _Transaction(
-            token, page, step, data, base, target, cells, plan, time.monotonic()
+            token, page, step, data, base, target, cells, plan, choices, time.monotonic()
         )
         if not cells:
             self.commit(token)
@@ -258,17 +277,12 @@ class CellSession:
         is_behind = any(sources.get(id) != after for id, (_, after) in last.cells.items())
         return is_behind or not last.is_committed
 
-    def _replayed(self, step: str, sources: Mapping[str, str]) -> Cells:
-        """Return the text change that undoes or redoes an action, if its cells still match."""
-        done = self._steps.get(step, {})
-        undone = {id: (after, before) for id, (before, after) in done.items()}
-        for cells in (undone, done):
-            if all(sources.get(id) == before for id, (before, _) in cells.items()):
-                return cells
-        return {}
-
     def _plan(
-        self, target: Sequence[Entry], sources: Mapping[str, str], choices: Mapping[str, str]
+        self,
+        target: Sequence[Entry],
+        sources: Mapping[str, str],
+        choices: Mapping[str, str],
+        reverts: tuple[Draft, Draft] | None = None,
     ) -> Plan:
         if self._is_replaced:
             raise EditRefused(
@@ -284,7 +298,7 @@ class CellSession:
                     "their changes, cancel and run their cells first."
                 )
                 raise ChoiceNeeded("waiting", question, {"discard": "Move only the other changes"})
-        return self._program.plan(target, sources, choices=choices)
+        return self._program.plan(target, sources, choices=choices, reverts=reverts)
 
     @document_lock
     def commit(self, token: str) -> bool:
@@ -299,14 +313,15 @@ class CellSession:
         if last.is_committed:  # the first reply was lost
             return True
         entries = self._update_program(last) if self._flow.by_id() == last.base else None
+        done = self._steps.get(last.step, _Step())
         if entries is None:
-            self._steps.pop(last.step, None)
+            done.cells = {}
             return False
         last.is_committed, last.began_s = True, time.monotonic()
-        if last.plan is not None:
-            self._steps[last.step] = last.cells
-            if len(self._steps) > _MAX_STEPS:
-                del self._steps[next(iter(self._steps))]
+        drafts = last.plan._drafts if last.plan else done.drafts and done.drafts[::-1]
+        self._steps[last.step] = _Step(last.cells, drafts, last.choices)
+        if len(self._steps) > _MAX_STEPS:
+            del self._steps[next(iter(self._steps))]
         tracker = self._flow._tracker
         before = last.base if tracker is None else tracker.code.by_id()
         if tracker is not None:
@@ -355,6 +370,17 @@ class CellSession:
             with self._program.unrecorded():
                 self._flow.replace(self._layout.dress(entries, before))
             self._committed(before, {})
+
+    @document_lock
+    def check(self, sources: Sources, page: str, *, has_typed: bool = False) -> dict[str, Any]:
+        """Reply like `plan` whether the flow is what the cells say, after following an undo."""
+        texts = {id: text for id, text in sources}  # noqa: C416  # they are lists
+        if self._must_wait(page, texts):
+            return {"state": "busy"}
+        if has_typed:
+            self.restore(sources)
+        refusal = self._program.outdated(texts)
+        return _refused(refusal) if refusal else {"state": "done"}
 
     @document_lock
     def _receive(self, update: bytes) -> None:
@@ -419,6 +445,16 @@ class CellSession:
 
     def _post(self, frame: Mapping[str, Any]) -> None:
         self._flow.canvas.widget.post(frame)
+
+
+def _refused(refusal: EditRefused) -> dict[str, Any]:
+    return {"state": "refused", "message": str(refusal), "cell": refusal.cell_id}
+
+
+def _replayed(done: Cells, sources: Mapping[str, str]) -> Cells:
+    """Return the text change that takes back another, if its cells still match."""
+    undone = {id: (after, before) for id, (before, after) in done.items()}
+    return undone if all(sources.get(id) == now for id, (now, _) in undone.items()) else {}
 
 
 def _texts_after(cells: Cells) -> dict[str, str]:

@@ -160,16 +160,20 @@ class CellText:
         anchors = {self._anchor(code): mark for code, mark in marks.items()}
         return self.edited(Edit(at, at, self.tag(mark)) for at, mark in anchors.items())
 
+    @cached_property
+    def meaning(self) -> list[str]:
+        """The code without its comments and layout."""
+        return [*self.magics, *map(ast.dump, self.body)]
+
     def reformatted(self, source: str) -> CellText | None:
         """Return a source with the marks of this text; None if more than its layout differs."""
         try:
             other = CellText.of(source)
         except (SyntaxError, ValueError):
             return None
-        trees = [ast.Module(each.body, []) for each in (self, other)]
-        if self.magics != other.magics or ast.dump(trees[0]) != ast.dump(trees[1]):
+        if self.meaning != other.meaning:
             return None
-        pairs = zip(*map(ast.walk, trees), strict=True)
+        pairs = zip(*(ast.walk(ast.Module(each.body, [])) for each in (self, other)), strict=True)
         return other.with_marks({new: mark for old, new in pairs if (mark := self._mark(old))})
 
     # Edits
@@ -182,6 +186,11 @@ class CellText:
                 parts += [self.source[start:at], f"\0{number}\1"]
                 start = at
         return "".join([*parts, self.source[start:end]])
+
+    def words(self) -> list[str | Mark]:
+        """Return the text as words, other characters and marks."""
+        words = re.findall(r"\x00\d+\x01|\w+|\n *|.", self.cut(0, len(self.source)))
+        return [self._marks[int(each[1:-1])] if each[0] == "\0" else each for each in words]
 
     def code(self, code: Code) -> str:
         """Return a part of the tree as marked text."""

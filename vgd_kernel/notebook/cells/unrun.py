@@ -1,15 +1,17 @@
-"""Protects the cells that extend a flow but have not run yet, whose nodes the canvas lacks."""
+"""Finds code that has not run yet, but extends a flow or sets its variables."""
 
 from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
+from typing import Any
 
 from vgd_kernel.model.builder.names import methods
 from vgd_kernel.notebook.cells.cell_names import names_in
 from vgd_kernel.notebook.cells.editor import Editor, EditRefused
-from vgd_kernel.notebook.cells.replay import Replay, Statement
+from vgd_kernel.notebook.cells.replay import Draft, Replay, Statement
+from vgd_kernel.notebook.cells.text import CellText, other_cell, read_names
 from vgd_kernel.notebook.node_ref import NodeRef
 
 _BUILDING = frozenset(
@@ -41,6 +43,42 @@ def check_unrun_cells(editor: Editor, executed: Collection[str]) -> None:
                 "that this change affects. Run that cell, then repeat the change.",
                 first.cell,
             )
+
+
+def changed_input(
+    draft: Draft, building: Collection[str], ran: Mapping[str, str], namespace: Mapping[str, Any]
+) -> str:
+    """Return the first cell that sets a variable of the flow otherwise than when it last ran."""
+    stores = [name for text in draft.texts.values() for names in text.stores for name in names]
+    needed, first = set[str](), ""
+    for cell, text in reversed([*draft.texts.items()]):
+        old = [] if cell in building else _setters(other_cell(ran.get(cell, "")), set(needed))
+        new = _setters(text, needed, builds=cell in building)
+        if cell in building:
+            continue
+        if text.written != ran.get(cell) and [*map(ast.dump, old)] != [*map(ast.dump, new)]:
+            first = cell
+        for statement in new:
+            match statement:  # it may have been typed before the flow was created
+                case ast.Assign([ast.Name(name)], ast.Constant(value)) if not text.magics:
+                    live = namespace.get(name, value)
+                    if stores.count(name) == 1 and (type(live) is not type(value) or live != value):
+                        first = cell
+    return first
+
+
+def _setters(text: CellText, needed: set[str], *, builds: bool = False) -> list[ast.stmt]:
+    """Return the statements that some variables depend on, and update those to their inputs."""
+    setters = []
+    for statement, stored in zip(text.body[::-1], text.stores[::-1], strict=True):
+        owners = (name for each in getattr(statement, "targets", ()) for name in read_names(each))
+        if isinstance(statement, ast.Import | ast.ImportFrom):
+            needed -= stored
+        elif builds or needed & {*stored, *owners}:
+            needed -= stored if isinstance(statement, ast.Assign | ast.FunctionDef) else set()
+            needed.update(text.names_read(statement))
+            setters.append(statement)
+    return setters
 
 
 def _same_flow(replay: Replay, cell: str) -> list[Statement]:

@@ -33,8 +33,11 @@ export interface CodeState {
 export interface CodeLink {
   state(): CodeState;
   subscribe(listener: () => void): () => void;
-  /** Resolves to whether the edits in progress were accepted. Null if there are none. */
-  pending(): Promise<boolean> | null;
+  /**
+   * Resolves to whether the edits in progress were accepted. Null if there is nothing to wait for.
+   * The command or request that is to follow also needs unchanged cells if it uses the flow.
+   */
+  pending(next?: string): Promise<boolean> | null;
   /** Highlights the code of these nodes. */
   highlight(nodes: ReadonlySet<string>): void;
   /** Moves the notebook's stored canvas changes into the cells, and returns whether it did. */

@@ -16,14 +16,19 @@ import { reasonOf } from '../../model/reason.js';
 import type { CodeWriter, WriterRequest } from '../../widget/session.js';
 import { cellOf, Refusal, writeCells, type CellChange } from './cellWriter.js';
 import { highlightText } from './highlights.js';
-import { objectOf, PAGE } from './messages.js';
+import { JOBS_CHANGED, objectOf, PAGE } from './messages.js';
 import { NotebookCode, type Cursor } from './notebookCode.js';
 
 /** The pause before asking again, while a collaborator's edit is being written. */
 const RETRY_MS = 100;
 
-/** The pause in typing after which the kernel checks whether the text is an earlier state. */
+/** The pause in typing after which the kernel compares the cells with the flow. */
 const TYPING_MS = 120;
+
+/** The commands and requests that run or copy the flow. The last ones start it if it is stopped. */
+const COMMANDS = ['run', 'run-part', 'deploy'];
+const REQUESTS = ['copies.update', 'hosting.file', 'hosting.schedule', 'tests.run', 'pin.run'];
+const MESSAGES = ['press', 'send'];
 
 interface Span {
   readonly cell: string;
@@ -77,6 +82,7 @@ export class FlowCode implements CodeWriter {
   private selected: ReadonlySet<string> = new Set();
   private unhighlight = (): void => undefined;
   private typing: ReturnType<typeof setTimeout> | undefined;
+  private hasTyped = false;
 
   constructor(private readonly session: WriterRequest) {
     session.doc.onEdit(own => {
@@ -86,6 +92,10 @@ export class FlowCode implements CodeWriter {
     session.doc.ydoc.on('beforeTransaction', ({ origin }) => {
       if (origin === session.doc && this.isActive) this.writing ??= this.drain();
     });
+    const onJobs = (): void => {
+      session.live.take({ kind: 'copies' });
+    };
+    window.addEventListener(JOBS_CHANGED, onJobs, { signal: session.signal });
     session.signal.addEventListener('abort', () => {
       this.stop();
     });
@@ -110,10 +120,11 @@ export class FlowCode implements CodeWriter {
     if (!isObject(frame) || frame['kind'] !== 'code') return false;
     this.frame = frame as unknown as CodeFrame;
     if (!this.writing) this.accepted = this.session.doc.getSnapshot().entries;
-    this.notebook?.typed.connect(this.onTyped, this);
+    this.notebook?.changed.connect(this.onChanged, this);
     this.notebook?.cursorMoved.connect(this.onCursor, this);
     this.set({ isLinked: true, bindings: this.frame.bindings });
     this.highlight(this.selected);
+    this.onChanged(this, false);
     return true;
   }
 
@@ -127,8 +138,20 @@ export class FlowCode implements CodeWriter {
     this.writing ??= this.drain();
   }
 
-  pending(): Promise<boolean> | null {
-    return this.writing;
+  pending(next = ''): Promise<boolean> | null {
+    const starts = MESSAGES.includes(next) && !this.session.live.state().running;
+    const usesFlow = starts || COMMANDS.includes(next) || REQUESTS.includes(next);
+    if (!usesFlow || !this.notebook) return next === 'stop' ? null : this.writing;
+    const checked = Promise.resolve(this.writing ?? true).then(async isAccepted => {
+      const refusal = await this.check();
+      if (refusal) throw refusal;
+      return isAccepted;
+    });
+    if (REQUESTS.includes(next)) return checked; // its sender shows the error
+    return checked.catch((error: unknown) => {
+      this.explain(error, 'The flow was not started.');
+      return false;
+    });
   }
 
   async moveChanges(): Promise<boolean> {
@@ -191,6 +214,8 @@ export class FlowCode implements CodeWriter {
       return this.attempt(action, { ...choices, [reply.key]: await this.choose(reply) });
     }
     if (reply.state !== 'planned') return reply.state === 'done';
+    const sources = new Map(notebook.sources());
+    if (reply.cells.some(({ id, before }) => sources.get(id) !== before)) return false; // typed since
     const restore = writeCells(notebook.panel, reply.cells);
     const isCommitted = await this.insist('code.commit', { token: reply.token }).catch(
       (error: unknown) => {
@@ -240,9 +265,9 @@ export class FlowCode implements CodeWriter {
     });
   }
 
-  private explain(error: unknown): void {
+  private explain(error: unknown, outcome = 'The change was not made.'): void {
     const { notebook } = this;
-    const message = `The change was not made. ${reasonOf(error)}`;
+    const message = `${outcome} ${reasonOf(error)}`;
     const cell = error instanceof Refusal ? error.cell : '';
     const built = this.frame?.cells.map(([id]) => id) ?? [];
     const later = built.slice(Math.max(0, built.indexOf(cell)));
@@ -254,14 +279,31 @@ export class FlowCode implements CodeWriter {
     this.session.live.say('error', message, cells.length > 0 ? { label, run } : undefined);
   }
 
-  /** Undo and redo in a cell take the canvas along. */
-  private onTyped(): void {
+  /** Shows whether the cells differ from the flow. Undo and redo in a cell take the canvas along. */
+  private async check(): Promise<Refusal | null> {
+    const { notebook, hasTyped } = this;
+    if (!notebook || this.isOver) return null;
+    this.hasTyped = false;
+    const args = { sources: notebook.sources(), page: PAGE, has_typed: hasTyped };
+    const reply = (await this.request('code.check', args)) as PlanReply | undefined;
+    if (!reply || reply.state === 'busy') {
+      this.hasTyped ||= hasTyped;
+      await new Promise(resolve => setTimeout(resolve, RETRY_MS));
+      await this.writing;
+      return this.check();
+    }
+    const refusal = reply.state === 'refused' ? new Refusal(reply.message, reply.cell) : null;
+    this.session.live.setBanner(refusal ? `The canvas is behind the code. ${refusal.message}` : '');
+    return refusal;
+  }
+
+  private onChanged(_: unknown, hasTyped: boolean): void {
+    this.hasTyped ||= hasTyped;
     clearTimeout(this.typing);
     this.typing = setTimeout(() => {
-      const sources = this.notebook?.sources();
-      if (this.writing) this.onTyped();
-      else if (sources && this.isActive) {
-        this.session.ask('code.restore', { sources }).catch((error: unknown) => {
+      if (this.writing) this.onChanged(this, false);
+      else {
+        this.check().catch((error: unknown) => {
           if (!this.isOver) this.session.live.say('error', reasonOf(error));
         });
       }

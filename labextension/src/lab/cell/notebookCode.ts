@@ -29,8 +29,8 @@ export interface Cursor {
 const open = new Set<NotebookCode>();
 
 export class NotebookCode {
-  /** Emitted when this page changes the text of a cell, also by undo and redo. */
-  readonly typed = new Signal<this, void>(this);
+  /** Emitted when cells change or have run. True if this page typed, also by undo and redo. */
+  readonly changed = new Signal<this, boolean>(this);
   /** Emits null when no cell has the text cursor. */
   readonly cursorMoved = new Signal<this, Cursor | null>(this);
 
@@ -50,7 +50,9 @@ export class NotebookCode {
     const { sessionContext, model } = panel.context;
     const cells = model.sharedModel.ydoc.getArray('cells');
     const onCells: Parameters<typeof cells.observeDeep>[0] = (events, { local }) => {
-      if (local && events.some(({ path }) => path.at(-1) === 'source')) this.typed.emit();
+      const isTyped = events.some(({ path }) => path.at(-1) === 'source');
+      if (isTyped || events.some(({ path }) => path.length < 2))
+        this.changed.emit(isTyped && local);
     };
     const onCursor = (): void => {
       // the editor handles the same event
