@@ -64,6 +64,7 @@ class StepRun:
         ambiguous: For some offered values, by name, a warning to show if the notebook uses them.
         warn: Shows a warning at the step's node.
         nested_log: See `StepMemory`.
+        is_variable: Returns whether the flow has a variable with a name.
     """
 
     flow_run: str = ""
@@ -73,6 +74,7 @@ class StepRun:
     ambiguous: Mapping[str, str] = field(default_factory=dict)
     warn: Callable[[str], None] = lambda text: None
     nested_log: Path | None = None
+    is_variable: Callable[[str], bool] = lambda name: False
 
 
 class ConfigNodes(dict[str, Node]):

@@ -25,7 +25,10 @@ def upstream_of(world: World, id: str) -> dict[str, UpstreamNode]:
             config = plans[id].config if id in plans else None
             enabled = sorted(s for s in senders.get(id, ()) if s in plans or s in left_out)
             label = node_label(entries[id], type(config) if config and config.spec.step else None)
-            nodes[id] = UpstreamNode(label, config, tuple(enabled), id in senders, id in left_out)
+            disabled = (node_label(entries[s], None) for s in {*senders.get(id, ())} - {*enabled})
+            nodes[id] = UpstreamNode(
+                label, config, tuple(enabled), id in senders, id in left_out, (*sorted(disabled),)
+            )
             pending += enabled
     return nodes
 

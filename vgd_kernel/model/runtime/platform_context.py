@@ -26,6 +26,7 @@ class UpstreamNode:
         senders: The IDs of the enabled nodes that are wired to it.
         is_wired: A wire leads to it, if only from a disabled node.
         is_left_out: It did not start.
+        disabled: The labels of the disabled nodes that are wired to it.
     """
 
     label: str
@@ -33,6 +34,7 @@ class UpstreamNode:
     senders: tuple[str, ...] = ()
     is_wired: bool = False
     is_left_out: bool = False
+    disabled: tuple[str, ...] = ()
 
 
 class PlatformContext(Context, Protocol):

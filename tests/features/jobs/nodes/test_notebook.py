@@ -135,6 +135,19 @@ async def test_a_step_waits_for_all_before_it_and_gets_their_results_by_name() -
 
 
 @pytest.mark.asyncio
+async def test_a_step_says_that_it_runs_without_a_disabled_input() -> None:
+    runner, events = FakeRunner(), []
+    entries = with_nodes(workflow(a=["z"], b=["z"], z=[]), b={"d": True, "name": "units"})
+    run = await begin(entries, runner)
+    run.observe(lambda event: events.append(event))
+    run.start_first_steps({})
+    assert await run.idle(60)
+    warnings = [(each.node, each.text) for each in events if getattr(each, "level", "") == "warn"]
+    assert warnings == [("z", "It runs without input from units, which is disabled.")]
+    await run.stop()
+
+
+@pytest.mark.asyncio
 async def test_two_messages_are_not_mixed_and_a_failed_branch_stops_its_own() -> None:
     runner = FakeRunner()
     flow = workflow(go=["a", "b"], a=["c"], b=["c"], c=[])

@@ -12,6 +12,7 @@ from vgd_kernel.features.jobs.running import Outcome, cache
 from vgd_kernel.features.jobs.running.notebooks import Notebooks
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import read_results
+from vgd_kernel.model.services import StepRun
 
 
 class FakeRunner:
@@ -62,6 +63,16 @@ async def test_of_offered_values_it_gets_its_parameters_and_given_ones_win(
     await notebooks.run(report, {"n": 4}, offered={"n": 2})
     await notebooks.run(report, {"other": 3})  # one that is not declared, but meant for it
     assert runner.asked == [{"n": 2}, {"n": 4}, {"other": 3}]
+
+
+@pytest.mark.asyncio
+async def test_a_default_in_place_of_the_flow_s_variable_is_reported(notebooks, report):
+    warnings = []
+    step = StepRun(warn=warnings.append, is_variable=lambda name: name == "n")
+    await notebooks.run(report, {"n": 2}, step=step)
+    assert warnings == []
+    await notebooks.run(report, {}, step=step)
+    assert "set the parameter to ${n}" in warnings[0]
 
 
 @pytest.mark.asyncio

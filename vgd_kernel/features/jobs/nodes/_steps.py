@@ -18,6 +18,7 @@ from vgd_kernel.model.errors import ExpressionError, PlatformError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.message import RUN_IDS, UNDEFINED
+from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, StepMemory
 from vgd_kernel.model.values.typed_inputs import compile_input, parse_json
 
@@ -44,6 +45,9 @@ def handler(ctx: Context, perform: Perform, rows: Sequence[Value]) -> Receive:
         steps = (known if id == last_id or begins_here else {}) | _object(msg.get("steps"))
         msg["steps"], last[ctx.id] = steps, (id, steps)
         offered = {name: value for results in steps.values() for name, value in results.items()}
+        for node in platform(ctx).upstream().values():
+            for label in node.disabled:
+                ctx.log(f"It runs without input from {label}, which is disabled.", level="warn")
         try:
             done = await perform(msg, offered | _object(payload))
         except Exception:

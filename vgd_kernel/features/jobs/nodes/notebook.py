@@ -168,6 +168,7 @@ class Notebook(Node):
                         ambiguous=ambiguous_results(ctx, msg),
                         warn=lambda text: ctx.log(text, level="warn", msg=msg),
                         nested_log=memory.nested_log,
+                        is_variable=lambda name: ctx.env(name) is not UNDEFINED,
                     ),
                     **sandboxed,
                 )

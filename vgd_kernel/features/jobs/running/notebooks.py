@@ -79,13 +79,18 @@ class Notebooks:
         runs = Path(guard.output_folder or notebook.parent)
         if guard.is_active:
             await asyncio.to_thread(_check, guard, notebook, inputs, output, runs)
-        values, warnings = await asyncio.to_thread(
+        values, warnings, unset = await asyncio.to_thread(
             self._values, notebook, parameters, offered or {}
         )
         cache = NotebookCache(runs)
         step = step or StepRun()
         used = values.keys() - parameters.keys()
         warnings += (text for name, text in step.ambiguous.items() if name in used)
+        warnings += (
+            f"{notebook.name} uses its default for {name}, not the flow's variable of that name. "
+            f"To pass the variable, set the parameter to ${{{name}}}."
+            for name in filter(step.is_variable, unset)
+        )
         if warnings:
             step.warn(" ".join(warnings))
         key = await asyncio.to_thread(
@@ -116,8 +121,10 @@ class Notebooks:
 
     def _values(
         self, notebook: Path, explicit: Mapping[str, Any], offered: Mapping[str, Any]
-    ) -> tuple[dict[str, Any], list[str]]:
-        """Return a notebook's parameters (explicit, else offered, else the due time) and warnings.
+    ) -> tuple[dict[str, Any], list[str], list[str]]:
+        """Return a notebook's parameters, warnings, and the names that keep their defaults.
+
+        A value is explicit, else offered, else the due time.
 
         Raises:
             TargetError: It cannot be read.
@@ -125,13 +132,14 @@ class Notebooks:
         """
         known = notebook_parameters(read_notebook(notebook))
         if known is None:
-            return {**offered, **explicit}, []
+            return {**offered, **explicit}, [], []
         values = {name: value for name, value in offered.items() if name in known} | dict(explicit)
         due = known.get(self._due_parameter)
         if due is not None and due.kind not in NOT_FOR_TIMES:
             values.setdefault(due.name, due_value(due, self._due_time))
         typed = in_types(known, values, of=f"the notebook {notebook.name}", more=True)
-        return typed, [*undeclared(notebook, explicit), *type_warnings(known, values)]
+        warnings = [*undeclared(notebook, explicit), *type_warnings(known, values)]
+        return typed, warnings, [name for name in known if name not in values]
 
     async def _execute(
         self,
