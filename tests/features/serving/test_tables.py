@@ -107,3 +107,12 @@ async def test_a_word_in_a_numeric_feature_is_a_missing_value(models, registry):
     [[msg]] = (await run_node(node, [{"payload": table}], options=options, timeout_s=120)).outputs
     assert msg["payload"].equals(table.assign(churn=estimator.predict(trained)))
     assert ['"age"' in each for each in msg["warnings"]] == [True]
+
+
+@pytest.mark.parametrize("steps", [(), (SimpleImputer(strategy="most_frequent"),)])
+def test_a_numeric_category_that_arrives_as_text_is_still_known(steps):
+    table = pd.DataFrame({"shop": [1, 2, 3, 1] * 5, "age": [1, 2, 3, 4] * 5})
+    estimator = pipeline(*steps).fit(table, LABELS)
+    model = SklearnModel(*saved(estimator), ())
+    rows = table.astype({"shop": str}).to_dict("records")
+    assert np.allclose(model(rows)["probabilities"], estimator.predict_proba(table))

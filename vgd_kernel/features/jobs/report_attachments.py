@@ -13,6 +13,8 @@ from vgd_kernel.features.jobs.run_report import RunReport
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.system.live_files import open_content
 
+_NO_TABLES = 'No tables are attached: the run saved none to vgd.output(). Flows use "send email".'
+
 
 def attach_report(
     report: RunReport, name: str, kinds: Collection[AttachmentKind]
@@ -48,9 +50,7 @@ def attach_report(
             add(file.replace("/", "-"), partial(_read_limited, path))
     if "tables" in kinds:
         tables = report.tables()
-        remarks += (
-            [] if tables else ["No tables are attached: the run did not write any to its folder."]
-        )
+        remarks += [] if tables else [_NO_TABLES]
         for file, path in tables.items():
             add(file.replace("/", "-"), partial(_read_limited, path))
     return attachments, remarks

@@ -49,6 +49,8 @@ class SklearnModel:
         is_named = len(names) == self._count > 0
         self._unused = set(names) - _used_columns(estimator, names) if is_named else set()
         self._text_columns = _text_columns(estimator, list(range(self._count)))
+        numbers = _text_columns(estimator, list(range(self._count)), is_text=False)
+        self._number_columns = numbers - self._text_columns
         label = "INT64" if hasattr(estimator, "cluster_centers_") else "FP64"
         classes = getattr(estimator, "classes_", None)
         is_classifier = isinstance(classes, np.ndarray)
@@ -71,6 +73,10 @@ class SklearnModel:
             ]
             for row in rows
         ]
+        for row in cells:  # an encoder would take "3" for an unknown category
+            for at in self._number_columns:
+                if isinstance(row[at], str) and re.fullmatch(r"-?\d+(\.\d+)?", row[at]):
+                    row[at] = float(row[at]) if "." in row[at] else int(row[at])
         # NumPy and pandas infer types from all rows, so only rows of the same types share a call
         return in_groups(self._predict, cells, self._types)
 
@@ -138,13 +144,13 @@ def _used_columns(estimator: Any, names: list[str]) -> set[str]:
     return used
 
 
-def _text_columns(estimator: Any, names: list[Any]) -> set[Any]:
-    """Return which of an estimator's input columns it was fitted on as text."""
+def _text_columns(estimator: Any, names: list[Any], is_text: bool = True) -> set[Any]:
+    """Return which of an estimator's input columns it was fitted on as text, or as numbers."""
     if hasattr(estimator, "steps"):
         for _, step in estimator.steps:
             if getattr(step, "n_features_in_", len(names)) != len(names):
                 break
-            if (texts := _text_columns(step, names)) or hasattr(step, "transformers_"):
+            if (texts := _text_columns(step, names, is_text)) or hasattr(step, "transformers_"):
                 return texts
         return set()
     if hasattr(estimator, "transformers_"):
@@ -152,18 +158,18 @@ def _text_columns(estimator: Any, names: list[Any]) -> set[Any]:
         return {
             column
             for name, step, _ in estimator.transformers_
-            for column in _text_columns(step, [names[at] for at in indices[name]])
+            for column in _text_columns(step, [names[at] for at in indices[name]], is_text)
         }
     if hasattr(estimator, "categories_"):
         pairs = zip(names, estimator.categories_, strict=False)
-        return {name for name, categories in pairs if categories.dtype.kind in "OU"}
+        return {name for name, categories in pairs if (categories.dtype.kind in "OU") == is_text}
     if hasattr(estimator, "statistics_"):
         pairs = zip(names, estimator.statistics_, strict=False)
-        return {name for name, fill in pairs if isinstance(fill, str)}
+        return {name for name, fill in pairs if isinstance(fill, str) == is_text}
     for attribute in _WRAPPED:
         inner = getattr(estimator, attribute, None)
         parts = inner if isinstance(inner, list) else [] if inner is None else [inner]
-        if texts := {name for part in parts for name in _text_columns(part, names)}:
+        if texts := {name for part in parts for name in _text_columns(part, names, is_text)}:
             return texts
     return set()
 

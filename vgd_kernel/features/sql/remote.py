@@ -38,6 +38,7 @@ _CATALOGS = frozenset({"information_schema", "mysql", "performance_schema", "sys
 _REFUSED_AS_READ_ONLY, _CANCELLED = "25006", "57014"  # SQLSTATE
 _UNDEFINED_NAMES = ("42703", "42P01", "3F000")  # a column, a table or a schema
 _MYSQL_REFUSALS = (1044, 1045, 1049)  # the account or the database name is wrong
+_MYSQL_DUPLICATE = 1062  # what INSERT IGNORE is meant to skip
 _MYSQL_COMMITS = frozenset({"create", "alter", "drop", "truncate", "rename"})
 _MYSQL_TYPES = {(1, 1): "BOOLEAN", 11: "TIME", 245: "JSON"}  # by code, or by code and length
 _NO_ZONES = "This server's times have no zone. Convert them to UTC without a zone, or to text."
@@ -70,6 +71,7 @@ class ServerDriver:
         self._originals: dict[tuple[int, str], str] = {}  # incoming columns by table OID and name
         self._kill = ""  # the statement that interrupts MySQL
         self._verbs: list[str] = []  # of the transaction so far
+        self._warnings: dict[int, str] = {}  # the first of each code, since they quote values
 
     def connect(self) -> None:
         """See `Driver`; each transaction gets a connection that was just seen to work."""
@@ -150,7 +152,13 @@ class ServerDriver:
                 fetched.columns = self._names(result, statement, fetched.warnings)
                 fetched.rows = list(result.fetchmany(most))
                 fetched.declared = list(_mysql_types(description, fetched.rows))
-            return fetched
+        # SHOW WARNINGS would reset the counts; only PyMySQL says whether there are any
+        may_warn = is_mysql and getattr(result.context.cursor, "warning_count", 1)
+        if may_warn and not statement.precedes_count:
+            for level, code, text in connection.exec_driver_sql("SHOW WARNINGS").all():
+                if level != "Note" and code != _MYSQL_DUPLICATE:
+                    fetched.warnings.add(self._warnings.setdefault(code, f"Server warning: {text}"))
+        return fetched
 
     def _names(self, result: Any, statement: Statement, warnings: set[str]) -> list[str]:
         """Return the names of a result; an incoming column gets its capitals back.
@@ -316,7 +324,7 @@ class ServerDriver:
             others = {*inspector.get_schema_names()} - _CATALOGS - {inspector.default_schema_name}
             kind = sqlalchemy.engine.ObjectKind.ANY
             return [
-                (f"{schema}.{table}" if schema else table, column["name"], str(column["type"]))
+                (f"{schema}.{table}" if schema else table, column["name"], _type_name(column))
                 for schema in (None, *sorted(others))
                 for (_, table), columns in sorted(
                     inspector.get_multi_columns(schema, kind=kind).items()
@@ -339,7 +347,7 @@ class ServerDriver:
             return too_slow(self._database.timeout_s)
         text = f"{self._database.address}: {_one_line(cause)}"
         if state in _UNDEFINED_NAMES:
-            text += ' (PostgreSQL reads unquoted names as lowercase; quote others, as in "Qty".)'
+            text += " (PostgreSQL reads unquoted names as lowercase; quote tables and columns.)"
         if re.search(r"Incorrect \w*time value: '[^']*:\d\d[.\d]*(Z|[-+][\d:]+)'", text):
             text += f" {_NO_ZONES}"
         if self._database.dialect == "mysql" and _MYSQL_COMMITS & {*self._verbs[1:]}:
@@ -373,6 +381,10 @@ class ServerDriver:
     def close(self) -> None:
         if hasattr(self, "_engine"):
             self._engine.dispose()
+
+
+def _type_name(column: Mapping[str, Any]) -> str:
+    return f"{column['type']}{' WITH TIME ZONE' * bool(getattr(column['type'], 'timezone', 0))}"
 
 
 def _one_line(error: object) -> str:

@@ -56,12 +56,14 @@ class Statement:
         keys: For each placeholder, its name or the number of its ``?`` in the script.
         verb: Its first word, in lowercase.
         is_query: It returns rows, and has no keyword that changes any.
+        precedes_count: Its script reads MySQL's ``ROW_COUNT()`` or ``FOUND_ROWS()``.
     """
 
     pieces: tuple[str, ...]
     keys: tuple[str | int, ...]
     verb: str
     is_query: bool
+    precedes_count: bool = False
 
     @property
     def text(self) -> str:
@@ -237,6 +239,8 @@ def parse_script(sql: str, dialect: str) -> Script:
     if dialect == "mssql" and any(_needs_batch(words) for _, words in parts):
         verb = next((each.verb for each in statements if not each.may_only_read), "select")
         statements = (_statement(tokens, [verb], iter(range(len(tokens)))),)
+    if re.search(r"(?i)\b(row_count|found_rows)\s*\(", sql):
+        statements = tuple(replace(each, precedes_count=True) for each in statements)
     keys = tuple(dict.fromkeys(key for statement in statements for key in statement.keys))
     if len({type(key) for key in keys}) > 1:
         raise FlowError(

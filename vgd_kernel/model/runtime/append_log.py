@@ -9,6 +9,9 @@ from collections.abc import Iterable
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.errors import PlatformError
+
 WARNINGS = "warnings.txt"
 """The file, beside a job's log of appends, with a line for each warning of the run."""
 
@@ -58,6 +61,7 @@ class AppendLog:
         self.writes, self._file, self.is_job = writes, file, file is not None
         self.is_strict, self.is_nested = True, False
         self.unmatched: list[Write] = []
+        self.noted: set[str] = set()  # the nodes that have called `warn_of_repeat`
         for write in writes if is_repeat else ():
             if write.rows:
                 self.unmatched.append(write)
@@ -104,6 +108,17 @@ def add_warning(folder: Path, text: str) -> None:
     """Add a line to the warnings in a run's folder."""
     with (folder / WARNINGS).open("ab") as file:
         file.write(f"{text}\n".encode())
+
+
+def warn_of_repeat(ctx: Context, effect: str) -> None:
+    """Record a node's lasting effect in a job; warn if an earlier attempt had one too."""
+    with contextlib.suppress(PlatformError, KeyError):  # the run has no log
+        if (log := ctx.service(AppendLog)).is_job and ctx.id not in log.noted:
+            log.noted.add(ctx.id)
+            if any(write.node == ctx.id for write in log.unmatched):
+                log.add_warning(text := f"An earlier attempt may have {effect}.")
+                ctx.log(text, level="warn")
+            log.add(Write(ctx.id, f"node:{ctx.id}", "", "unknown", "", "", is_nested=log.is_nested))
 
 
 def store(file: Path, writes: Iterable[Write | None]) -> None:

@@ -29,9 +29,11 @@ from vgd_kernel.features.jobs.delivery import Notification, NotificationSender
 from vgd_kernel.features.jobs.mailer import Mailer
 from vgd_kernel.features.jobs.model import Notify
 from vgd_kernel.features.jobs.nodes._text import as_text
+from vgd_kernel.features.jobs.running.folder import APPENDS, warning_of
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.validation import stored_notify
 from vgd_kernel.model import FlowDocument, installed
+from vgd_kernel.model.runtime.append_log import AppendLog, store
 from vgd_kernel.model.security.confinement import FOLDER, Policy
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.secrets import SecretStore
@@ -161,6 +163,16 @@ async def test_values_stay_text_in_headers_and_html(running, mailbox):
     async with running(email(mailbox, cc="bo")) as send:
         assert "not a list of email addresses" in await send(payload="")
     assert not mailbox.mails
+
+
+async def test_a_retry_warns_once_an_earlier_attempt_has_sent(running, mailbox, tmp_path):
+    mailbox.replies["bo@plant.example"] = ["451 Try later"]
+    for warning in ("", "", "An earlier attempt may have sent the same email."):
+        store(tmp_path / APPENDS, [None])
+        services = {AppendLog: AppendLog.of_job(tmp_path / APPENDS, is_strict=True)}
+        async with running(email(mailbox, to="bo@plant.example"), services=services) as send:
+            await send(payload="hello")
+        assert warning_of(tmp_path) == warning
 
 
 async def test_a_refused_recipient_or_login_is_an_error(running, mailbox):

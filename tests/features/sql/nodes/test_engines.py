@@ -12,10 +12,13 @@ from postgres_server import PASSWORD
 from sql_nodes import NUMBERS, Desk, call, send_all
 from waiting import wait_until
 
+from vgd_kernel.features.jobs.running.folder import APPENDS, warning_of
 from vgd_kernel.features.sql.model import Database
 from vgd_kernel.features.sql.nodes.sql import Sql
 from vgd_kernel.features.sql.statements import parse_script
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.runtime.append_log import store
+from vgd_kernel.services.run_record import APPENDS_VARIABLE
 
 pytestmark = pytest.mark.integration
 
@@ -258,6 +261,61 @@ def test_incoming_times_and_booleans_keep_their_type_or_are_named(desk):
     assert (frame.to_dict("records"), warnings) == (rows, [])
 
 
+ZONED = datetime.fromisoformat("2026-02-01T00:30+01:00")
+TYPED = ("duckdb", "postgresql", "mariadb")
+LOSSES = {  # column: type, a value that it keeps, one that it changes, the effect, the engines
+    "qty": ("INTEGER", 2.0, 2.5, "round", TYPED),
+    "price": ("DECIMAL(10, 2)", 0.1 + 0.2, 1.2345, "round", TYPED),
+    "single": ("FLOAT4", 0.1, 1234567.89, "round", TYPED),
+    "code": ("INTEGER", "7", "007", "leading zeros", TYPED),
+    "due": ("DATE", "2024-02-03", "03/02/24", "misread", TYPED),
+    "naive": ("TIMESTAMP", ZONED.replace(tzinfo=None), ZONED, "drops the time zone", TYPED[:2]),
+    "zoned": ("TIMESTAMPTZ", ZONED, ZONED.replace(tzinfo=None), "assumes", TYPED[:2]),
+}
+
+
+@only("duckdb", POSTGRESQL, MARIADB)
+def test_a_column_that_changes_a_value_is_named_once(desk):
+    cases = {name: case for name, case in LOSSES.items() if desk.engine in case[-1]}
+    columns = ", ".join(f"{name} {case[0]}" for name, case in cases.items())
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} ({columns})"
+    kept, changed = ({name: case[at] for name, case in cases.items()} for at in (1, 2))
+    insert = f"INSERT INTO @ VALUES ({', '.join(f':{name}' for name in cases)})"
+    for payload in (changed, pd.DataFrame([changed] * 20)):
+        warnings = warnings_of(desk, insert, payload)[1]
+        assert [warning.split('"')[1] for warning in warnings] == list(cases)
+        assert all(case[3] in text for case, text in zip(cases.values(), warnings, strict=True))
+    assert warnings_of(desk, insert, [kept])[1] == []
+    if desk.engine != "mariadb":
+        [warning] = warnings_of(desk, "INSERT INTO @ (qty) SELECT qty FROM payload", [changed])[1]
+        assert '"qty" is stored as INTEGER' in warning
+
+
+@only("duckdb", POSTGRESQL)
+def test_an_appended_table_is_refused_or_named_if_a_column_changes_it(desk):
+    refused = ("code", "qty") if desk.engine == "postgresql" else ("code", "qty", "price", "due")
+    cases = {name: case for name, case in LOSSES.items() if name not in refused}
+    columns = ", ".join(f"{name} {case[0]}" for name, case in cases.items())
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} ({columns})"
+    for at, expected in ((1, []), (2, list(cases))):
+        rows = [{name.title(): case[at] for name, case in cases.items()}]
+        warnings = warnings_of(desk, "", rows, table=desk.table)[1]
+        assert [warning.split('"')[1] for warning in warnings] == expected
+
+
+@only(MARIADB)
+def test_mariadb_passes_on_its_warnings(desk):
+    columns = "id INT PRIMARY KEY, name VARCHAR(3)"
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} ({columns})"
+    insert = "INSERT IGNORE INTO @ VALUES (?, ?)"
+    assert warnings_of(desk, insert, [1, "nut"])[1] == []
+    [warning] = warnings_of(desk, insert, [2, "washer"])[1]
+    assert "Data truncated for column 'name'" in warning
+    [warning] = warnings_of(desk, "SELECT id FROM @ WHERE name = ?", [0])[1]
+    assert "Truncated incorrect" in warning
+    assert desk.rows(f"{insert}; SELECT row_count() AS n", [1, "nut"]) == [{"n": 0}]
+
+
 @only(MARIADB)
 def test_mariadb_drops_no_time_zone_silently(desk):
     desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (seen DATETIME)"
@@ -300,8 +358,8 @@ def test_psycopg2_tells_json_from_arrays(desk):
     desk.rows("INSERT INTO @ VALUES (:id, :x, :x, :x)", [{"id": 1, "x": []}, {"id": 2, "x": ["%"]}])
     query = "SELECT tags, j, t AS Text FROM @ WHERE :ids IS NULL OR id = ANY(:ids) ORDER BY id"
     assert desk.rows(query, {"ids": [1, 2]}) == [
-        {"tags": [], "j": [], "Text": "[]"},
-        {"tags": ["%"], "j": ["%"], "Text": '["%"]'},
+        {"tags": [], "j": [], "text": "[]"},
+        {"tags": ["%"], "j": ["%"], "text": '["%"]'},
     ]
 
 
@@ -492,6 +550,18 @@ def test_a_read_only_node_changes_nothing(desk):
     ):
         assert "error" in desk.ask(query, read_only=True)
     assert desk.rows(read_only=True) == [{"id": 1, "name": "bolt"}]
+
+
+@only("sqlite", POSTGRESQL)
+@pytest.mark.parametrize("first", ["", "DELETE FROM @;"])
+def test_a_retry_that_adds_rows_again_warns(desk, tmp_path, monkeypatch, first):
+    monkeypatch.setenv(APPENDS_VARIABLE, str(tmp_path / APPENDS))
+    for is_retry in (False, True):
+        store(tmp_path / APPENDS, [None])
+        query = f"{first} INSERT INTO @ (id) SELECT count(*) FROM @"
+        warnings = warnings_of(desk, query, exactly_once=True)[1]
+        assert len(warnings) == (is_retry and not first)
+        assert warning_of(tmp_path) == "".join(warnings)
 
 
 def test_a_batch_is_one_transaction(desk):

@@ -16,6 +16,7 @@ from vgd_kernel.model.errors import FlowError, PeerError, VgdError
 from vgd_kernel.model.fields import Text, has_environment
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.net.loopback import is_loopback
+from vgd_kernel.model.runtime.append_log import warn_of_repeat
 from vgd_kernel.model.runtime.folders import Input, inputs_named
 from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
 from vgd_kernel.model.security.credentials import NodeWithCredentials
@@ -143,6 +144,8 @@ class SendEmail(NodeWithCredentials):
         body_of = renderer(ctx, self.message, is_html=is_html)
         suffix = ".xlsx" if self.tables == "excel" else ".csv"
 
+        loop = asyncio.get_running_loop()
+
         def send(msg: Message, subject: str, body: str) -> int:
             to = self.to.strip() or msg.get("to")
             if not to:
@@ -161,7 +164,10 @@ class SendEmail(NodeWithCredentials):
                 bcc=address_list(self.bcc) if self.bcc.strip() else "",
             )  # fmt: skip
             mail.check_size()
-            if rejections := deliver(mail):
+            rejections = deliver(mail)
+            if mail.recipients().keys() - {each.address for each in rejections if each.code}:
+                loop.call_soon_threadsafe(warn_of_repeat, ctx, "sent the same email")
+            if rejections:
                 others = mail.recipients().keys() - {each.address for each in rejections}
                 outcome = f"It was sent to {', '.join(sorted(others))}" if others else "Not sent"
                 if not all(each.code for each in rejections):

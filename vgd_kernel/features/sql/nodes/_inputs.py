@@ -138,7 +138,7 @@ async def typed_payload(
             return frame
         needed = set() if database.table else calculated_names(sql, database.dialect)
         if database.if_exists == "append" if database.table else "into" in sql.lower():
-            needed |= _stored_as_numbers(frame, sql, database, await connection.tables())
+            needed |= _stored_as_numbers(frame, sql, database, await stored_types(connection))
         for name in names:
             if name.lower() in sorted_names(sql, database.dialect) - needed:
                 text = f'Column "{name}" is sorted as text. Convert it with "clean table".'
@@ -170,11 +170,15 @@ def _is_frame(value: Any) -> bool:
     return hasattr(value, "itertuples")
 
 
-def _stored_as_numbers(frame: Any, sql: str, database: Database, stored: list[Any]) -> set[str]:
-    tables = {
+async def stored_types(connection: Connection) -> dict[str, dict[str, str]]:
+    """Return the column types of all tables, by lowercase names."""
+    return {
         each["name"].lower(): {name.lower(): type for name, type in each["columns"]}
-        for each in stored
+        for each in await connection.tables()
     }
+
+
+def _stored_as_numbers(frame: Any, sql: str, database: Database, tables: Any) -> set[str]:
     incoming = [str(name).lower() for name in frame.columns]
     types = tables.get(database.table.lower()) or dict(
         inserted_names(sql, database.dialect, tables, incoming)

@@ -1,0 +1,59 @@
+"""Names the stored columns whose type changes the values that are written to them."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+from collections.abc import Iterator, Mapping
+from itertools import islice
+from typing import Any
+
+from vgd_kernel.features.sql.incoming import NUMERIC, TEMPORAL
+from vgd_kernel.features.sql.model import Database
+from vgd_kernel.features.sql.statements import inserted_names
+
+CHECKED_ROWS = 20_000
+
+_SCALE = re.compile(r"\w*INT(?:EGER)?\b|(?:DECIMAL|NUMERIC)\(\d+, ?(\d+)\)")
+_CLOCK = re.compile(r":\d\d[.\d]*\s*(Z|UTC|[-+]\d[\d:]*)?$")
+
+
+def losses(values: Any, sql: str, database: Database, tables: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the warnings for a message; ``tables`` has the column types, by lowercase names."""
+    columns = _columns(values)
+    inserted = inserted_names(sql, database.dialect, tables, list(columns))
+    for name, type in tables.get(database.table.lower(), {}).items() or inserted:
+        if NUMERIC.match(type) or TEMPORAL.match(type):
+            cells = map(str, islice(columns.get(name, ()), CHECKED_ROWS))
+            if effect := next(filter(None, (_effect(x, type, database) for x in cells)), ""):
+                yield f'Column "{name}" is stored as {type}, which {effect}.'
+
+
+def _columns(values: Any) -> dict[str, Any]:
+    if hasattr(values, "columns"):
+        return {str(x).lower(): values[x] for x in getattr(values, "column_names", values.columns)}
+    columns: dict[str, Any] = {}
+    for row in values[:CHECKED_ROWS] if isinstance(values, list) else [values]:
+        for name, cell in row.items() if isinstance(row, Mapping) else ():
+            columns.setdefault(str(name).lower(), []).append(cell)
+    return columns
+
+
+def _effect(cell: str, type: str, database: Database) -> str:
+    if TEMPORAL.match(type):
+        if re.match(r"\s*\d\d?[-./]\d\d?[-./]\d", cell):
+            return 'may misread dates such as 03/04/26. Convert them first with "clean table"'
+        clock = database.dialect in ("duckdb", "postgresql") and _CLOCK.search(cell)
+        if clock and clock[1] and "WITH TIME ZONE" not in type:
+            return "drops the time zone, and may shift the time. Store it as TIMESTAMPTZ"
+        if clock and not clock[1] and "WITH TIME ZONE" in type:
+            return "assumes the session's time zone. Give the times their own zone first"
+    elif re.match(r"0\d", cell):
+        return "drops the leading zeros of codes such as 007. Store them as TEXT"
+    elif (scale := _SCALE.match(type)) or type in ("REAL", "FLOAT"):
+        with contextlib.suppress(ValueError):
+            number = float(cell)
+            stored = round(number, int(scale[1] or 0)) if scale else float(f"{number:.7g}")
+            if abs(stored - number) > 1e-15 * abs(number):
+                return "may round its values. Round them first, or change the column's type"
+    return ""
