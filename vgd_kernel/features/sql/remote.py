@@ -153,7 +153,7 @@ class ServerDriver:
                 fetched.rows = list(result.fetchmany(most))
                 fetched.declared = list(_mysql_types(description, fetched.rows))
         # SHOW WARNINGS would reset the counts; only PyMySQL says whether there are any
-        may_warn = is_mysql and getattr(result.context.cursor, "warning_count", 1)
+        may_warn = is_mysql and getattr(result.context.cursor, "warning_count", True)
         if may_warn and not statement.precedes_count:
             for level, code, text in connection.exec_driver_sql("SHOW WARNINGS").all():
                 if level != "Note" and code != _MYSQL_DUPLICATE:
@@ -233,7 +233,7 @@ class ServerDriver:
         if self._engine.driver != "psycopg":
             raise SqlError(
                 "Incoming tables require SQLite, DuckDB or PostgreSQL. On this server, use INSERT "
-                "with :name placeholders."
+                "with :name placeholders. For PostgreSQL, begin the URL with just postgresql://."
             )
         schema, _, table = name.rpartition(".")
         with self._cursor() as cursor:
@@ -346,7 +346,9 @@ class ServerDriver:
         if state == _CANCELLED and "timeout" in str(cause):
             return too_slow(self._database.timeout_s)
         text = f"{self._database.address}: {_one_line(cause)}"
-        if state in _UNDEFINED_NAMES:
+        words = re.findall(r"\w+", getattr(error, "statement", None) or "")
+        has_capitals = any(re.search(rf'[".]{folded(x)}\b', text) for x in words if x != folded(x))
+        if state in _UNDEFINED_NAMES and has_capitals:
             text += " (PostgreSQL reads unquoted names as lowercase; quote tables and columns.)"
         if re.search(r"Incorrect \w*time value: '[^']*:\d\d[.\d]*(Z|[-+][\d:]+)'", text):
             text += f" {_NO_ZONES}"

@@ -123,7 +123,7 @@ class Sql(NodeWithCredentials):
     table if needed. Both work in SQLite, DuckDB and PostgreSQL.
 
     **Output**: `payload` has the rows of the last statement; `msg.sql` has `columns`, `count` and
-    `changed`. In a list of rows, decimals are numbers, dates are ISO strings and intervals are
+    `changed`. In a list of rows, decimals are numbers, a `DATE` is ISO text and intervals are
     seconds. A DataFrame keeps dates, and integers beside NULLs. Its decimals are floats, unless
     they are too large for that, an incoming table has decimals, or **Exact decimals** is on.
     If a database drops a time zone or returns another type than the others, the node warns once.
