@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from vgd_kernel import Flow
 from vgd_kernel.features.agents.addresses import Address, AddressError
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.telemetry.tracing import TraceContext
 
 TRACE, SPAN = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
@@ -69,3 +71,17 @@ def test_any_other_begins_a_trace_of_its_own(parent):
 def test_a_tracestate_that_would_break_a_header_is_left_out():
     assert TraceContext.of({"traceparent": PARENT, "tracestate": "a=1"}).state == "a=1"
     assert TraceContext.of({"traceparent": PARENT, "tracestate": "a\r\nb"}).state == ""
+
+
+@pytest.mark.parametrize(
+    ("method", "arguments", "text"),
+    [
+        ("mcp_server", {"url": "/bin/python server.py"}, r'"url".*HOST/mcp\. To .*command=\)\.$'),
+        ("mcp_server", {"command": "python 'a"}, r'"command": A quote is not closed\. Add'),
+        ("a2a_agent", {"url": "host/a"}, r'"url".*HOST/PATH\. Change the url argument'),
+        ("endpoint", {"address": "host/a"}, r'"address".*a2a://HOST\. Change the address'),
+    ],
+)
+def test_an_invalid_target_names_its_field_and_what_fits_there(method, arguments, text):
+    with pytest.raises(FlowError, match=text):
+        getattr(Flow(), method)(**arguments)

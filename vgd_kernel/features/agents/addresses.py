@@ -25,6 +25,12 @@ MAX_LENGTH = 8192
 _OVER_HTTP = ("mcp", "a2a")
 _PROTOCOLS = {"https": "http", "mqtts": "mqtt"}
 _PORTS = {"http": 80, "https": 443, "mqtt": 1883, "mqtts": 8883}
+_EXAMPLES = {
+    "": "https://HOST/PATH, mqtt://HOST/TOPIC, mcp://HOST/PATH#TOOL or a2a://HOST",
+    "a2a": "https://HOST/PATH",
+    "mcp": "https://HOST/mcp. To start a server from a command, enter it under Command instead "
+    "(in Python, command=)",
+}
 _SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*)://")
 
 
@@ -57,11 +63,14 @@ class Address:
         """
         text = text.strip()
         scheme = _SCHEME.match(text)
-        if scheme is None or len(text) > MAX_LENGTH or not text.isprintable():
+        if len(text) > MAX_LENGTH or not text.isprintable():
             raise AddressError(
                 f"Invalid address {text!r:.100}; expected a single line of at most {MAX_LENGTH} "
-                "characters, such as https://HOST/PATH, mqtt://HOST/TOPIC, mcp://HOST/PATH#TOOL "
-                "or a2a://HOST."
+                "characters."
+            )
+        if scheme is None:
+            raise AddressError(
+                f"Invalid address {text!r:.100}; expected a URL such as {_EXAMPLES[protocol]}."
             )
         rest, _, operation = text[scheme.end() :].partition("#")
         name, _, carrier = scheme[1].lower().partition("+")

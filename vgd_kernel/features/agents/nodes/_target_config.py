@@ -111,7 +111,7 @@ class TargetConfig(NodeWithCredentials):
         return Target(address, login, policy, tls and tls.client_context, options)
 
 
-def check_address(text: str, protocol: str = "") -> None:
+def check_address(field: str, text: str, protocol: str = "") -> None:
     """Validate an address in a form; an empty one is checked when the node starts.
 
     Raises:
@@ -121,7 +121,7 @@ def check_address(text: str, protocol: str = "") -> None:
         try:
             Address.parse(text, protocol=protocol)
         except AddressError as error:
-            raise ValueError(str(error)) from None
+            raise ValueError(f"{field}: {error}") from None
 
 
 def own_url_field() -> Any:

@@ -89,8 +89,8 @@ class A2aAgent(TargetConfig):
 
     @checked
     def _check_urls(self) -> Self:
-        check_address(self.url, "a2a")
-        check_address(self.own_url)
+        check_address("url", self.url, "a2a")
+        check_address("own_url", self.own_url)
         return self
 
     def reach(self) -> Reach:

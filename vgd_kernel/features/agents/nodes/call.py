@@ -81,7 +81,7 @@ class CallNode(CallingNode):
     @checked
     def _check_address(self) -> Self:
         if not self.endpoint:
-            check_address(self.address)
+            check_address("address", self.address)
         return self
 
     def reach(self) -> Reach:

@@ -48,7 +48,7 @@ class Endpoint(TargetConfig):
 
     @checked
     def _check_address(self) -> Self:
-        check_address(self.address)
+        check_address("address", self.address)
         return self
 
     def reach(self) -> Reach:

@@ -107,16 +107,16 @@ class McpServer(TargetConfig):
 
     @checked
     def _check_target(self) -> Self:
-        check_address(self.url, "mcp")
+        check_address("url", self.url, "mcp")
         if _WORD.sub("", self.command).strip():
-            raise ValueError("a command without unclosed quotes")
+            raise ValueError("command: A quote is not closed. Add the closing quote.")
         if self.command.strip() and not self.url.strip() and self.login not in ("none", "key"):
             raise ValueError(
-                "no authentication or an API key, because commands support no other type"
+                "login: A command cannot use this authentication. Choose none or an API key."
             )
         is_registered = self.login == "person" and self.client and "://" not in self.client
         if is_registered and not self.issuer:
-            raise ValueError("the issuer of the client ID")
+            raise ValueError("issuer: The client ID has no issuer. Enter the URL of its issuer.")
         return self
 
     def target(self, ctx: Context | None) -> Target:
