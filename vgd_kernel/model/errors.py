@@ -86,6 +86,9 @@ class VgdError(Exception):
     bad_rows: BadRows | None = None
     """The rows of a table that caused it, if they are known."""
 
+    is_partial: bool
+    """Set only if the error concerns one item, and work on the message continues."""
+
     @cached_property
     def seen(self) -> str:
         """The problem, without the advice; suitable for a node's status."""
@@ -285,7 +288,7 @@ class Problem:
     @property
     def finding(self) -> str:
         """The description and suggested fix, without the location."""
-        expected = f"{_EXPECTED}{self.expected}" if self.expected else ""
+        expected = f"{_EXPECTED}{self.expected.removesuffix('.')}" if self.expected else ""
         return f"{self.seen.removesuffix('.')}{expected}. {self.action}"
 
     def to_json(self) -> dict[str, Any]:

@@ -33,6 +33,8 @@ CALLER = "vgd-call"
 
 _OVER = object()
 
+MAX_NAMED_ERRORS = 20
+
 STOPPED = "The flow has stopped. Start it again with flow.run()."
 
 _NOT_A_MESSAGE = ("Cannot send a value of type", "Function tried to send a message of type")
@@ -58,6 +60,7 @@ class Calls:
         self._run = run
         self._open: dict[str, asyncio.Future[Message]] = {}
         self._failing: dict[str, asyncio.Future[None]] = {}
+        self._skipped: dict[str, list[str]] = {}  # errors that fail a call once its work is done
         self._unmatched = 0
         self._tapped: set[str] = set()
         self._watching = self._stopped = False
@@ -125,6 +128,7 @@ class Calls:
             ) from None
         finally:
             self._open.pop(id, None)
+            self._skipped.pop(id, None)
             if failing := self._failing.pop(id, None):
                 failing.cancel()
             if watching is not None:
@@ -233,6 +237,9 @@ class Calls:
         self._unmatched += not call.startswith(CALLER)
         piece = piece_of(msg)
         if answer is not None and not answer.done() and (piece is None or piece.kind == END):
+            if call in self._skipped:
+                answer.set_exception(_error_of(self._skipped[call]))
+                return
             response = clone(msg)
             response.pop("_linkSource", None)
             answer.set_result(response)
@@ -257,7 +264,21 @@ class Calls:
                     failing = self._fail_when_idle(self._open[id], cause)
                     self._failing[id] = asyncio.ensure_future(failing)
             elif not answer.done():
-                answer.set_exception(CallError(f'node "{event.name or event.node}": {event.text}'))
+                errors = self._skipped.setdefault(event.msgid, [])
+                errors.append(f'node "{event.name or event.node}": {event.text}')
+                if not event.is_partial:
+                    answer.set_exception(_error_of(errors))
+                    return
+                self._unclaimed = event  # for a timeout's message
+                if event.msgid not in self._failing:
+                    failing = self._fail_when_idle(answer, errors[0])
+                    self._failing[event.msgid] = asyncio.ensure_future(failing)
+
+
+def _error_of(texts: Sequence[str]) -> CallError:
+    more = len(texts) - MAX_NAMED_ERRORS
+    rest = [f"(and {more:,} more)"] if more > 0 else []
+    return CallError("\n".join([*texts[:MAX_NAMED_ERRORS], *rest]))
 
 
 class AnswerPieces:

@@ -102,13 +102,19 @@ class Reports:
                 logger.exception("A run observer failed on %s", type(event).__name__)
 
     def log(
-        self, node: RunningNode | None, level: LogLevel, text: str, msg: Message | None = None
+        self,
+        node: RunningNode | None,
+        level: LogLevel,
+        text: str,
+        msg: Message | None = None,
+        *,
+        is_partial: bool = False,
     ) -> None:
         """Emit a log record."""
         id, name = (node.id, node.display_name) if node is not None else ("", "")
         msgid = str(msg.get("_msgid", "")) if msg is not None else ""
         origin = Origin.of(msg or (self.handled() if node is not None else None))
-        record = LogRecord(level, id, text, msgid, self._clock.time(), origin, name)
+        record = LogRecord(level, id, text, msgid, self._clock.time(), origin, name, is_partial)
         if level == "error":
             self.unhandled.add(record)
         self.publish(record)
@@ -165,7 +171,7 @@ class Reports:
                     self.log(node, "warn", "Message exceeded maximum number of catches", msg)
             for call in self.uncaught:
                 call(f"{node}: {text}", msg)
-        self.log(node, "error", text, msg)
+        self.log(node, "error", text, msg, is_partial=getattr(error, "is_partial", False))
 
     def status(
         self,

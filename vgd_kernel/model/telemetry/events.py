@@ -141,6 +141,7 @@ class LogRecord:
         time_s: Wall-clock time in seconds since the epoch.
         origin: The cause, even if the node did not pass a message.
         name: The node's display name, or empty for the run itself.
+        is_partial: The error concerns one item, and work on the message continues.
     """
 
     level: LogLevel
@@ -150,6 +151,7 @@ class LogRecord:
     time_s: float
     origin: Origin = field(default=Origin(), compare=False)
     name: str = field(default="", compare=False)
+    is_partial: bool = field(default=False, compare=False, repr=False)
 
     def to_json(self) -> dict[str, Any]:
         """Return a JSON object with ``kind: log``."""

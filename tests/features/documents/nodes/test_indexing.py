@@ -322,3 +322,20 @@ def test_a_file_that_is_lost_on_the_way_is_named(folder, chain):
     code = "return None if 'Lunch' in str(msg['payload']) else msg"
     summary = chain(LOAD, ("python", {"code": code}), "vector store").call()["payload"]
     assert "did not reach" in summary["skipped"]["docs/house.md"]
+
+
+@pytest.mark.parametrize("embed", [(), ("embed",)])
+def test_a_call_indexes_the_other_files_before_it_fails(folder, chain, monkeypatch, embed):
+    passages = LocalEmbedder.passages
+
+    def limited(self, texts):
+        if "poison" in " ".join(texts):
+            raise PeerError("Refused.")
+        return passages(self, texts)
+
+    monkeypatch.setattr(LocalEmbedder, "passages", limited)
+    for name in ("a.txt", "m.txt"):
+        (folder / name).write_text("poison")
+    with pytest.raises(CallError, match=r"^node.*docs/a.txt: Refused.\n.*docs/m.txt: Refused.$"):
+        chain(LOAD, "chunk", *embed, "vector store").call()
+    assert counts(chain("vector store").call({"remove": "none"})) == {"chunks": 6}
