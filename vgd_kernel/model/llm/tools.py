@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import mimetypes
 import re
+from collections import deque
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -20,6 +21,7 @@ from typing import Any, Literal, Protocol, runtime_checkable
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import CallError, FlowError
 from vgd_kernel.model.llm.schemas import Validator
+from vgd_kernel.model.message import Message
 from vgd_kernel.model.runtime.folders import folder_of
 from vgd_kernel.model.security.guard import guard_of
 
@@ -167,6 +169,28 @@ class Tool:
         """
         self.check(arguments)
         return await self.run(dict(arguments), properties)
+
+
+class ExtraResults:
+    """Warns, once for each call, of messages that return after the call has its result."""
+
+    def __init__(self, ctx: Context) -> None:
+        self._ctx = ctx
+        self._answered: deque[str] = deque(maxlen=1000)
+
+    def answered(self, call: str) -> None:
+        """Note that a call has its result."""
+        self._answered.append(call)
+
+    def dropped(self, call: str, msg: Message) -> None:
+        """Warn if the call had a result; one that failed was already reported."""
+        if call in self._answered:
+            self._answered.remove(call)
+            text = (
+                "A call returned several messages, and the caller got only the first. Collect them "
+                "with a join node before the link out node."
+            )
+            self._ctx.log(text, level="warn", msg=msg)
 
 
 @runtime_checkable

@@ -296,3 +296,25 @@ def test_nothing_of_a_value_is_lost_silently(code, expected):
     import pandas as pd
 
     assert ResultReader(ToolResult(eval(code, {"pd": pd, "Trip": Trip}))).text.endswith(expected)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_offered", [False, True])
+@pytest.mark.parametrize("letters", ["a", "abc"])
+def test_messages_after_a_calls_result_cause_one_warning(server, is_offered, letters):
+    flow = ModelFlow(server.url, "agent")
+    home = Flow("Remote") if is_offered else flow
+    tool = home.add("tool", name="ask", parameters=[{"name": "message"}])
+    tool.change(payload=list(letters)).split().link_out(mode="return")
+    try:
+        flow["node"].set(
+            tools=[flow.mcp_server(f"{home.offer('mcp').url}/mcp") if is_offered else tool]
+        )
+        server.script(Call("ask", message="Letters?"))
+        with flow.run():
+            assert flow.ask("Go")["tools"][0]["result"] == "a"
+            assert home.live.wait(60)
+            warnings = [line for line in home.live.logs() if "only the first" in line.text]
+    finally:
+        home.stop()
+    assert len(warnings) == (letters != "a")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import threading
 
 import pytest
@@ -193,3 +194,13 @@ def test_the_status_shows_a_waiting_approval_also_after_another_answer(server):
         run.answer(question, "yes")
         assert flow.settled()[-1]["payload"] == "Paid"
         assert "waiting" not in flow.statuses()[-1]
+
+
+def test_a_budget_error_names_the_tokens_of_the_check_for_tools(server):
+    flow = ModelFlow(server.url, "agent", model={"budget_tokens": 1000})
+    flow.add_tool("junction", name="pay")
+    with flow.run():
+        usage = flow.ask("word " * 1000)["usage"]
+        text = flow.ask("More")["error"]["message"]
+    total, _, checks = (int(n.replace(",", "")) for n in re.findall(r"\d[\d,]*", text))
+    assert total - checks == usage["input_tokens"] + usage["output_tokens"]

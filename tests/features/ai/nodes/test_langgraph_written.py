@@ -573,3 +573,13 @@ def test_a_factory_gets_the_config_of_each_run_and_is_open_only_during_it(name):
             said = ["hi", "nobody" if name == "bare" else user, int(name != "plain")]
             assert run.values("out")[-1] == {"said": said}
         assert run.history("ada")
+
+
+def test_a_thread_catches_up_on_the_turns_that_another_branch_answered(server):
+    server.script("OK", "C", "D")
+    texts = ["a", "OK", "b", "OK", "c", "C", "d"]
+    turns = [{"role": ("user", "assistant")[n % 2], "content": t} for n, t in enumerate(texts)]
+    with talking(server, "create_agent(model, [])") as run:
+        for at in (0, 4, 6):
+            say(run, texts[at], history=turns[:at])
+            assert last_prompt(server) == texts[: at + 1]

@@ -31,6 +31,9 @@ class Offer(NodeWithCredentials):
     returned unchanged. For A2A, `msg.reply` may be `status` (no artifact), `message` (no task) or
     `rejected`.
 
+    **Conversations**: A2A callers continue one with the same `contextId`, and MCP callers with the
+    same `session` in the call's `_meta`.
+
     **Key**: callers send it as `Authorization: Bearer`, or a token with a name and an expiry that
     `offer.token("ada", days=30)` derives from it. Without a key only requests from this machine are
     accepted. Every call and rejected request is logged.

@@ -25,7 +25,7 @@ from vgd_kernel.model.context import Context, Timer
 from vgd_kernel.model.errors import CallError, FlowError, VgdError
 from vgd_kernel.model.llm.questions import DURABLE_PREFIX, QUESTION, Question
 from vgd_kernel.model.llm.streaming import END, TEXT, Piece, piece_of
-from vgd_kernel.model.llm.tools import ArgumentError, Tool
+from vgd_kernel.model.llm.tools import ArgumentError, ExtraResults, Tool
 from vgd_kernel.model.message import Message, clone_value
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.telemetry.tracing import TraceContext
@@ -133,6 +133,7 @@ class Calls:
         self._open: dict[str, IncomingCall] = {}
         self._working: set[str] = set()
         self._others: dict[str, asyncio.Task[Any] | None] = {}  # calls of other servers' tools
+        self._extra = ExtraResults(ctx)
         self._ctx.on_link_return(self._on_return)
         self._ctx.on_uncaught(self._fail)
         for key, record in ctx.state.items():
@@ -345,11 +346,16 @@ class Calls:
 
     def _on_return(self, id: str, msg: Message) -> None:
         call, piece = self._open.get(id), piece_of(msg)
-        if call is not None and call.outcome is None and (piece is None or piece.kind == END):
-            try:
-                self._end(call, answer_of(msg, self._ctx))
-            except CallFailedError as error:
-                self._end(call, error, is_caught=True)
+        if piece is not None and piece.kind != END:
+            return
+        if call is None or call.outcome is not None:
+            self._extra.dropped(id, msg)
+            return
+        try:
+            self._end(call, answer_of(msg, self._ctx))
+            self._extra.answered(id)
+        except CallFailedError as error:
+            self._end(call, error, is_caught=True)
 
     def _fail(self, text: str, msg: Message) -> None:
         sources = msg.get("_linkSource")

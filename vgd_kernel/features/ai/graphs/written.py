@@ -37,7 +37,7 @@ from vgd_kernel.features.ai.graphs.usage_meter import UsageMeter
 from vgd_kernel.features.ai.models.failures import is_overflow
 from vgd_kernel.features.ai.models.streaming import split_thinking
 from vgd_kernel.features.ai.models.turns import said_with_calls
-from vgd_kernel.features.ai.nodes._sessions import exchanges_of
+from vgd_kernel.features.ai.nodes._sessions import exchanges_of, missed
 from vgd_kernel.features.ai.nodes._turns import question_turn, system_turns
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
@@ -170,6 +170,7 @@ class WrittenProgram:
             attached = [turn | {"id": f"attached {turn['role']}"} for turn in attached]  # only once
             if msg.get("reset") is not True:
                 earlier = await self._earlier(msg, config, is_first=is_first)
+                earlier += [] if is_first else await self._missed(msg, config)
                 return {"messages": [*await self._repairs(config), *earlier, *attached, question]}
             if not self._can_forget:
                 self._ctx.log("msg.reset needs messages that use add_messages.", level="warn")
@@ -205,6 +206,21 @@ class WrittenProgram:
         if stored and getattr(stored[0], "type", "") == "system":
             return [{**system[0], "id": stored[0].id}]  # replaces it
         return [turn for turn in system if turn not in self.shown(stored or [])]
+
+    async def _missed(self, msg: Message, config: RunnableConfig) -> list[Turn]:
+        """Return the turns of ``msg.history`` that other nodes answered since the last run."""
+        saved = await self._saver.aget_tuple(config) if msg.get("history") else None
+        if saved is None or not self._can_forget:
+            return []
+        stored = saved.checkpoint["channel_values"].get("messages", [])
+        questions = [each for each in stored if each.type == "human"]
+        if not questions:
+            return []
+        last = [{"content": str(each.text)} for each in (questions[-1], stored[-1])]
+        try:
+            return list(chain(*missed([last], exchanges_of(msg["history"]))))
+        except FlowError:  # a flow may use the property for something else
+            return []
 
     def _is_chat(self, msg: Message) -> bool:
         return isinstance(msg.get("payload"), str) and "messages" in self.graph.channels

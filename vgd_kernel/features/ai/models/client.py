@@ -131,6 +131,7 @@ class Client:
         self._omitted: set[str] = set()
         self._probing = asyncio.Lock()
         self._sees_tools = False
+        self._probe_tokens = 0
         self._loading = asyncio.get_running_loop().run_in_executor(None, self._load)
         ctx.spawn(self._check_loading())
         ctx.on_close(self._close)
@@ -263,6 +264,7 @@ class Client:
                 replace(Parameters.of(self._settings), max_tokens=tokens),
                 retried=() if self._settings.fallback else ("unreachable",),
             )
+            self._probe_tokens += reply.usage.input_tokens + reply.usage.output_tokens
             is_void = reply.usage.is_estimate or "tool_calls" in reply.turn
             return 0 if is_void else reply.usage.input_tokens
 
@@ -360,8 +362,11 @@ class Client:
     def _check_budgets(self, ctx: Context) -> None:
         try:
             check_budgets(ctx, (model.budget for model in self._models))
-        except BudgetError:
+        except BudgetError as error:
             ctx.status("red", "dot", "budget exceeded")
+            if self._probe_tokens:
+                note = f"Checking that the model supports tools used {self._probe_tokens:,} tokens"
+                error.args = (f"{error} {note}, which count too but are in no msg.usage.",)
             raise
 
     def _record_usage(self, ctx: Context, usage: Usage) -> None:

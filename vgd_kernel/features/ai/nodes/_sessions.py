@@ -42,14 +42,14 @@ class History:
     is_untrusted: bool = False
 
 
-def _after(known: Sequence[list[Turn]], exchanges: Sequence[list[Turn]]) -> Sequence[list[Turn]]:
+def missed(known: Sequence[list[Turn]], exchanges: Sequence[list[Turn]]) -> Sequence[list[Turn]]:
     """Return the exchanges that follow the last known one, such as those of another branch."""
     if not known:
         return exchanges
-    for end in (-1, 0):  # the flow may have rewritten the answer or the question
-        texts = [each[end]["content"] for each in reversed(exchanges)]
-        if known[-1][end]["content"] in texts:
-            return exchanges[len(texts) - texts.index(known[-1][end]["content"]) :]
+    for ends in ((0, -1), (-1,), (0,)):  # the flow may have rewritten the question or the answer
+        for at in reversed(range(len(exchanges))):
+            if all(exchanges[at][end]["content"] == known[-1][end]["content"] for end in ends):
+                return exchanges[at + 1 :]
     return ()
 
 
@@ -100,12 +100,12 @@ class Sessions:
         if not self._max_exchanges or msg.get("history") is None:
             return known
         try:
-            missed = _after(known.exchanges, exchanges_of(msg["history"]))
+            later = missed(known.exchanges, exchanges_of(msg["history"]))
         except FlowError:
             if known.exchanges:  # a flow may use the property for something else
                 return known
             raise
-        return History([*known.exchanges, *missed][-self._max_exchanges :], known.is_untrusted)
+        return History([*known.exchanges, *later][-self._max_exchanges :], known.is_untrusted)
 
     async def add(
         self,
@@ -124,7 +124,7 @@ class Sessions:
         state, before = self._ctx.state, self.read(session)
         exchanges = [
             *before.exchanges,
-            *_after(before.exchanges, earlier),
+            *missed(before.exchanges, earlier),
             list(map(_as_words, exchange)),
         ]
         del exchanges[: -self._max_exchanges]

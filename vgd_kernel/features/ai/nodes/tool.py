@@ -21,7 +21,7 @@ from vgd_kernel.model.form import hint
 from vgd_kernel.model.function_node import AWAITED, FunctionNode
 from vgd_kernel.model.llm.schemas import Property, check_rows, rows_form
 from vgd_kernel.model.llm.streaming import piece_of
-from vgd_kernel.model.llm.tools import TRUNCATED, Effect, File, ToolResult, tool_name
+from vgd_kernel.model.llm.tools import TRUNCATED, Effect, ExtraResults, File, ToolResult, tool_name
 from vgd_kernel.model.llm.tools import Tool as ModelTool
 from vgd_kernel.model.python.environment import installation_of
 from vgd_kernel.model.runtime.platform_context import platform
@@ -122,6 +122,7 @@ class WiredTool:
         self._config = config
         self._open: dict[str, asyncio.Future[Message | str]] = {}  # a text says why it failed
         self._described: tuple[object, ModelTool, Signature] | None = None
+        self._extra = ExtraResults(ctx)
         self._ctx.on_link_return(self._on_return)
         self._ctx.on_unanswered(self._fail)
         ctx.on_close(self._close)
@@ -227,8 +228,13 @@ class WiredTool:
 
     def _on_return(self, call: str, msg: Message) -> None:
         piece = piece_of(msg)
-        if piece is None or piece.kind == "end":
+        if piece is not None and piece.kind != "end":
+            return
+        if call in self._open and not self._open[call].done():
+            self._extra.answered(call)
             self._end(call, msg)
+        else:
+            self._extra.dropped(call, msg)
 
     def _fail(self, text: str, msg: Message) -> None:
         calls = msg.get("_linkSource")
