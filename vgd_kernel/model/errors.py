@@ -86,9 +86,6 @@ class VgdError(Exception):
     bad_rows: BadRows | None = None
     """The rows of a table that caused it, if they are known."""
 
-    is_partial: bool
-    """Set only if the error concerns one item, and work on the message continues."""
-
     @cached_property
     def seen(self) -> str:
         """The problem, without the advice; suitable for a node's status."""

@@ -47,7 +47,7 @@ def skip_file(ctx: Context, msg: Message, error: VgdError) -> None:
         error.args = (f"Could not index {loaded['source']}: {error}",)
     if not loaded.get("are_files") or "source" not in loaded:
         raise error
-    error.is_partial = True
+    error.is_partial = True  # type: ignore[attr-defined]  # see LogRecord.is_partial
     ctx.error(error, clone(msg))
     msg |= {"payload": [], "loaded": {**loaded, "error": str(error)}}
 
