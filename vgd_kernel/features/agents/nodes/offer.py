@@ -25,14 +25,11 @@ class Offer(NodeWithCredentials):
     worker. Its subpaths are `/mcp`, `/.well-known/agent-card.json`, `/openapi.json` and
     `/tools/TOOL`.
 
-    **Each call** leaves its tool node with `msg.caller`, `msg.session` (the conversation, if there
-    is one) and `msg.request`. Model output for the call is streamed to the caller. Bytes are
-    returned as a file (`msg.filename`, `msg.mimeType`), and a list of MCP content blocks is
+    **Each call** leaves its tool node with `msg.caller`, `msg.session` (A2A `contextId`, MCP
+    `_meta.session`) and `msg.request`. Model output for the call is streamed to the caller. Bytes
+    are returned as a file (`msg.filename`, `msg.mimeType`), and a list of MCP content blocks is
     returned unchanged. For A2A, `msg.reply` may be `status` (no artifact), `message` (no task) or
     `rejected`.
-
-    **Conversations**: A2A callers continue one with the same `contextId`, and MCP callers with the
-    same `session` in the call's `_meta`.
 
     **Key**: callers send it as `Authorization: Bearer`, or a token with a name and an expiry that
     `offer.token("ada", days=30)` derives from it. Without a key only requests from this machine are
