@@ -105,7 +105,7 @@ class Mask:
                     value = re.sub(word, REDACTED, self.known(str(value)))
         if not isinstance(value, str):
             return masked_value(place, value)
-        if value in self._names:
+        if value in self._names and "?" not in value:  # a node may be named after its URL
             return value
         is_encoded = place.endswith(("content", "data", "zlib", "png", "jpeg"))
         if is_encoded and _BASE64.fullmatch(value) and self.known(value) != REDACTED:

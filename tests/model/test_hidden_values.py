@@ -1,10 +1,12 @@
 """Viewers get no header value, query value or notification path, unless it is harmless."""
 
+import base64
 import json
 import re
 
 import pytest
 from plain_values import PLAIN, typed_everywhere
+from vgd_server.viewers import Mask
 
 from vgd_kernel.model.security.hidden_values import likely_secrets, map_values, masked_value
 
@@ -75,3 +77,10 @@ def test_no_field_of_any_node_type_shows_a_query_value_or_a_header():
     entries = typed_everywhere()
     assert json.dumps(entries).count(PLAIN) > 500
     assert re.findall(rf"{PLAIN}\w+", json.dumps(map_values(entries, masked_value))) == []
+
+
+def test_a_downloaded_flow_hides_the_query_in_a_name():
+    flow = json.dumps([{"id": "a", "type": "http request", "name": f"/a?who={PLAIN}"}])
+    file = {"content": base64.b64encode(flow.encode()).decode()}
+    masked = json.loads(Mask().content(json.dumps(file).encode()))
+    assert json.loads(base64.b64decode(masked["content"]))[0]["name"] == "/a?who=[secret]"
