@@ -246,6 +246,23 @@ def interruptible_sleep(thread_prefix: str) -> AbstractContextManager[None]:
 
 
 @contextmanager
+def openai_stream_usage(is_metered: Callable[[], bool]) -> Iterator[None]:
+    """Make LangChain's ``ChatOpenAI`` request token counts, unless its ``stream_usage`` is set.
+
+    Condition: a written graph calls a model, and that library is imported. Reason: with a
+    ``base_url``, it omits the counts from streams, and the graph's code creates the model.
+    """
+    model: Any = sys.modules["langchain_openai.chat_models.base"].BaseChatOpenAI
+    original = model._should_stream_usage
+
+    def should_stream_usage(self: Any, *arguments: Any, **named: Any) -> bool:
+        return original(self, *arguments, **named) or (self.stream_usage is None and is_metered())
+
+    with _replaced(model, "_should_stream_usage", should_stream_usage):
+        yield
+
+
+@contextmanager
 def control_channel_comms(kernel: Any, is_control_message: ContextVar[bool]) -> Iterator[None]:
     """Accept comm messages on a kernel's control channel, which has its own thread, as Spyder does.
 

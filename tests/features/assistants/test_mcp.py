@@ -105,8 +105,8 @@ def test_an_assistant_writes_python_and_sees_failures_and_questions(home):
         assert tools.run_flow(platform, "a.flow.json")["results"] == {"doubled": 8}
         series = CODE.replace('msg["payload"] * 2', '{"sums": pd.Series({"Oslo": 4})}')
         tools.build_flow(platform, "s.flow.json", f"import pandas as pd{series}")
-        sums = tools.run_flow(platform, "s.flow.json")["results"]["doubled"]["sums"]
-        assert sums["data"] == [["Oslo", 4]]
+        run = tools.run_flow(platform, "s.flow.json")
+        assert (run["results"], '[["Oslo", 4]]' in run["log"]) == ({"doubled": {"sums": [4]}}, True)
 
         ask = {"id": "ask", "type": "ask a person", "z": "t", "question": "Pay?", "wires": [[]]}
         start = FLOW[1] | {"wires": [["f", "g", "ask"]]}

@@ -167,10 +167,11 @@ def run_flow(
 ) -> Any:
     """Run a flow file once: its inject nodes fire, and it ends when nothing is left to do.
 
-    The results are the last values of its named debug nodes. Parameters: payload (what the inject
-    nodes send), run_for_s, and the environment values of its tabs. The run is that of a job of the
-    flow, which is added if there is none, and is canceled after the timeout. "nodes" has each
-    node's outcome, message counts, status, errors and warnings, and "problems" is check_flow's.
+    The results are the last values of its named debug nodes; the log has a table's row labels.
+    Parameters: payload (what the inject nodes send), run_for_s, and the environment values of its
+    tabs. The run is that of a job of the flow, which is added if there is none, and is canceled
+    after the timeout. "nodes" has each node's outcome, message counts, status, errors and warnings,
+    and "problems" is check_flow's.
     """
     job = next((job for job in client.jobs() if job["target"] == path), None)
     id = (job or client.create_job(path))["id"]

@@ -1223,6 +1223,7 @@ components:
         msg: {type: object}
         exact: {type: object, description: "Properties of `msg` that JSON cannot represent, as encoded by `vgd_kernel.services.exact`."}
         value: {}
+        labeled: {description: "`value` with the row labels of its tables as columns. Omitted if there are none."}
         property: {type: string}
         time: {type: number}
         cause: {type: string, description: The ID of a traced message.}

@@ -114,7 +114,12 @@ class DebugMessage:
             "node": self.node,
             "name": self.name,
             "msg": to_jsonable(self.msg, strict=strict, numbers=numbers),
-            "value": to_jsonable(with_row_labels(self.value), strict=strict, numbers=numbers),
+            "value": to_jsonable(self.value, strict=strict, numbers=numbers),
+            **(
+                {"labeled": to_jsonable(labeled, strict=strict, numbers=numbers)}
+                if (labeled := with_row_labels(self.value)) is not self.value
+                else {}
+            ),
             "property": self.property,
             "time": self.time_s,
             **(Origin.of(self.msg).to_json() if TRACE_KEY in self.msg else {}),

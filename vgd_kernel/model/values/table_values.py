@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import datetime
 import math
+import operator
 from typing import Any
 
 
@@ -75,12 +76,17 @@ def labeled_table(value: Any, *, keeps_numbers: bool = False) -> Any:
 
 
 def with_row_labels(value: Any, depth: int = 4) -> Any:
-    """Apply `labeled_table` to a value, and to those in its dicts and lists down to a depth."""
-    if depth and isinstance(value, dict):
-        return {key: with_row_labels(item, depth - 1) for key, item in value.items()}
-    if depth and isinstance(value, list):
-        return [with_row_labels(item, depth - 1) for item in value]
-    return labeled_table(value)
+    """Apply `labeled_table` to a value, and to those in its dicts and lists down to a depth.
+
+    The result is the value itself if it has no row labels.
+    """
+    if not depth or not isinstance(value, dict | list):
+        return labeled_table(value)
+    items = value.values() if isinstance(value, dict) else value
+    labeled = [with_row_labels(item, depth - 1) for item in items]
+    if all(map(operator.is_, labeled, items)):
+        return value
+    return dict(zip(value, labeled, strict=True)) if isinstance(value, dict) else labeled
 
 
 def spelled_number(value: Any) -> Any:

@@ -6,7 +6,6 @@ import asyncio
 import sys
 import threading
 from dataclasses import replace
-from functools import cache
 from typing import Any
 from uuid import UUID
 
@@ -22,6 +21,7 @@ from vgd_kernel.features.ai.models.spending import (
 )
 from vgd_kernel.features.ai.models.streaming import TRUNCATED, ending_of
 from vgd_kernel.model.context import Context
+from vgd_kernel.system import patches
 
 _REMEDY = "The graph calls it, so add a chat model with this model name and its prices to the flow."
 
@@ -50,7 +50,7 @@ class UsageMeter(BaseCallbackHandler):
     ) -> None:
         """Refuse a call that a budget does not allow. LangChain calls this for chat models too."""
         if "langchain_openai" in sys.modules:
-            _request_stream_usage()
+            patches.runs.apply(patches.openai_stream_usage, _is_metered)
         settings = self._settings_of(run.get("metadata") or {})
         budgets = [model.budget for model in self._models]
         need_price(settings, budgets, _REMEDY)
@@ -103,18 +103,6 @@ class UsageMeter(BaseCallbackHandler):
             self._unrecorded.clear()
 
 
-@cache
-def _request_stream_usage() -> None:
-    """Patch ChatOpenAI to ask for token counts in a metered graph, unless ``stream_usage`` is set.
-
-    Needed as long as it omits them from streams whenever it has a ``base_url``.
-    """
-    model: Any = sys.modules["langchain_openai.chat_models.base"].BaseChatOpenAI
-    original = model._should_stream_usage
-
-    def should_stream_usage(self: Any, *args: Any, **kwargs: Any) -> bool:
-        handlers = getattr(ensure_config().get("callbacks"), "handlers", ())
-        is_metered = any(isinstance(each, UsageMeter) for each in handlers)
-        return original(self, *args, **kwargs) or (is_metered and self.stream_usage is None)
-
-    model._should_stream_usage = should_stream_usage
+def _is_metered() -> bool:
+    handlers = getattr(ensure_config().get("callbacks"), "handlers", ())
+    return any(isinstance(each, UsageMeter) for each in handlers)

@@ -12,6 +12,7 @@ A stopped run delivers no more messages. Code that awaits is canceled, other cod
 from __future__ import annotations
 
 import asyncio
+import json
 import signal
 import threading
 from collections.abc import Collection, Mapping
@@ -38,6 +39,7 @@ from vgd_kernel.features.jobs.running.results import add_result, read_results
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.document.wiring import wires_of
+from vgd_kernel.model.llm.tools import shortened
 from vgd_kernel.model.python.environment import PythonEnvironments
 from vgd_kernel.model.runtime.append_log import AppendLog
 from vgd_kernel.model.security.confinement import Policy
@@ -49,6 +51,8 @@ from vgd_kernel.services.interrupts import STOP_GRACE_S, interrupt_all
 from vgd_kernel.services.run_record import HISTORY
 from vgd_kernel.settings import read_settings, whole_environment
 from vgd_kernel.system.signals import INTERRUPT, signal_main_thread
+
+_LABELED_CHARS = 2_000
 
 WARM_UP_FLOW = (
     {"id": "tab", "type": "tab"},
@@ -143,7 +147,9 @@ class _Watcher:
         self._print(event)
         match event:
             case DebugMessage(name=name, value=value) if name:
-                value = with_row_labels(value)
+                if (labeled := with_row_labels(value)) is not value:  # the result omits them
+                    text = json.dumps(to_jsonable(labeled), ensure_ascii=False)
+                    say(f"{name}, with row labels: {shortened(text, _LABELED_CHARS)}")
                 if self._recorded_bytes < MAX_RESULT_BYTES:
                     self._recorded_bytes += add_result(self._folder, name, to_jsonable(value))
                 else:
