@@ -68,6 +68,19 @@ def test_a_sentence_keeps_its_period():
     )
 
 
+def test_the_sources_of_header_and_query_values_are_likely_secrets():
+    values = {"TENANT": "zq02header", "APP": "zq03query", "TOPIC": "zq04topic"}
+    header = {"keyType": "other", "keyValue": "X-Env", "valueValue": "${TENANT}"}
+    flow = [
+        {"type": "tab", "env": [{"name": k, "value": v, "type": "str"} for k, v in values.items()]},
+        {"type": "change", "rules": [{"p": "payload", "to": '{"app": "zq05body"}', "tot": "json"}]},
+        {"type": "http request", "url": "/${TOPIC}?a=${APP}", "headers": [header]},
+    ]
+    assert likely_secrets(flow) == {"zq02header": "TENANT", "zq03query": "APP"}
+    flow[-1]["paytoqs"] = "query"
+    assert likely_secrets(flow)["zq05body"] == "app"
+
+
 def test_words_and_dates_are_no_likely_secrets():
     url = "/a?state=succeeded&from=2026-01-01&lat=52.520008&q=New+Amsterdam&sid=4f9a1c77"
     assert likely_secrets(url) == {"4f9a1c77": "sid"}

@@ -205,6 +205,16 @@ def test_a_changed_parameter_names_the_cell_that_used_it(notebook, old, new, use
     assert (notebook.is_fresh(), notebook.stale()) == (True, [])
 
 
+def test_a_new_flow_names_the_cells_that_have_not_extended_it_yet(notebook, caplog):
+    notebook.start("rides.debug()", "flow.settle()")
+    for id in "abc":
+        notebook.run(id)
+    assert not caplog.text
+    notebook.run("a")
+    notebook.run("c")
+    assert 'Run the cell "rides.debug()" again, because the flow was created again' in caplog.text
+
+
 def test_a_parameter_that_the_canvas_has_set_leaves_no_cell_stale(notebook):
     notebook.run("p", "n = 3")
     notebook.start("rides.sort_rows(limit=n)")

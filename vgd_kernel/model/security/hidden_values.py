@@ -11,7 +11,6 @@ import contextlib
 import json
 import re
 from collections.abc import Callable
-from functools import partial
 from typing import Any
 
 from vgd_kernel.model.checks.secrets import secrets_in_text
@@ -34,6 +33,8 @@ _HARMLESS = re.compile(
     re.IGNORECASE,
 )
 _TEMPLATE = re.compile(r"\[secret\]|\$\{[\w:.-]+\}|\{\{+ ?[\w.]+ ?\}\}+|\{[A-Za-z_.]+\}")
+_VARIABLE = re.compile(r"\$\{(\w+)\}")
+_PROBE = "probe0value"
 _WORDS = re.compile(r"(?:[A-Za-z][a-z]{0,14}(?![a-z])[\W_]*)*|\d{4}-\d\d-[\d:.TZ+-]+|-?\d+\.\d+")
 _FAILS_CLOSED = re.compile(r"(?:headers|cookies)(?:$|[.\[])|(?:^|\.)query[.\[]", re.IGNORECASE)
 _KEY = re.compile(r"(?=.*[a-z])(?=.*[A-Z])(?=.*\d)[^\W_]{12,}")
@@ -163,5 +164,28 @@ def likely_secrets(data: Any) -> dict[str, str]:
                 names.setdefault(secret, name)
         return REDACTED
 
-    map_values(data, partial(masked_value, replace=note))
+    sources = _sources_of_hidden_values(data)
+
+    def visit(place: str, value: Any) -> Any:
+        name = place.rpartition(".")[2]
+        return masked_value(f"query.{name}" if sources.search(place) else place, value, note)
+
+    map_values(data, visit)
     return names
+
+
+def _sources_of_hidden_values(data: Any) -> re.Pattern[str]:
+    """Return a pattern for the places from which a flow fills its headers and queries."""
+    places = {r"(?!)"}
+
+    def visit(place: str, value: Any) -> Any:
+        for name in _VARIABLE.findall(value) if isinstance(value, str) else ():
+            probe = value.replace(f"${{{name}}}", _PROBE)
+            if _PROBE not in masked_value(place, probe):
+                places.add(rf"\.env\.{name}$")
+        if place.endswith(".paytoqs") and value in ("query", True):
+            places.add(r"\.payload\.")
+        return value
+
+    map_values(data, visit)
+    return re.compile("|".join(places))

@@ -116,6 +116,7 @@ class Reruns:
     Attributes:
         stale: The cells to run again, by ID, each with the message that asks for it.
         has_rewound: Cells ran out of order, so the IDs may differ from those in a new kernel.
+        ran: The text of each cell that has run since the flow was created.
     """
 
     def __init__(self, flow: BaseFlow, program: Program, cell: notebook.Cell, shell: Any) -> None:
@@ -126,6 +127,8 @@ class Reruns:
         self._first_runs = {cell.id: None}  # the order of cells, where the front end sends none
         self.stale: dict[str, str] = {}
         self.has_rewound = False
+        self.ran: dict[str, str] = {}
+        self._missing: dict[str, str] = {}
         self._attempt: _Attempt | None = _Attempt(_Step(cell, cell.source), {}, {}, [], {}, {})
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -249,6 +252,8 @@ class Reruns:
         if attempt is None:
             return
         step = attempt.step
+        self._missing.pop(step.id, None)
+        self.ran[step.id] = step.cell.source
         if attempt.later is not None and error is not None:
             self._roll_back(attempt)
             return
@@ -513,6 +518,21 @@ class Reruns:
             for step in self._steps:
                 if step.id in self.stale:
                     self._say(self.stale[step.id])
+        running = self._attempt.step.cell if self._attempt else self._creator
+        for id, source in running.notebook_sources.items():
+            if id == running.id:  # Run All is about to run the cells below
+                break
+            if id in self._missing and source.strip():
+                self._say(self._missing[id])
+
+    def succeed(self, earlier: Reruns) -> None:
+        """Note the cells that extended the flow that the creating cell made the last time."""
+        steps = [step for step in earlier._steps[1:] if step.builds]
+        requests = {step.id: _request(step, "the flow was created again") for step in steps}
+        if earlier._flow.name == self._flow.name:
+            self._missing = earlier._missing | requests
+        if earlier.stale:  # its canvas would still ask for the cell that is running now
+            earlier.stale = requests or earlier.stale
 
     def _say(self, message: str) -> None:
         logging.getLogger(__name__).warning('Flow "%s": %s', self._flow.name, message)
@@ -609,10 +629,12 @@ def track(flow: BaseFlow, program: Program, cell: notebook.Cell) -> Reruns | Non
     shell = notebook.notebook_shell()
     if not cell.id or not hasattr(shell, "events"):
         return None
+    reruns = Reruns(flow, program, cell, shell)
     for other in list(_flows):
         if other._creator.id == cell.id and other._creator.execution != cell.execution:
             _flows.remove(other)
-    _flows.add(reruns := Reruns(flow, program, cell, shell))
+            reruns.succeed(other)
+    _flows.add(reruns)
     if _before_cell not in shell.events.callbacks["pre_run_cell"]:
         shell.events.register("pre_run_cell", _before_cell)
         shell.events.callbacks["post_run_cell"].insert(0, _after_cell)  # the others read the flow

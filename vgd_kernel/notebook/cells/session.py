@@ -100,7 +100,8 @@ class CellSession:
     def __init__(self, flow: Flow, program: Program, cell: Cell) -> None:
         """Take over from the flow of an earlier execution of the cell that created this one."""
         self._flow, self._program, self._cell = flow, program, cell
-        self._sources, program.ran = cell.notebook_sources, dict(cell.notebook_sources)
+        self._sources = cell.notebook_sources
+        program.ran = {**self._sources, **(flow._reruns.ran if flow._reruns else {})}
         self._page = Page.of(cell)
         self._is_replaced = False
         for other in list(_sessions):

@@ -197,7 +197,8 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
             self._task["unmasked"].append(msg["content"])  # later steps need the real values
         if kind == "vgd_secret":
             self._secrets.add(msg["content"]["value"])
-        elif kind == "execute_input":
+            return None
+        if kind == "execute_input":
             self._cell_began.set()
         elif kind == "clear_output" and not self._is_captured(msg):
             self._budget.clear_cell()
