@@ -116,3 +116,13 @@ def test_a_numeric_category_that_arrives_as_text_is_still_known(steps):
     model = SklearnModel(*saved(estimator), ())
     rows = table.astype({"shop": str}).to_dict("records")
     assert np.allclose(model(rows)["probabilities"], estimator.predict_proba(table))
+
+
+@pytest.mark.parametrize("steps", [(), (SimpleImputer(strategy="constant", fill_value="none"),)])
+def test_a_text_category_that_arrives_as_a_number_is_still_known(steps):
+    table = pd.DataFrame({"zip": ["01067", "80331", np.nan, "7"] * 5, "age": [1, 2, 3, 4] * 5})
+    estimator = GridSearchCV(pipeline(*steps), {}, cv=2).fit(table, LABELS)
+    model = SklearnModel(*saved(estimator), ())
+    for type in ("float", "Int64"):
+        rows = plain(table.assign(zip=pd.to_numeric(table.zip).astype(type)))
+        assert np.allclose(model(rows)["probabilities"], estimator.predict_proba(table))

@@ -31,6 +31,8 @@ _FORWARDS_INPUT = re.compile(
 )
 """Names of the classes that only pass their input on; bagging, for example, reorders columns."""
 
+_NUMBER = re.compile(r"-?\d+(\.\d+)?")
+
 
 class SklearnModel:
     """A fitted estimator or pipeline; a classifier gives its ``probabilities`` too."""
@@ -51,6 +53,7 @@ class SklearnModel:
         self._text_columns = _text_columns(estimator, list(range(self._count)))
         numbers = _text_columns(estimator, list(range(self._count)), is_text=False)
         self._number_columns = numbers - self._text_columns
+        self._codes = _codes(estimator, list(range(self._count)))
         label = "INT64" if hasattr(estimator, "cluster_centers_") else "FP64"
         classes = getattr(estimator, "classes_", None)
         is_classifier = isinstance(classes, np.ndarray)
@@ -75,8 +78,11 @@ class SklearnModel:
         ]
         for row in cells:  # an encoder would take "3" for an unknown category
             for at in self._number_columns:
-                if isinstance(row[at], str) and re.fullmatch(r"-?\d+(\.\d+)?", row[at]):
-                    row[at] = float(row[at]) if "." in row[at] else int(row[at])
+                if isinstance(row[at], str) and _NUMBER.fullmatch(row[at]):
+                    row[at] = _number(row[at])
+            for at, codes in self._codes.items():  # and 1067 is not its category "01067"
+                if type(row[at]) in (int, float):
+                    row[at] = codes.get(row[at], row[at])
         # NumPy and pandas infer types from all rows, so only rows of the same types share a call
         return in_groups(self._predict, cells, self._types)
 
@@ -172,6 +178,31 @@ def _text_columns(estimator: Any, names: list[Any], is_text: bool = True) -> set
         if texts := {name for part in parts for name in _text_columns(part, names, is_text)}:
             return texts
     return set()
+
+
+def _codes(estimator: Any, names: list[int]) -> dict[int, dict[float, str]]:
+    """Return the text categories that spell a number, by input column and by that number."""
+    if getattr(estimator, "n_features_in_", len(names)) != len(names):
+        return {}
+    if hasattr(estimator, "steps"):  # an imputer passes the values on
+        steps = (step for _, step in estimator.steps if hasattr(step, "fit"))
+        return _codes(next((x for x in steps if not hasattr(x, "statistics_")), None), names)
+    if hasattr(estimator, "transformers_"):
+        indices = estimator._transformer_to_input_indices
+        parts = [(step, [names[at] for at in indices[x]]) for x, step, _ in estimator.transformers_]
+    elif hasattr(estimator, "categories_"):
+        return {
+            name: {_number(text): text for text in sorted(texts, key=len, reverse=True)}
+            for name, categories in zip(names, estimator.categories_, strict=False)
+            if (texts := [x for x in categories if isinstance(x, str) and _NUMBER.fullmatch(x)])
+        }
+    else:
+        parts = [(step, names) for step in _first_steps(estimator) if step is not estimator]
+    return {name: codes for step, own in parts for name, codes in _codes(step, own).items()}
+
+
+def _number(text: str) -> float:
+    return float(text) if "." in text else int(text)
 
 
 def _load(content: bytes, trusted: tuple[str, ...]) -> Any:
