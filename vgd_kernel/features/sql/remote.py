@@ -386,7 +386,13 @@ class ServerDriver:
 
 
 def _type_name(column: Mapping[str, Any]) -> str:
-    return f"{column['type']}{' WITH TIME ZONE' * bool(getattr(column['type'], 'timezone', 0))}"
+    type = column["type"]
+    if not hasattr(type, "timezone"):
+        return str(type)
+    digits = getattr(type, "fsp", getattr(type, "precision", None))  # of a second
+    return (
+        f"{type}{'' if digits is None else f'({digits})'}{' WITH TIME ZONE' * bool(type.timezone)}"
+    )
 
 
 def _one_line(error: object) -> str:

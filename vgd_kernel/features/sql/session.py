@@ -42,6 +42,7 @@ _DELETE_IDS = "DELETE FROM vgd_message_ids WHERE written_at < ?"
 
 _SETS_ZONE = re.compile(r"(?i)\bSET\s+(\w+\s+)?TIME\s*ZONE\b")
 _NO_COLUMNS = "The incoming table is empty and has no columns. Send a DataFrame with its columns."
+_CUT_NAME = 'Column "{name}" is named "{short}" on PostgreSQL, which keeps 63 bytes. Shorten it.'
 
 _OUTSIDE_TRANSACTIONS = frozenset({"attach", "checkpoint", "detach", "pragma", "vacuum"})
 _IRREVERSIBLE = _OUTSIDE_TRANSACTIONS | {"call", "copy", "export", "force", "import", "install"}
@@ -328,7 +329,7 @@ class Session:
         in_zone = self._driver.in_zone(zones.pop()) if has_zone else contextlib.nullcontext()
         if self.database.table:
             with in_zone:  # a column without a zone gets the data's clock time
-                return self._write(*message.tables)
+                return self._with_cut_names(self._write(*message.tables), message)
         loaded = [table.name for table in message.tables if self._load_table(table)]
         with in_zone:
             fetched = self._for_rows(script, message.rows)
@@ -336,6 +337,13 @@ class Session:
         fetched.drop_noise(summed_columns(last.text, self.database.dialect, fetched.columns))
         for name in loaded:
             self._driver.unload(name)
+        return self._with_cut_names(fetched, message)
+
+    def _with_cut_names(self, fetched: Fetched, message: Bound) -> Fetched:
+        for table in message.tables if self.database.dialect == "postgresql" else ():
+            for name in (name for name in table.columns if len(name.encode()) > 63):
+                short = name.encode()[:63].decode(errors="ignore")
+                fetched.warnings.add(_CUT_NAME.format(name=name, short=short))
         return fetched
 
     def _load_table(self, table: Incoming) -> bool:

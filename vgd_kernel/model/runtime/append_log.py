@@ -51,6 +51,8 @@ class AppendLog:
     Attributes:
         writes: All of them, oldest first.
         unmatched: The appends of earlier attempts that this attempt has not reached yet.
+        parts: The file and part of each of them.
+        is_incomplete: The record of an earlier attempt is lost.
         is_job: Every message belongs to the run, since no user can send others.
         is_strict: Rows that may repeat earlier ones fail the node, rather than cause a warning.
         is_nested: It is used by a flow inside a notebook.
@@ -60,6 +62,8 @@ class AppendLog:
         """Add to ``writes``, and in a job also to ``file``."""
         self.writes, self._file, self.is_job = writes, file, file is not None
         self.is_strict, self.is_nested = True, False
+        self.parts = {(write.file, write.part) for write in writes}
+        self.is_incomplete = UNKNOWN in writes
         self.unmatched: list[Write] = []
         self.noted: set[str] = set()  # the nodes that have called `warn_of_repeat`
         for write in writes if is_repeat else ():
@@ -79,6 +83,7 @@ class AppendLog:
     def add(self, write: Write) -> None:
         """Record a write of this attempt."""
         self.writes.append(write)
+        self.parts.add((write.file, write.part))
         if not write.rows:
             self._forget(write)
         if self._file is not None:
@@ -115,7 +120,7 @@ def warn_of_repeat(ctx: Context, effect: str) -> None:
     with contextlib.suppress(PlatformError, KeyError):  # the run has no log
         if (log := ctx.service(AppendLog)).is_job and ctx.id not in log.noted:
             log.noted.add(ctx.id)
-            if any(write.node == ctx.id for write in log.unmatched):
+            if log.is_incomplete or any(write.node == ctx.id for write in log.unmatched):
                 log.add_warning(text := f"An earlier attempt may have {effect}.")
                 ctx.log(text, level="warn")
             log.add(Write(ctx.id, f"node:{ctx.id}", "", "unknown", "", "", is_nested=log.is_nested))

@@ -558,10 +558,90 @@ def test_a_retry_that_adds_rows_again_warns(desk, tmp_path, monkeypatch, first):
     monkeypatch.setenv(APPENDS_VARIABLE, str(tmp_path / APPENDS))
     for is_retry in (False, True):
         store(tmp_path / APPENDS, [None])
-        query = f"{first} INSERT INTO @ (id) SELECT count(*) FROM @"
-        warnings = warnings_of(desk, query, exactly_once=True)[1]
+        warnings = warnings_of(desk, f"{first} INSERT INTO @ (id) SELECT count(*) FROM @")[1]
         assert len(warnings) == (is_retry and not first)
         assert warning_of(tmp_path) == "".join(warnings)
+
+
+@pytest.fixture
+def attempt(desk, tmp_path, monkeypatch):
+    """Sends tables to nodes with Exactly once, as the next attempt of a job's run."""
+    monkeypatch.setenv(APPENDS_VARIABLE, str(tmp_path / APPENDS))
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (id INTEGER)"
+
+    def run(ids, query="", first=""):
+        store(tmp_path / APPENDS, [None])
+        if first:
+            desk.rows(first)
+        with desk.start(query, table="" if query else desk.table, exactly_once=True) as live:
+            msgs = [call(live, payload=pd.DataFrame({"id": [id]})) for id in ids]
+        return [msg["sql"]["repeat"] if "error" not in msg else "error" for msg in msgs]
+
+    return run
+
+
+@only("sqlite", "duckdb", POSTGRESQL)
+@pytest.mark.parametrize("query", ["", "INSERT INTO @ VALUES (:id)"])
+def test_a_retry_skips_what_earlier_attempts_committed(desk, attempt, tmp_path, query):
+    assert attempt([1, 1], query) == [False, False]
+    assert attempt([1, 1, 1, 2], query) == [True, True, False, False]
+    assert attempt([2, 1, 1, 1], query) == [True] * 4
+    assert ([row["id"] for row in desk.rows()], warning_of(tmp_path)) == ([1, 1, 1, 2], "")
+
+
+@only("sqlite")
+def test_a_retry_writes_what_was_rolled_back(desk, attempt, tmp_path):
+    query = "INSERT INTO @ VALUES (:id); INSERT INTO later VALUES (:id)"
+    assert attempt([1], query) == ["error"]
+    assert attempt([1], query, first="CREATE TABLE later (id INTEGER)") == [False]
+    assert (desk.rows(), warning_of(tmp_path)) == ([{"id": 1}], "")
+
+
+@only("sqlite")
+@pytest.mark.parametrize(
+    ("query", "first", "again", "stored"),
+    [
+        ("", "", 2, [1, 2]),
+        ("", "DELETE FROM main.@ WHERE id = 1", 1, [1]),
+        ("INSERT INTO @ VALUES (:id) RETURNING id", "", 1, [1, 1]),
+    ],
+)
+def test_a_retry_that_cannot_skip_writes_and_warns(
+    desk, attempt, tmp_path, query, first, again, stored
+):
+    assert attempt([1], query) == attempt([again], query, first) == [False]
+    assert [row["id"] for row in desk.rows()] == stored
+    assert "may have added the same rows" in warning_of(tmp_path)
+
+
+def test_a_float_that_becomes_text_keeps_its_digits_or_is_named(desk):
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (s VARCHAR(9), t TEXT)"
+    frame = pd.DataFrame({"s": [4711, None], "t": "1.0"})
+    insert = "INSERT INTO @ VALUES (:s, :t)"
+    for query, table in [(insert, "")] + [("", desk.table)] * (desk.engine != "mariadb"):
+        desk.rows("DELETE FROM @")
+        warnings = warnings_of(desk, query, frame, table=table)[1]
+        [row] = desk.rows("SELECT max(s) AS s FROM @")
+        assert [x.split('"')[1] for x in warnings] == {"4711": [], "4711.0": ["s"]}[row["s"]]
+
+
+@only(POSTGRESQL, MARIADB)
+def test_dropped_fractions_of_a_second_are_named(desk):
+    columns = "a TIMESTAMP(0), b TIMESTAMP(3), c TIMESTAMP(6), d TIMESTAMP"
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} ({columns})"
+    expected = ["a", "d"] if desk.engine == "mariadb" else ["a"]
+    for time, names in (("10:00:00.900", expected), ("10:00:00.000", [])):
+        row = dict.fromkeys("abcd", datetime.fromisoformat(f"2026-02-01 {time}"))
+        warnings = warnings_of(desk, "INSERT INTO @ VALUES (:a, :b, :c, :d)", row)[1]
+        assert [x.split('"')[1] for x in warnings if "fractions" in x] == names
+
+
+@only(POSTGRESQL)
+def test_a_name_that_postgresql_cuts_is_named(desk):
+    rows = [{"ä" * 32: 1, "b" * 63: 2}]
+    for query, table in (("SELECT * FROM payload", ""), ("", f"{desk.table}_long")):
+        [warning] = warnings_of(desk, query, rows, table=table)[1]
+        assert f'"{"ä" * 32}" is named "{"ä" * 31}"' in warning
 
 
 def test_a_batch_is_one_transaction(desk):

@@ -15,6 +15,9 @@ from vgd_kernel.features.sql.statements import inserted_names
 CHECKED_ROWS = 20_000
 
 _SCALE = re.compile(r"\w*INT(?:EGER)?\b|(?:DECIMAL|NUMERIC)\(\d+, ?(\d+)\)")
+_TEXT = re.compile(r"(?i)TEXT|N?(VAR)?CHAR")
+_TIMES = re.compile(r"DATE|TIME")
+_ADDS_ZERO = 'turns a float such as 4711 into "4711.0". Convert it to integers or text first'
 _CLOCK = re.compile(r":\d\d[.\d]*\s*(Z|UTC|[-+]\d[\d:]*)?$")
 
 
@@ -23,10 +26,18 @@ def losses(values: Any, sql: str, database: Database, tables: Mapping[str, Any])
     columns = _columns(values)
     inserted = inserted_names(sql, database.dialect, tables, list(columns))
     for name, type in tables.get(database.table.lower(), {}).items() or inserted:
-        if NUMERIC.match(type) or TEMPORAL.match(type):
-            cells = map(str, islice(columns.get(name, ()), CHECKED_ROWS))
-            if effect := next(filter(None, (_effect(x, type, database) for x in cells)), ""):
-                yield f'Column "{name}" is stored as {type}, which {effect}.'
+        cells, effect = islice(columns.get(name, ()), CHECKED_ROWS), ""
+        if _TEXT.match(type) and (database.table or database.engine != "server"):
+            effect = _ADDS_ZERO if any(map(_is_whole_float, cells)) else ""
+        elif database.dialect != "sqlite" and (NUMERIC.match(type) or _TIMES.match(type)):
+            effect = next(filter(None, (_effect(str(x), type, database) for x in cells)), "")
+        if effect:
+            yield f'Column "{name}" is stored as {type}, which {effect}.'
+
+
+def _is_whole_float(cell: Any) -> bool:
+    value = cell.as_py() if hasattr(cell, "as_py") else cell
+    return isinstance(value, float) and value.is_integer()
 
 
 def _columns(values: Any) -> dict[str, Any]:
@@ -40,10 +51,15 @@ def _columns(values: Any) -> dict[str, Any]:
 
 
 def _effect(cell: str, type: str, database: Database) -> str:
-    if TEMPORAL.match(type):
-        if re.match(r"\s*\d\d?[-./]\d\d?[-./]\d", cell):
+    if _TIMES.match(type):
+        if TEMPORAL.match(type) and re.match(r"\s*\d\d?[-./]\d\d?[-./]\d", cell):
             return 'may misread dates such as 03/04/26. Convert them first with "clean table"'
-        clock = database.dialect in ("duckdb", "postgresql") and _CLOCK.search(cell)
+        default = 0 if database.dialect == "mysql" else 9
+        digits = int(match[1]) if (match := re.search(r"\((\d)\)", type)) else default
+        if re.search(rf":\d\d\.\d{{{digits}}}0*[1-9]", cell) and type != "DATE":
+            return f"drops fractions of a second. Store it as {re.split('[ (]', type)[0]}(6)"
+        has_zones = database.dialect in ("duckdb", "postgresql") and TEMPORAL.match(type)
+        clock = has_zones and _CLOCK.search(cell)
         if clock and clock[1] and "WITH TIME ZONE" not in type:
             return "drops the time zone, and may shift the time. Store it as TIMESTAMPTZ"
         if clock and not clock[1] and "WITH TIME ZONE" in type:

@@ -33,6 +33,7 @@ from vgd_kernel.features.sql.model import (
     Result,
     SqlError,
 )
+from vgd_kernel.features.sql.nodes._attempts import Attempts
 from vgd_kernel.features.sql.nodes._inputs import InputTables, stored_types, typed_payload
 from vgd_kernel.features.sql.nodes._losses import losses
 from vgd_kernel.features.sql.statements import parse_script
@@ -55,7 +56,6 @@ from vgd_kernel.model.message import SENDER
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.python.code_analysis import database_access, quoted_paths
 from vgd_kernel.model.python.libraries import import_failure
-from vgd_kernel.model.runtime.append_log import warn_of_repeat
 from vgd_kernel.model.runtime.buffering import derived_id
 from vgd_kernel.model.runtime.circuits import Circuits
 from vgd_kernel.model.runtime.folders import Input, absolute_file, folder_of, inputs_named
@@ -92,7 +92,6 @@ Open = Callable[[Database, AskModel], Connection]
 _writers: list[str] = []
 """The file of each running sql node of this process that may write."""
 
-_REPLACES = re.compile(r"(?i)\b(conflict|duplicate key|or replace|ignore|delete from|truncate)\b")
 MODEL_BATCH = 32
 """Strings per model batch. Cancellation is possible between batches."""
 
@@ -138,7 +137,7 @@ class Sql(NodeWithCredentials):
     node records each `_msgid` in the table `vgd_message_ids`, in the message's own transaction, for
     30 days. A duplicate is not written; it is sent on without rows and with `msg.sql.repeat`. This
     works in SQLite, DuckDB and PostgreSQL. Copies of a message have the same ID, so wire each
-    branch directly to this node. A job's retry has new IDs: it writes again, with a warning.
+    branch directly to this node. A job's retry skips the rows that an earlier attempt wrote.
 
     **At startup** SQLite and DuckDB are checked, with a dry run of the setup. If that fails, a
     deployment is degraded until a message succeeds. A server is first contacted by a message.
@@ -422,7 +421,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
     inputs = InputTables(ctx, names) if (names := node.table_names()) else None
     has_failed, warned, types = False, set[str](), dict[str, Any]()
     inserts = node.if_exists == "append" if node.table else "insert" in node.query.lower()
-    may_repeat = not _REPLACES.search(f"{node.setup} {node.query}")
+    attempts = Attempts(ctx, database, node.statements())
     is_checked, in_order = asyncio.Event(), asyncio.Lock()
     # a connection's thread inherits the directory, for files that a query names
     folder = folder_of(ctx.service).for_code(quoted_paths(f"{node.setup}\n{node.query}"))
@@ -451,13 +450,11 @@ def handler(node: Sql, ctx: Context) -> Receive:
             for msg in msgs:
                 payload = await typed_payload(ctx, msg, sql, database, connection)
                 values.append(Arguments(msg.get("params", payload), payload, bool(inputs)))
-        ids = [write_id(ctx, msg) for msg in msgs] if node.exactly_once else []
+            ids = [write_id(ctx, msg) for msg in msgs] if node.exactly_once else []
+            ids = await attempts.before(values, ids)
         results = await connection.run(sql, values, ids)
-        if not (inserts and any(each.changed for each in results)):
-            return results
-        if may_repeat and (node.file or circuits):
-            warn_of_repeat(ctx, f"added the same rows to {node.table or 'a database'}")
-        if database.dialect != "sqlite":
+        attempts.after(ids, results)
+        if inserts and any(each.changed for each in results):
             if not types:
                 types[""] = {}  # they are read only once
                 with contextlib.suppress(VgdError):  # the rows are committed

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from vgd_kernel.features.tables.nodes._formats.options import TableError
 from vgd_kernel.model import Context, Message, Node, Receive
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.runtime.append_log import UNKNOWN, AppendLog, Write
+from vgd_kernel.model.runtime.append_log import AppendLog, Write
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.system.files import file_stamp
 
@@ -161,7 +161,7 @@ class _Target:
         """Return whether an earlier attempt may have appended rows that were not compared."""
         has_others = not is_strict and any(each.file == self.file for each in self._log.unmatched)
         exists = self._path is None or self._path.is_file()
-        return exists and (has_others or UNKNOWN in self._log.writes)
+        return exists and (has_others or self._log.is_incomplete)
 
     def has_rows(self, node: str, rows: str) -> bool:
         """Return whether an earlier attempt has appended these rows, and count them as reached.
