@@ -49,6 +49,7 @@ class Attachment:
 
     name: str
     content: bytes
+    warnings: tuple[str, ...] = ()  # of its conversion
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,9 +14,9 @@ from vgd_kernel.features.tables.nodes._page.page import page_html
 from vgd_kernel.features.tables.nodes._page.tiles import tiles_of
 
 
-def write_table(table: Any, path: Path, publishing: Publishing) -> None:
-    """Write a table as *write table* does. A CSV file gets the BOM that Excel needs."""
-    write(to_frame(table), str(path), Style(encoding="utf-8-sig"), publishing, Options())
+def write_table(table: Any, path: Path, publishing: Publishing) -> list[str]:
+    """Write a table as *write table* does, and return the warnings. CSV gets a BOM, for Excel."""
+    return write(to_frame(table), str(path), Style(encoding="utf-8-sig"), publishing, Options())
 
 
 def chart_page(figure: Any, title: str, moment: datetime.datetime) -> str:

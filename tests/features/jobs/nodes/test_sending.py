@@ -11,6 +11,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 from types import SimpleNamespace
 
 import pandas as pd
+import pyarrow as pa
 import pytest
 from apprise.plugins.discord import NotifyDiscord
 from apprise.plugins.slack import NotifySlack
@@ -51,7 +52,7 @@ def running(tmp_path):
     """Return what runs a chain of nodes. ``send`` returns the error's text, empty on success."""
 
     @asynccontextmanager
-    async def run_chain(*nodes, services=None):
+    async def run_chain(*nodes, services=None, observer=lambda event: None):
         ids, caught, out = [*(f"n{at}" for at in range(len(nodes))), "out"], [], []
         entries = [
             *({"id": ids[at], "wires": [[ids[at + 1]]], **node} for at, node in enumerate(nodes)),
@@ -62,7 +63,7 @@ def running(tmp_path):
         options = RunOptions(
             services={**runtime_services(), **(services or {})},
             folder=RunFolder(tmp_path),
-            observer=lambda event: None,
+            observer=observer,
         )
         run = await start(document, installed(), options)
         run.tap("out", out.append)
@@ -139,6 +140,16 @@ async def test_tables_charts_and_files_are_attached(running, mailbox, tmp_path):
     workbook = io.BytesIO(files_of(mailbox)["table.xlsx"])
     pd.testing.assert_frame_equal(pd.read_excel(workbook, engine="openpyxl"), TABLE)
     assert len(mailbox.mails) == 3
+
+
+async def test_an_arrow_table_is_attached_and_lost_labels_are_named(running, mailbox):
+    events = []
+    async with running(email(mailbox), observer=events.append) as send:
+        assert await send(payload=pa.table({"a": [1, 2]})) == ""
+        assert files_of(mailbox) == {"table.csv": "\ufeffa\n1\n2\n".encode()}
+        assert "Row labels" not in str(events)
+        assert await send(payload=TABLE.describe()) == ""
+    assert "table.csv: Row labels such as" in str(events)
 
 
 async def test_a_report_is_attached_and_gives_the_subject(running, mailbox, tmp_path):

@@ -15,6 +15,7 @@ import fsspec
 import openpyxl
 import pandas as pd
 import pytest
+from patience import PATIENCE_S
 
 from vgd_kernel import Flow
 from vgd_kernel.engine import RunOptions, start
@@ -150,6 +151,16 @@ def test_a_confined_flow_has_no_files_unless_the_type_is_allowed(node: Any) -> N
 
 def store(frame: pd.DataFrame, name: str, **style: Any) -> None:
     write(frame, name, Style(**style), LocalPublishing(), Options())
+
+
+def test_an_sql_node_without_a_result_is_named() -> None:
+    flow = Flow()
+    flow.read_table("in.csv").sql(table="t").write_table("out.csv").write_table("out.db")
+    with flow.run() as live:
+        assert live.wait(PATIENCE_S)
+        texts = [line.text for line in live.logs()]
+    assert any('the "sql" node before returns no rows' in text for text in texts)
+    assert any("out.db: the incoming table is empty and has no columns" in x for x in texts)
 
 
 def test_cells_that_begin_like_formulas_stay_text() -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import datetime
 import tempfile
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -92,10 +93,10 @@ def _is_chart(value: Any) -> bool:
 
 
 def _is_table(value: Any, *, has_rows: bool) -> bool:
-    """Return whether a value is a DataFrame or a Series, or with ``has_rows`` a list of rows."""
+    """Return whether a value is a table or a Series; ``has_rows`` admits a list of rows."""
     if isinstance(value, list):
         return has_rows and bool(value) and all(isinstance(row, Mapping) for row in value)
-    return hasattr(value, "to_csv")
+    return hasattr(value, "to_csv") or (hasattr(value, "columns") and hasattr(value, "to_pandas"))
 
 
 def _convert(value: Any, title: str, table_suffix: str, ctx: Context) -> Attachment:
@@ -112,8 +113,8 @@ def _convert(value: Any, title: str, table_suffix: str, ctx: Context) -> Attachm
         return Attachment(f"{file_stem(title or 'chart')}.html", page.encode(errors="replace"))
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, file_stem(title or "table") + table_suffix)
-        write_table(value, path, _publishing(ctx))
-        return _read(path, path.name)
+        warnings = write_table(value, path, _publishing(ctx))
+        return replace(_read(path, path.name), warnings=tuple(warnings))
 
 
 def _publishing(ctx: Context) -> Publishing:

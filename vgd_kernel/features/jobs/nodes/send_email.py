@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable
+from functools import partial
 from html import escape
 from typing import TYPE_CHECKING, Annotated, Literal, Self
 
@@ -164,6 +165,8 @@ class SendEmail(NodeWithCredentials):
                 bcc=address_list(self.bcc) if self.bcc.strip() else "",
             )  # fmt: skip
             mail.check_size()
+            for text in (f"{file.name}: {each}" for file in files for each in file.warnings):
+                loop.call_soon_threadsafe(partial(ctx.log, text, level="warn"))
             rejections = deliver(mail)
             if mail.recipients().keys() - {each.address for each in rejections if each.code}:
                 loop.call_soon_threadsafe(warn_of_repeat, ctx, "sent the same email")
@@ -214,6 +217,8 @@ class SendEmail(NodeWithCredentials):
         return SmtpServer(
             host, self._port(), self.security, address_list(sender), user, password,
             advice="Check the SMTP server and the credentials of this node."
-            + " A relay on this machine also works with the security None." * is_local_tls,
+            + " A relay on this machine also works with the security None." * is_local_tls
+            + " If it requires TLS with its own certificate, use VGD_MAIL_SERVER instead of Host."
+            * is_loopback(host),
             plaintext_advice="Choose STARTTLS or SSL/TLS.",
         ).send  # fmt: skip

@@ -42,6 +42,11 @@ from vgd_kernel.model.services import limits_of
 if TYPE_CHECKING:
     from vgd_kernel.features.tables.nodes._formats.writing import Style
 
+_NO_RESULT = (
+    'The incoming table is empty and has no columns, because the "sql" node before returns no '
+    'rows. To write the rows that it stores, wire "write table" to the node before it.'
+)
+
 
 class WriteTable(TableFileNode):
     """Writes a table as CSV, Excel, Parquet, Feather, JSON, JSON Lines or SQLite.
@@ -201,6 +206,8 @@ class WriteTable(TableFileNode):
             except FlowError as error:
                 ctx.status("red", "ring", error.seen[:80])
                 raise
+            if not rows and isinstance(sql := msg.get("sql"), dict) and sql.get("columns") == []:
+                ctx.log(_NO_RESULT, level="warn")
             text = f"{counted(rows, 'row')} {'appended' if self.append else 'written'}"
             if warnings is None:
                 text += " in an earlier attempt"

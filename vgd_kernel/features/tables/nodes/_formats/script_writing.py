@@ -126,6 +126,8 @@ def write_rows(
 ) -> None:
     """Fill a table in one transaction; ``to_sql`` commits between dropping and filling it."""
     frame, table = plain(frame), sql_name(table)
+    if frame.columns.empty:
+        raise ValueError("the incoming table is empty and has no columns")
     kinds = {"i": "INTEGER", "u": "INTEGER", "b": "INTEGER", "f": "REAL", "M": "TIMESTAMP"}
     columns = [f"{sql_name(n)} {kinds.get(frame[n].dtype.kind, 'TEXT')}" for n in frame.columns]
     rows = (

@@ -48,6 +48,8 @@ from vgd_kernel.system.files import locked_folder
 from vgd_kernel.system.sqlite import opened
 
 _READ_ONLY_SUFFIXES = (".xls", ".xlsb", ".xlsm", ".ods")
+_NO_LABELS = "Row labels such as {} are not written. To keep them, call reset_index() first."
+
 _UPDATE_LOCK = threading.Lock()
 """Held while a file is read, changed and replaced, so that no node undoes another's work."""
 
@@ -104,6 +106,8 @@ def write(
     Raises:
         TableError: It cannot be written; the file is unchanged.
     """
+    has_labels = len(frame) and frame.index.dtype.kind not in "iu" and not any(frame.index.names)
+    lost = [_NO_LABELS.format(quoted(frame.index[0]))] if has_labels else []
     frame, configured, style, shown = plain(frame), style, style.of(name), without_secrets(name)
     is_update = style.appends or style.format in ("excel", "sqlite")
     store = partial(_store, frame, style, configured)
@@ -118,16 +122,16 @@ def write(
             if is_update:
                 locks.enter_context(_UPDATE_LOCK)
             if "://" in name:
-                return _upload(store, name, options, is_update=is_update)
+                return lost + _upload(store, name, options, is_update=is_update)
             target = Path(name).expanduser()
             if target.exists() and not target.is_file():
                 raise TableError(f"{name} is a folder or a device. Enter a file name.")
             if is_update:
                 locks.enter_context(locked_folder(target.resolve().parent))
             if style.format == "sqlite" and target.exists():
-                return store(target, target)  # one transaction; other tables stay
+                return lost + store(target, target)  # one transaction; other tables stay
             with publishing.replacing(target) as path:
-                return store(target, path)
+                return lost + store(target, path)
     except UnicodeEncodeError as error:
         raise TableError(
             f"Could not write {shown}: {configured.encoding or 'its encoding'} cannot encode "
