@@ -6,6 +6,7 @@ import json
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
+from datetime import timedelta
 from typing import Any, NamedTuple
 
 from vgd_kernel.features.sql.model import Arguments, Database, Engine, SqlError
@@ -99,6 +100,13 @@ def quoted(name: str) -> str:
 def folded(name: str) -> str:
     """Return an unquoted name as PostgreSQL reads it: only ASCII letters become lowercase."""
     return name.encode().lower().decode()
+
+
+def clock_duration(value: timedelta) -> str:
+    """Return a duration as MySQL reads it: -30:00:00."""
+    hours, rest = divmod(abs(value), timedelta(hours=1))
+    clock = f"{hours}:{rest.seconds // 60:02}:{rest.seconds % 60:02}.{rest.microseconds:06}"
+    return "-" * (value.days < 0) + clock.removesuffix(".000000")
 
 
 def as_json(value: Any) -> str:

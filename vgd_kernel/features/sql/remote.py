@@ -8,20 +8,21 @@ import math
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from datetime import timedelta
 from decimal import Decimal
-from functools import lru_cache
-from itertools import groupby
+from functools import lru_cache, partial
+from itertools import groupby, pairwise
 from json import loads
 from typing import Any
 
 import sqlalchemy
 from sqlalchemy import exc
 
-from vgd_kernel.features.sql.incoming import Incoming, as_json, folded, quoted
+from vgd_kernel.features.sql.incoming import Incoming, as_json, clock_duration, folded, quoted
 from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, too_slow
 from vgd_kernel.features.sql.postgres_parameters import describe, parameters_of, takes_json
 from vgd_kernel.features.sql.results import Fetched
-from vgd_kernel.features.sql.statements import Statement, aliases_of
+from vgd_kernel.features.sql.statements import Statement, aliases_of, tokens_of
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.redaction import conceal
 
@@ -40,11 +41,14 @@ _UNDEFINED_NAMES = ("42703", "42P01", "3F000")  # a column, a table or a schema
 _MYSQL_REFUSALS = (1044, 1045, 1049)  # the account or the database name is wrong
 _MYSQL_DUPLICATE = 1062  # what INSERT IGNORE is meant to skip
 _MYSQL_COMMITS = frozenset({"create", "alter", "drop", "truncate", "rename"})
-_MYSQL_TYPES = {(1, 1): "BOOLEAN", 11: "TIME", 245: "JSON"}  # by code, or by code and length
+_MYSQL_TYPES = {(1, 1): "BOOLEAN", 4: "FLOAT", 11: "TIME", 245: "JSON"}  # by code (and length)
 _NO_ZONES = "This server's times have no zone. Convert them to UTC without a zone, or to text."
 _LOWERCASE = (
     'Column "{alias}" is named "{name}" on PostgreSQL. Write AS "{alias}" for its capitals.'
 )
+_IS_TEXT = "This server reads {} as text. Write `name` for a column, and 'text' for text."
+_IS_ESCAPE = "This server reads {} in a string as an escape. For a backslash, write two."
+_DOMAINS = "SELECT typname, format_type(typbasetype, typtypmod) FROM pg_type WHERE typtype = 'd'"
 _INTEGERS = ("smallint", "integer", "bigint", "boolean")  # COPY takes 1 for these, but not 1.0
 
 _FIND_TABLE = """SELECT CASE WHEN %(schema)s = '' THEN relname ELSE nspname || '.' || relname END
@@ -67,6 +71,7 @@ class ServerDriver:
         self._database, self._is_late = database, is_late
         self._connection: sqlalchemy.Connection | None = None
         self._raw: Any = None
+        self._mode = ""  # MySQL's sql_mode
         self._described = lru_cache(64)(self._describe)
         self._originals: dict[tuple[int, str], str] = {}  # incoming columns by table OID and name
         self._kill = ""  # the statement that interrupts MySQL
@@ -118,7 +123,8 @@ class ServerDriver:
             limit_ms = math.ceil(self._database.timeout_s * 1000)
             connection.exec_driver_sql(f"SET LOCAL statement_timeout = {limit_ms}")
         if dialect == "mysql":
-            self._kill = f"KILL QUERY {connection.scalar(sqlalchemy.func.connection_id())}"
+            id, self._mode = connection.exec_driver_sql("SELECT connection_id(), @@sql_mode").one()
+            self._kill = f"KILL QUERY {id}"
 
     def _connected(self) -> sqlalchemy.Connection:
         try:
@@ -137,12 +143,14 @@ class ServerDriver:
         self._verbs.append(statement.verb)
         if self._database.dialect == "mssql":
             return self._execute_batch(text, parameters, most)
+        is_mysql = self._database.dialect == "mysql"
+        misread = _misread(statement.text, self._mode) if is_mysql else ()
         options = {"stream_results": statement.is_query}
         with connection.execute(
             sqlalchemy.text(text), parameters, execution_options=options
         ) as result:
             changed = 0 if statement.may_only_read and result.returns_rows else result.rowcount
-            fetched, is_mysql = Fetched(changed=max(changed, 0)), self._database.dialect == "mysql"
+            fetched = Fetched(changed=max(changed, 0), warnings=set(misread))
             for key, value in zip(statement.keys, values, strict=True) if is_mysql else ():
                 if getattr(value, "tzinfo", None):
                     mark = f":{key}" if isinstance(key, str) else f"? number {key + 1}"
@@ -320,11 +328,14 @@ class ServerDriver:
 
     def columns(self) -> list[Sequence[str]]:
         try:
-            inspector = sqlalchemy.inspect(self._connected())
+            connection, dialect = self._connected(), self._database.dialect
+            inspector = sqlalchemy.inspect(connection)
+            domains = connection.exec_driver_sql(_DOMAINS).all() if dialect == "postgresql" else ()
+            type_name = partial(_type_name, dialect, {row[0]: row[1] for row in domains})
             others = {*inspector.get_schema_names()} - _CATALOGS - {inspector.default_schema_name}
             kind = sqlalchemy.engine.ObjectKind.ANY
             return [
-                (f"{schema}.{table}" if schema else table, column["name"], _type_name(column))
+                (f"{schema}.{table}" if schema else table, column["name"], type_name(column))
                 for schema in (None, *sorted(others))
                 for (_, table), columns in sorted(
                     inspector.get_multi_columns(schema, kind=kind).items()
@@ -385,14 +396,32 @@ class ServerDriver:
             self._engine.dispose()
 
 
-def _type_name(column: Mapping[str, Any]) -> str:
+def _type_name(dialect: str, domains: Mapping[str, str], column: Mapping[str, Any]) -> str:
+    """Return a column's type, with all that decides which value it stores."""
     type = column["type"]
-    if not hasattr(type, "timezone"):
-        return str(type)
-    digits = getattr(type, "fsp", getattr(type, "precision", None))  # of a second
-    return (
-        f"{type}{'' if digits is None else f'({digits})'}{' WITH TIME ZONE' * bool(type.timezone)}"
-    )
+    if hasattr(type, "data_type") and type.name in domains:
+        return domains[type.name].upper()
+    name = str(type)
+    if hasattr(type, "timezone"):
+        digits = getattr(type, "fsp", getattr(type, "precision", None))  # of a second
+        name += ("" if digits is None else f"({digits})") + " WITH TIME ZONE" * bool(type.timezone)
+    if dialect == "mysql":
+        name += " NOT NULL" * (name.startswith("TIMESTAMP") and not column["nullable"])
+        name += " AUTO_INCREMENT" * bool(column.get("autoincrement"))
+    return name
+
+
+@lru_cache(64)
+def _misread(sql: str, mode: str) -> list[str]:
+    """Return warnings for the strings that MySQL reads differently from the other databases."""
+    has_escapes = "NO_BACKSLASH_ESCAPES" not in mode
+    tokens = tokens_of(sql, "mysql" if has_escapes else "mysql-no-escapes")
+    words = ["", *(token for token in tokens if not token.isspace())]
+    names = [x for before, x in pairwise(words) if x[0] == '"' and before.lower() != "as"]
+    texts = (x.replace("\\\\", "") for x in tokens if has_escapes and x[0] == "'")
+    escapes = [found for text in texts for found in re.findall(r"\\[^\W_]", text)]
+    warnings = [_IS_TEXT.format(name) for name in names[:1] if "ANSI_QUOTES" not in mode]
+    return warnings + [_IS_ESCAPE.format(escape) for escape in escapes[:1]]
 
 
 def _one_line(error: object) -> str:
@@ -408,6 +437,8 @@ def _mysql_types(description: Sequence[Any], rows: Sequence[Any]) -> Iterator[st
 
 def _bound(value: Any, dialect: str) -> Any:
     value = value.tolist() if hasattr(value, "tolist") else value
+    if dialect == "mysql" and type(value) is timedelta and value.days < 0:  # PyMySQL miscounts it
+        return clock_duration(value)
     is_json = isinstance(value, list | tuple) and (
         dialect in ("mysql", "mssql", "sqlite") or any(isinstance(item, Mapping) for item in value)
     )

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
+from itertools import takewhile
 from typing import Any
 
 from vgd_kernel.features.sql.model import Database, Result, SqlError
@@ -17,8 +18,10 @@ _PLAIN = frozenset({int, float, str, bytes, bool, type(None), datetime})
 _AS_TEXT = "JSON text, where PostgreSQL returns lists and objects. Parse it in the next step."
 _USE_FRAME = "Set Result to a DataFrame to keep its type."
 _NO_DATETIME = f"text in SQLite's rows, not as a datetime. {_USE_FRAME}"
+_ROUNDED = 'Column "{}" has more digits than a float. Use a DataFrame and Exact decimals.'
 _DIFFERENCES = {
     ("mysql", "BOOLEAN"): "0 or 1, because this server has no booleans. Convert it afterward.",
+    ("mysql", "FLOAT"): "a number with only 6 digits. CAST it AS DOUBLE for all of them.",
     ("mysql", "TIME"): "a duration (seconds in rows), not a time of day. CAST it AS CHAR for that.",
     ("sqlite", "BOOLEAN"): f"0 or 1 in SQLite's rows, not as a boolean. {_USE_FRAME}",
     **{("sqlite", type): _NO_DATETIME for type in ("DATETIME", "TIMESTAMP", "TIMESTAMPTZ")},
@@ -70,7 +73,9 @@ class Fetched:
     def packed(self) -> list[Any]:
         """Return it as plain data, to leave a confined worker."""
         rows = _plain_rows(self.rows) if isinstance(self.rows, list) else to_stream(self.rows)
-        return [list(self.columns), rows, self.changed, self.is_repeat, list(self.declared)]
+        warnings = [*self.warnings, *map(_ROUNDED.format, self._long_decimals(""))]
+        facts = self.changed, self.is_repeat, list(self.declared), warnings
+        return [list(self.columns), rows, *facts]
 
     @classmethod
     def unpacked(
@@ -80,9 +85,20 @@ class Fetched:
         changed: int,
         is_repeat: bool,
         declared: Sequence[str],
+        warnings: Sequence[str],
     ) -> Fetched:
         """Reverse `packed`."""
-        return cls(columns, from_stream(rows), changed, bool(is_repeat), list(map(str, declared)))
+        facts = bool(is_repeat), list(map(str, declared)), set(map(str, warnings))
+        return cls(columns, from_stream(rows), changed, *facts)
+
+    def _long_decimals(self, dialect: str) -> Iterator[str]:
+        """Yield the columns with fractions that a float would round, apart from quotients."""
+        scale = _QUOTIENT_SCALE if dialect == "postgresql" else math.inf
+        for at, name in enumerate(_distinct(self.columns) if isinstance(self.rows, list) else ()):
+            cells = (row[at] for row in self.rows if row[at] is not None)
+            decimals = takewhile(lambda cell: type(cell) is Decimal, cells)
+            if any(not fits_float(x) and 0 < -x.as_tuple().exponent < scale for x in decimals):
+                yield name
 
     def _columns_of(self, rows: Any, database: Database) -> list[Any]:
         if not isinstance(rows, list):
@@ -108,6 +124,9 @@ class Fetched:
             for name in shaped.select_dtypes("datetimetz") if database.zone else ():
                 shaped[name] = shaped[name].dt.tz_convert(database.zone)
         warnings = sorted(self.warnings)
+        for name in self._long_decimals(database.dialect) if database.output != "arrow" else ():
+            if database.output == "rows" or shaped[name].dtype.kind == "f":
+                warnings.append(_ROUNDED.format(name))
         for name, type in zip(columns, self.declared if len(rows) else (), strict=False):
             text = _DIFFERENCES.get((database.dialect, type.upper()))
             if text and (database.output == "rows" or _USE_FRAME not in text):

@@ -42,6 +42,10 @@ _DELETE_IDS = "DELETE FROM vgd_message_ids WHERE written_at < ?"
 
 _SETS_ZONE = re.compile(r"(?i)\bSET\s+(\w+\s+)?TIME\s*ZONE\b")
 _NO_COLUMNS = "The incoming table is empty and has no columns. Send a DataFrame with its columns."
+_DELETES_AGAIN = (
+    "DELETE runs for each incoming row, and has removed rows that this message had just written. "
+    "To keep them all, move it to an sql node of its own, which runs first."
+)
 _CUT_NAME = 'Column "{name}" is named "{short}" on PostgreSQL, which keeps 63 bytes. Shorten it.'
 
 _OUTSIDE_TRANSACTIONS = frozenset({"attach", "checkpoint", "detach", "pragma", "vacuum"})
@@ -385,13 +389,18 @@ class Session:
             if (changed := self._driver.execute_many(statement, spread)) is not None:
                 return Fetched(changed=changed)
         total, most, dialect = Fetched(), self.database.max_rows, script.dialect
+        deletions: set[tuple[int, str]] = set()
         for row in rows:
             values = dict(zip(script.keys, row, strict=True))
-            for statement in script.statements:
+            for at, statement in enumerate(script.statements):
                 if self._is_late():
                     raise too_slow(self.database.timeout_s)
                 own = [values[key] for key in statement.keys]
                 last = self._driver.execute(*statement.expand_lists(own, dialect), most + 1)
+                if statement.verb == "delete" and len(script.statements) > 1:
+                    if last.changed and (at, repr(own)) in deletions:
+                        total.warnings.add(_DELETES_AGAIN)
+                    deletions.add((at, repr(own)))
                 total.changed += last.changed
                 total.warnings |= last.warnings
             total.extend(last)

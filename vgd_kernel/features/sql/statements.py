@@ -449,6 +449,11 @@ def inserted_names(
             yield source.replace(" ", ""), types.get(unquoted(name), "")
         if words[at] == "update":
             continue
+        if rest[0] == "set":
+            for item in (item for item in _items(rest[1:]) if item[1:2] == ["="]):
+                source = unquoted("".join(item[2:]).removeprefix(":"))
+                yield source, types.get(unquoted(item[0]), "")
+            continue
         targets = list(types)
         if rest[0] == "(":
             targets = [unquoted("".join(item)) for item in _items(rest[1:])]

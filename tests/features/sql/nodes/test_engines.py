@@ -644,6 +644,69 @@ def test_a_name_that_postgresql_cuts_is_named(desk):
         assert f'"{"ä" * 32}" is named "{"ä" * 31}"' in warning
 
 
+def test_a_delete_that_removes_the_rows_of_its_own_message_warns(desk):
+    query = "DELETE FROM @ WHERE name = :name; INSERT INTO @ VALUES (:id, :name)"
+    assert warnings_of(desk, query, pd.DataFrame({"id": [1, 2], "name": ["a", "b"]}))[1] == []
+    [warning] = warnings_of(desk, query, pd.DataFrame({"id": [3, 4], "name": "c"}))[1]
+    assert "DELETE runs for each incoming row" in warning
+
+
+@only(POSTGRESQL, MARIADB)
+def test_a_duration_in_a_time_column_is_kept_or_named(desk):
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (id INT, v TIME)"
+    frame = pd.DataFrame({"id": [1, 2, 3], "v": pd.to_timedelta(["30h", "-90min", None])})
+    warnings = warnings_of(desk, "INSERT INTO @ VALUES (:id, :v)", frame)[1]
+    assert ["wraps" in x for x in warnings] == [True] * (desk.engine == "postgresql")
+    if desk.engine == "mariadb":
+        desk.rows("INSERT INTO @ VALUES (4, ?)", [frame.v[1].to_pytimedelta()])
+        rows = desk.rows("SELECT DISTINCT * FROM @ ORDER BY id")
+        assert [row["v"] for row in rows] == [108_000, -5400, None, -5400]
+
+
+@only(MARIADB)
+def test_mariadb_names_what_it_reads_as_text_or_as_an_escape(desk):
+    query = r"""SELECT "name" AS a, 'C:\new' AS b, CAST(1234567 AS FLOAT) AS c"""
+    escape, name, digits = sorted(warnings_of(desk, query)[1], reverse=True)
+    assert r"reads \n in" in escape
+    assert 'reads "name" as text' in name
+    assert "6 digits" in digits
+    assert warnings_of(desk, r"""SELECT 'C:\\new "x"' AS "A b", :"c d" AS e""", {"c d": 1})[1] == []
+
+
+@pytest.mark.parametrize(
+    ("desk", "type", "kept", "changed", "insert"),
+    [
+        pytest.param(*case, marks=[] if case[0] == "duckdb" else pytest.mark.needs(case[0]))
+        for case in (
+            ("mariadb", "INT", "7", "007", "REPLACE INTO @ VALUES (:v)"),
+            ("mariadb", "INT", "7", "007", "INSERT INTO @ SET v = :v"),
+            ("mariadb", "ENUM('0', '1')", "1", 1, ""),
+            ("mariadb", "INT AUTO_INCREMENT, KEY (v)", 10, 0, ""),
+            ("mariadb", "YEAR", 2024, 24, ""),
+            ("mariadb", "TIMESTAMP NOT NULL DEFAULT now()", "2026-01-01", None, ""),
+            ("postgresql", "MONEY", "1.23", "1.234", ""),
+            ("postgresql", "@_eur", 1.23, 1.234, ""),
+            ("duckdb", "TIMESTAMP(0)", "2026-03-01 23:59:59", "2026-03-01 23:59:59.7", ""),
+        )
+    ],
+    indirect=["desk"],
+)
+def test_a_special_type_that_changes_a_value_is_named(desk, type, kept, changed, insert):
+    if "@" in type:
+        desk.rows("CREATE DOMAIN @_eur AS NUMERIC(8, 2)", setup="")
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS @ (v {type})".replace("@", desk.table)
+    for value, expected in ((kept, []), (changed, ["v"])):
+        warnings = warnings_of(desk, insert or "INSERT INTO @ VALUES (:v)", {"v": value})[1]
+        assert [warning.split('"')[1] for warning in warnings] == expected
+
+
+@only("duckdb", POSTGRESQL, MARIADB)
+def test_a_decimal_that_loses_digits_is_named(desk):
+    query = "SELECT CAST('123456789012345678.91' AS DECIMAL(20, 2)) AS v, 1.5 AS w, 1.0 / 3 AS x"
+    assert [warning.split('"')[1] for warning in warnings_of(desk, query)[1]] == ["v"]
+    assert warnings_of(desk, query, output="dataframe")[1] == []
+
+
 def test_a_batch_is_one_transaction(desk):
     live = desk.start(
         "INSERT INTO @ (id) VALUES (?)", transaction="batch", batch_size=2, wait_s=600

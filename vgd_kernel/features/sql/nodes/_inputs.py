@@ -7,7 +7,7 @@ import contextlib
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from vgd_kernel.features.sql.incoming import NUMERIC, is_table
+from vgd_kernel.features.sql.incoming import NUMERIC, clock_duration, is_table
 from vgd_kernel.features.sql.model import Connection, Database
 from vgd_kernel.features.sql.statements import calculated_names, inserted_names, sorted_names
 from vgd_kernel.features.tables.stray_text import numeric_text_columns, with_numbers
@@ -148,9 +148,23 @@ async def typed_payload(
     payload = msg.get("payload")
     if database.table and database.if_exists == "append" and _is_frame(payload):
         await _warn_of_untyped(ctx, payload, database.table, connection)
+    if database.dialect == "mysql" and _is_frame(payload):
+        payload = await _with_clock_durations(payload, sql, connection)
     if isinstance(payload, dict) and any(map(_is_frame, payload.values())):
         return {name: await typed(value) for name, value in payload.items()}
     return await typed(payload) if _is_frame(payload) else payload
+
+
+async def _with_clock_durations(frame: Any, sql: str, connection: Connection) -> Any:
+    """Convert the durations that go into MySQL's TIME, which refuses pandas' "0 days 07:00:00"."""
+    if not (names := [name for name, cells in frame.items() if cells.dtype.kind == "m"]):
+        return frame
+    incoming = [str(name).lower() for name in frame.columns]
+    types = dict(inserted_names(sql, "mysql", await stored_types(connection), incoming))
+    frame = frame.copy(deep=False)
+    for name in (x for x in names if types.get(str(x).lower(), "").partition("(")[0] == "TIME"):
+        frame[name] = frame[name].map(clock_duration, na_action="ignore")
+    return frame
 
 
 async def _warn_of_untyped(ctx: Context, frame: Any, table: str, connection: Connection) -> None:

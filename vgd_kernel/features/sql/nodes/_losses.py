@@ -16,7 +16,14 @@ CHECKED_ROWS = 20_000
 
 _SCALE = re.compile(r"\w*INT(?:EGER)?\b|(?:DECIMAL|NUMERIC)\(\d+, ?(\d+)\)")
 _TEXT = re.compile(r"(?i)TEXT|N?(VAR)?CHAR")
-_TIMES = re.compile(r"DATE|TIME")
+_OTHERS = re.compile(r"DATE|TIME|YEAR|MONEY")
+_DIGITS = {"TIMESTAMP_S": 0, "TIMESTAMP_MS": 3}
+_REPLACED = (  # a type, the values that it replaces, and how
+    ("AUTO_INCREMENT$", r"0(\.0)?$", "replaces 0 with the next number. Use other IDs"),
+    ("^YEAR", r"[1-9]\d?(\.0)?$", "guesses the century. Send all four digits"),
+    ("NOT NULL$", r"(None|NaT|nan|<NA>)$", "may store the current time for an empty cell"),
+)
+_POSITIONS = "takes a number as a position in its list. Convert the numbers to text first"
 _ADDS_ZERO = 'turns a float such as 4711 into "4711.0". Convert it to integers or text first'
 _CLOCK = re.compile(r":\d\d[.\d]*\s*(Z|UTC|[-+]\d[\d:]*)?$")
 
@@ -29,7 +36,9 @@ def losses(values: Any, sql: str, database: Database, tables: Mapping[str, Any])
         cells, effect = islice(columns.get(name, ()), CHECKED_ROWS), ""
         if _TEXT.match(type) and (database.table or database.engine != "server"):
             effect = _ADDS_ZERO if any(map(_is_whole_float, cells)) else ""
-        elif database.dialect != "sqlite" and (NUMERIC.match(type) or _TIMES.match(type)):
+        elif type in ("ENUM", "SET") and database.dialect == "mysql":
+            effect = _POSITIONS if any(re.fullmatch(r"[\d.]+", repr(x)) for x in cells) else ""
+        elif database.dialect != "sqlite" and (NUMERIC.match(type) or _OTHERS.match(type)):
             effect = next(filter(None, (_effect(str(x), type, database) for x in cells)), "")
         if effect:
             yield f'Column "{name}" is stored as {type}, which {effect}.'
@@ -51,13 +60,18 @@ def _columns(values: Any) -> dict[str, Any]:
 
 
 def _effect(cell: str, type: str, database: Database) -> str:
-    if _TIMES.match(type):
+    for types, cells, effect in _REPLACED:
+        if re.search(types, type) and re.match(cells, cell):
+            return effect
+    if type.startswith(("DATE", "TIME")):
+        if database.dialect == "postgresql" and re.match(r"-?[1-9]\d* day", cell):
+            return "wraps durations at 24 hours. Store them as INTERVAL"
         if TEMPORAL.match(type) and re.match(r"\s*\d\d?[-./]\d\d?[-./]\d", cell):
             return 'may misread dates such as 03/04/26. Convert them first with "clean table"'
-        default = 0 if database.dialect == "mysql" else 9
+        default = 0 if database.dialect == "mysql" else _DIGITS.get(type, 9)
         digits = int(match[1]) if (match := re.search(r"\((\d)\)", type)) else default
         if re.search(rf":\d\d\.\d{{{digits}}}0*[1-9]", cell) and type != "DATE":
-            return f"drops fractions of a second. Store it as {re.split('[ (]', type)[0]}(6)"
+            return f"drops fractions of a second. Store it as {re.split('[ (_]', type)[0]}(6)"
         has_zones = database.dialect in ("duckdb", "postgresql") and TEMPORAL.match(type)
         clock = has_zones and _CLOCK.search(cell)
         if clock and clock[1] and "WITH TIME ZONE" not in type:
@@ -66,7 +80,10 @@ def _effect(cell: str, type: str, database: Database) -> str:
             return "assumes the session's time zone. Give the times their own zone first"
     elif re.match(r"0\d", cell):
         return "drops the leading zeros of codes such as 007. Store them as TEXT"
-    elif (scale := _SCALE.match(type)) or type in ("REAL", "FLOAT"):
+    elif (scale := _SCALE.match(type.replace("MONEY", "DECIMAL(19, 2)"))) or type in (
+        "REAL",
+        "FLOAT",
+    ):
         with contextlib.suppress(ValueError):
             number = float(cell)
             stored = round(number, int(scale[1] or 0)) if scale else float(f"{number:.7g}")

@@ -97,6 +97,7 @@ MODEL_BATCH = 32
 
 
 _CHANGES = re.compile(r"(?i)\b(insert|update|delete|create|drop|alter|merge|replace\s+into)\b")
+_INSERTS = re.compile(r"(?i)insert|\breplace\s+into\b")
 _DATA_FILE = re.compile(
     r"(?i)\b(?:(?:from|join)\s+|(?:read_\w+|parquet_scan)\s*\(\s*)'([^']+\.\w+)'"
 )
@@ -420,7 +421,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
     circuits = Circuits(ctx) if database.engine == "server" else None
     inputs = InputTables(ctx, names) if (names := node.table_names()) else None
     has_failed, warned, types = False, set[str](), dict[str, Any]()
-    inserts = node.if_exists == "append" if node.table else "insert" in node.query.lower()
+    inserts = node.if_exists == "append" if node.table else _INSERTS.search(node.query)
     attempts = Attempts(ctx, database, node.statements())
     is_checked, in_order = asyncio.Event(), asyncio.Lock()
     # a connection's thread inherits the directory, for files that a query names
