@@ -844,3 +844,21 @@ def test_a_variable_that_a_field_uses_twice_is_not_assigned(notebook):
 def test_a_script_has_no_record_and_a_copy_loses_it(rides):
     assert Flow("x")._program is None
     assert pickle.loads(pickle.dumps(rides.program)) is None
+
+
+@pytest.mark.parametrize("is_cut", [False, True])
+@pytest.mark.parametrize(
+    ("node", "lost"), [("large", "limit"), ("net", "net"), ("out", ""), ("in", "")]
+)
+def test_a_pasted_node_says_which_variables_it_no_longer_follows(notebook, node, lost, is_cut):
+    chain = '.filter_rows(col("n") > limit, name="large").python(net, name="net").debug(name="out")'
+    book = notebook(
+        "limit = 20\ndef net(msg):\n    return msg", f'{HEAD}flow.inject(name="in"){chain}'
+    )
+    entry = book.flow[node].entry
+    if is_cut:
+        book.draw(lambda canvas: canvas.delete(node))
+    canvas = book.canvas()
+    canvas.insert({**entry, "id": "copy", "wires": [[] for _ in entry["wires"]]})
+    notice = book.apply(canvas).notice
+    assert f"in place of {lost}," in notice if lost else not notice

@@ -24,6 +24,7 @@ from vgd_kernel.notebook.cells.bindings import (
     bound_fields,
     computed_name_notice,
     confirm_overrides,
+    copied_values_notice,
     with_variables_resolved,
 )
 from vgd_kernel.notebook.cells.chains import variable_of
@@ -194,7 +195,10 @@ class Program(Recorder):
         old, new = other_sources.files_of(before), other_sources.files_of(after)
         files = [file for file in new if new[file] != old.get(file)]
         generated = frozenset(editor.generated)
+        versions = [(each.draft, each.entries) for each in self._versions[::-1]]
+        versions.insert(0, (before, list(replay.entries.values())))
         result, notice = writer.result(editor), computed_name_notice(editor)
+        notice = notice or ("" if reverts else copied_values_notice(editor, versions))
         return Plan(cells, result, files, (before, after), generated, secrets, notice)
 
     def _write(
