@@ -3,7 +3,7 @@
 Each secret is distinct, so a finding names the way by which it came. The flows present their
 secrets to a web server of this test, which proves that they still have them. A new way in belongs
 in `enter`, and a new kind of work in `work`. Values that stay in plain text (`plain_values`) must
-reach those who can edit, and nobody else.
+reach those who can edit their item, and nobody else.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ import json
 import re
 import threading
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -28,11 +29,12 @@ from hub_driver import Person
 from leaks import Search, marker
 from mail_server import PASSWORD
 from patience import PATIENCE_S
-from plain_values import PLAIN, notebook_with_values, plain, plain_flow
+from plain_values import PLAIN, notebook_with_values, plain, plain_flow, typed_everywhere
 from ports import closed_port
 from servers import Served
 from vgd_server import openapi
 from waiting import wait_until
+from websockets.exceptions import InvalidStatus
 from websockets.sync.client import connect
 
 from vgd_kernel import Flow
@@ -216,6 +218,15 @@ class Day:
                 saved = self.note(name, httpx.get(url, headers=headers, timeout=PATIENCE_S).json())
             own.deploy("mine", json.loads(saved["content"]), strict=True)  # her space has them
             own.remove("mine")
+            count = len(own.secrets())
+            with pytest.MonkeyPatch.context() as patch:  # a script in her terminal has her store
+                home = self.month.folder / "homes/ada/.local/state/visualgriddev"
+                assert (home / "secrets").is_dir()
+                patch.setenv("VGD_STATE_DIR", str(home))
+                Flow("script", self.flow("script")).save(file := self.elsewhere / "s.flow.json")
+                own.deploy("script", json.loads(file.read_text()), strict=True)
+            assert len(own.secrets()) > count
+            own.remove("script")
         self.ada.stop_server()
 
     def in_a_notebook(self, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -294,12 +305,16 @@ class Day:
         plant.deploy("plain", flow)
         step = {"id": "step", "type": "notebook", "z": "tab", "notebook": "step.ipynb", "wires": []}
         plant.save_flow("line/steps.flow.json", [*flow, step])
-        self.paths += ["plain.flow.json", "line/steps.flow.json"]
+        plant.put_file("all.flow.json", json.dumps(typed_everywhere()).encode())
+        self.paths += ["plain.flow.json", "line/steps.flow.json", "all.flow.json"]
+        values = {"db_password": marker("notebook"), "site": f"/?sid={plain('notebook')}"}
+        self.notebook = plant.create_job("line/step.ipynb", parameters=values)["id"]
         self.steps = plant.create_job(
             "line/steps.flow.json", parameters={"SITE": f"http://{host}/?sid={plain('parameter')}"},
             notify=[{"to": f"http://{host}/hook/{plain('notification')}", "on": ["success"]}],
         )["id"]  # fmt: skip
-        self.steps_run = plant.wait_run(self.steps, plant.run_job(self.steps)["id"])
+        asked = plant.run_job(self.steps, {"SITE": f"http://{host}/?sid={plain('run')}"})
+        self.steps_run = plant.wait_run(self.steps, asked["id"])
         assert self.steps_run["state"] == "succeeded", self.steps_run
         wait_until(lambda: PLAIN in str(plant.messages("plain")), "the echo")
         shared = (("deployment", "plain"), ("flow", "plain.flow.json"), ("job", self.steps))
@@ -316,13 +331,17 @@ class Day:
             for group in ("plant", f"vgd-{role}"):
                 admin.ask_hub("POST", f"groups/{group}/users", json={"users": [role]})
             people[role] = self.month.log_in(role)
-        for role, person in people.items():
+        with ThreadPoolExecutor(len(people)) as pool:  # each request waits for four processes
+            answers = pool.map(list, [self.read_everything(p, p is guest) for p in people.values()])
+        for role, read in zip(people, answers, strict=True):
             plain_values = Search([PLAIN])
-            for path, body in self.read_everything(person):
+            for path, body in read:
                 search.look(f"GET {path} as {role}", body)
                 plain_values.look(path, body)
             may_edit = role in ("admin", "operator", "editor")
             assert bool(plain_values.found) == may_edit, (role, plain_values.found)
+            items = [path for path in plain_values.found if re.match("jobs|deployments|the ", path)]
+            assert bool(items) == (role in ("admin", "operator")), (role, items)
         for place, data in self.seen.items():
             search.look(place, data)
         for _, mail in self.month.mailbox.mails:
@@ -339,12 +358,12 @@ class Day:
         search.files(self.laptop)
         return search.found
 
-    def read_everything(self, person: Person) -> Iterator[tuple[str, bytes]]:
+    def read_everything(self, person: Person, is_guest: bool) -> Iterator[tuple[str, bytes]]:
         """Yield the answer of every GET route of the API's description, for all that there is."""
         values = {
             "name": [each["name"] for each in self.plant.deployments()],
             "revision": [1, 2], "number": [1, 2], "path": self.paths, "entry": ["latest"],
-            "id": [self.job, self.by_hand, self.steps], "view": ["pins", "messages"],
+            "id": [self.job, self.by_hand, self.steps, self.notebook], "view": ["pins", "messages"],
             "run": [self.run["id"], self.steps_run["id"]],
         }  # fmt: skip
         queries = {
@@ -353,7 +372,7 @@ class Day:
             f"jobs/{self.steps}/runs/": {"node": "query"},
             "plain-secrets": {"kind": "job", "name": self.steps},
         }
-        answered = set()
+        answered, jobs = set(), {run["id"]: run["job"] for run in (self.run, self.steps_run)}
         with self.http(person) as http:
             for template, item in openapi.document()["paths"].items():
                 if "get" not in item:
@@ -362,7 +381,10 @@ class Day:
                 is_ours = template.startswith(("/deployments", "/jobs", "/flow", "/files"))
                 choices = [values.get(name, [1]) if is_ours else ["x1"] for name in names]
                 for chosen in itertools.product(*choices):
-                    path = template.format(**dict(zip(names, chosen, strict=True)))[1:]
+                    parts = dict(zip(names, chosen, strict=True))
+                    if parts.get("run") in jobs and jobs[parts["run"]] != parts.get("id"):
+                        continue  # the run of another job
+                    path = template.format(**parts)[1:]
                     query = next((q for start, q in queries.items() if path.startswith(start)), {})
                     answer = http.get(path, params=query)
                     answered |= {template} if answer.is_success else set()
@@ -377,16 +399,53 @@ class Day:
                     yield file, http.get(f"files/{file}").content
                 report = f"{self.month.url}/services/vgd/reports/@plant/{run['job']}"
                 yield "the report", http.get(report).content
-            streams = f"{str(http.base_url).replace('http', 'ws', 1)}deployments"
+            yield from self.read_sockets(http, is_guest)
+
+    def read_sockets(self, http: httpx.Client, is_guest: bool) -> Iterator[tuple[str, bytes]]:
+        """Yield the frames of every WebSocket of the API's description."""
+        paths = openapi.document()["paths"].items()
+        sockets = {
+            path for path, item in paths if "101" in item.get("get", {}).get("responses", ())
+        }
+        assert sockets == {"/deployments/{name}/stream", "/canvases/link", "/dashboard/{path}"}
+
+        def opened(path: str, **options: Any) -> Any:
+            url = str(http.base_url).replace("http", "ws", 1) + path
             token = {"Authorization": http.headers["Authorization"]}
+            return connect(url, additional_headers=token, open_timeout=PATIENCE_S, **options)
+
         ask = {"kind": "ask", "id": "1", "question": "data.node", "args": {"node": "query"}}
-        for stream in (f"{streams}/{name}/stream" for name in ("pump", "plain")):
-            with connect(stream, additional_headers=token, open_timeout=PATIENCE_S) as socket:
+        for stream in ("deployments/pump/stream", "deployments/plain/stream"):
+            with opened(stream) as socket:
                 frames = [socket.recv(PATIENCE_S) for _ in range(2)]
                 socket.send(json.dumps(ask))
                 while json.loads(frames[-1])["kind"] != "answer":
                     frames.append(socket.recv(PATIENCE_S))
             yield stream, "".join(frames).encode()
+        if is_guest:
+            for path in ("canvases/link", "dashboard/individual-task-stream/ws"):
+                with pytest.raises(InvalidStatus, match="403"):
+                    opened(path)
+            return
+
+        with opened("canvases/link") as socket, ThreadPoolExecutor() as pool:
+            socket.send(json.dumps({"canvases": {"1": "plain"}}))
+            wait_until(lambda: http.get("canvases").json()["canvases"], "the canvas")
+            flow = pool.submit(http.get, "canvases/flow")
+            request = socket.recv(PATIENCE_S)
+            socket.send(json.dumps({"id": json.loads(request)["id"], "value": plain_flow("plant")}))
+            yield "canvases/link", request.encode() + flow.result().raise_for_status().content
+
+        page = http.get(path := "dashboard/individual-task-stream").raise_for_status().text
+        protocols = ["bokeh", re.findall(r'"token": ?"([^"]+)"', page)[0]]
+        with opened(f"{path}/ws", subprotocols=protocols) as socket:
+            frames = [socket.recv(PATIENCE_S) for _ in range(3)]  # header, metadata and content
+            for part in ({"msgid": "1", "msgtype": "PULL-DOC-REQ"}, {}, {}):
+                socket.send(json.dumps(part))
+            while "PULL-DOC-REPLY" not in str(frames[-3]):
+                frames.append(socket.recv(PATIENCE_S))
+        assert "roots" in frames[-1]
+        yield path, f"{page}{frames}".encode()
 
     def http(self, person: Person) -> httpx.Client:
         headers = {"Authorization": f"token {person.token}"}
