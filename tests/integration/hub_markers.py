@@ -461,6 +461,9 @@ def no_secret_is_found(
     day.work()
     day.work_with_plain_values()
     found = day.search(day.month.log_in("mia"), guest)
+    for role in ("admin", "operator"):  # they may change the job, so they read its parameters
+        for path in ("jobs", f"jobs/{day.notebook}"):
+            assert {*found.pop(f"GET {path} as {role}")} == {marker("notebook")}
     own = {place: secrets for place, secrets in found.items() if OWN_FILES.fullmatch(place)}
     leaks = [f"{place}: {sorted(secrets)}" for place, secrets in found.items() if place not in own]
     assert not leaks, "\n".join(leaks)
