@@ -14,6 +14,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
 from contextvars import ContextVar, copy_context
 from functools import cache, partial, update_wrapper, wraps
@@ -259,6 +260,45 @@ def openai_stream_usage(is_metered: Callable[[], bool]) -> Iterator[None]:
         return original(self, *arguments, **named) or (self.stream_usage is None and is_metered())
 
     with _replaced(model, "_should_stream_usage", should_stream_usage):
+        yield
+
+
+@contextmanager
+def inherited_by_threads(variable: ContextVar[Any], read: Callable[[], Any]) -> Iterator[None]:
+    """Set a variable, in new threads and in a pool's calls, to what their creator's ``read`` gives.
+
+    Condition: a written graph runs. Reason: LangChain finds its callbacks in context variables,
+    which threads do not inherit, so their model calls would escape usage and budgets.
+    """
+    start, submit = threading.Thread.start, ThreadPoolExecutor.submit
+    is_submitting = ContextVar("is_submitting", default=False)
+
+    def call_with(
+        name: ContextVar[Any], value: Any, call: Callable[..., Any], /, *args: Any, **named: Any
+    ) -> Any:
+        token = name.set(value)
+        try:
+            return call(*args, **named)
+        finally:
+            name.reset(token)
+
+    @wraps(start)
+    def start_with_value(self: Any) -> None:
+        # a pool's thread goes on to work for others
+        if not is_submitting.get() and (value := read()) is not None:
+            self.run = partial(call_with, variable, value, self.run)
+        start(self)
+
+    @wraps(submit)
+    def submit_with_value(self: Any, call: Any, /, *args: Any, **named: Any) -> Any:
+        if (value := read()) is not None:
+            call = partial(call_with, variable, value, call)
+        return call_with(is_submitting, True, submit, self, call, *args, **named)
+
+    with (
+        _replaced(threading.Thread, "start", start_with_value),
+        _replaced(ThreadPoolExecutor, "submit", submit_with_value),
+    ):
         yield
 
 

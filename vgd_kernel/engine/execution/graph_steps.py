@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextvars import Context
 from dataclasses import dataclass, field
 from functools import partial
@@ -84,9 +84,13 @@ class GraphSteps:
         shape: GraphShape = self._world.plan.flow.graphs[self._start.id]
         return shape
 
+    def entry(self, step: str) -> Mapping[str, Any]:
+        """Return a step's entry in the flow."""
+        return self._world.plan.flow.nodes[step]
+
     def describe(self, step: str) -> tuple[str, str]:
         """Return the type and the name of a step."""
-        entry = self._world.plan.flow.nodes[step]
+        entry = self.entry(step)
         return canonical_type(entry), str(entry.get("name") or "")
 
     def may_ask(self, step: str) -> bool:

@@ -6,6 +6,7 @@ import importlib
 import os
 import subprocess
 import sys
+import threading
 import types
 
 import pytest
@@ -583,3 +584,91 @@ def test_a_thread_catches_up_on_the_turns_that_another_branch_answered(server):
         for at in (0, 4, 6):
             say(run, texts[at], history=turns[:at])
             assert last_prompt(server) == texts[: at + 1]
+
+
+THREADED = """
+from concurrent.futures import ThreadPoolExecutor
+from threading import Thread
+
+pool = ThreadPoolExecutor(1)  # its thread serves every run
+
+def ask(state):
+    thread = Thread(target=lambda: list(pool.map(model.invoke, ["a", "b"])))
+    thread.start()
+    thread.join()
+    model.batch(["c"])
+    return {"messages": [pool.submit(model.invoke, "d").result()]}
+
+graph = StateGraph(MessagesState).add_node(ask).add_edge(START, "ask")
+"""
+
+
+def test_calls_in_plain_threads_and_pools_are_counted_once(server):
+    server.script(*"ABCDEFGH")
+    server.keeps_alive, start = False, threading.Thread.start
+    with around("langgraph", code=AGENT.replace("URL", repr(server.url)) + THREADED).run() as run:
+        for session in "st":
+            usage = say(run, "q", session=session)["usage"]
+            assert (usage["requests"], usage["is_estimate"]) == (4, False)
+    assert threading.Thread.start is start
+
+
+def test_a_budget_stops_a_call_in_a_pool_and_is_reported_once(server, caplog):
+    server.script(*"ABCD")
+    server.keeps_alive = False
+    flow = around("langgraph", code=AGENT.replace("URL", repr(server.url)) + THREADED)
+    flow.chat_model(url=server.url, model="test", budget_tokens=6)
+    with flow.run() as run, pytest.raises(CallError, match="used 6 of 6"):
+        say(run, "q")
+    assert len(server.requests) == 3
+    assert "UsageMeter" not in caplog.text
+
+
+def drawn(server):
+    flow = Flow()
+    return flow, flow.chat_model(url=server.url, model="test"), flow.inject().langgraph()
+
+
+@pytest.mark.parametrize("meeting", ["step", "chat", "join", "split"])
+def test_a_drawn_graph_counts_each_branch_once_and_keeps_a_truncation(server, meeting):
+    server.script("1\n2", Say("B", finish="length"), "C", "D")
+    flow, model, start = drawn(server)
+    first = start.chat(model=model)
+    if meeting == "split":
+        last = first.split().chat(model=model).join()
+    else:
+        fields = {"chat": {"model": model}, "join": {"mode": "custom", "count": 2}}
+        last = flow.add("change" if meeting == "step" else meeting, **fields.get(meeting, {}))
+        first.chat(model=model) >> last
+        first.chat(model=model) >> last
+    last.debug(id="out")
+    with flow.run() as run:
+        run.send(start.id, {"payload": "q"})
+        assert run.wait(60)
+    (result,) = run.messages("out")
+    assert result["usage"]["requests"] == len(server.requests) == 3 + (meeting == "chat")
+    assert result["truncated"] is True
+
+
+def test_a_drawn_graph_counts_every_kind_of_model_step(server):
+    server.script(Say("A", finish="length"), "B", '{"category": "x"}')
+    server.keeps_alive = False
+    flow, model, start = drawn(server)
+    written = flow.add("langgraph", code=AGENT.replace("URL", repr(server.url)) + "graph = own()")
+    start.chat(model=model) >> written
+    written.classify(model=model, categories=["x", "y"]).debug()
+    result = flow.call("q", timeout_s=120)
+    assert (result["usage"]["requests"], result["truncated"]) == (3, True)
+
+
+def test_a_drawn_graph_that_tests_truncated_sees_that_of_the_latest_answer(server):
+    server.script(Say("A", finish="length"), "B")
+    flow, model, start = drawn(server)
+    chat = start.chat(model=model)
+    rules = [{"t": "true"}, {"t": "else"}]
+    switch = chat >> flow.add("switch", property="truncated", rules=rules)
+    switch[0] >> chat
+    switch[1].debug()
+    result = flow.call("q", timeout_s=120)
+    assert (result["payload"], result["usage"]["requests"]) == ("B", 2)
+    assert "truncated" not in result

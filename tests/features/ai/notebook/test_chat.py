@@ -228,3 +228,10 @@ def test_bad_messages_are_refused_with_their_cause(flow, between):
         with pytest.raises(FlowError, match=cause):
             ask(flow, "say", **args)
     assert flow.chat().ask("a\ud83d").answer == "A\ufffd"
+
+
+def test_an_estimated_usage_is_marked(flow, model, server):
+    flow.add("chat", model=model)
+    server.script("Counted", Say("Guessed", has_usage=False))
+    chat = flow.chat()
+    assert [chat.ask(text).usage.get("is_estimate") for text in "ab"] == [None, True]

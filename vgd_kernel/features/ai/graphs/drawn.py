@@ -21,6 +21,7 @@ from langgraph.types import Command, interrupt
 
 from vgd_kernel.engine.execution.graph_steps import Outcome
 from vgd_kernel.engine.execution.shared_state import to_record
+from vgd_kernel.features.ai.step_totals import recounted
 from vgd_kernel.model.document.graphs import GraphShape
 from vgd_kernel.model.llm.questions import Question
 from vgd_kernel.model.message import SHARED_KEYS, UNDEFINED, Message, clone
@@ -217,7 +218,7 @@ class DrawnGraph:
             )
             for letter in letters
         }
-        return [{**joined, "msg": {**joined["msg"], "branches": branches}}]
+        return [{**joined, "msg": {**recounted(joined["msg"]), "branches": branches}}]
 
 
 def node_name(text: str) -> str:

@@ -14,12 +14,13 @@ from langgraph.types import Durability, Interrupt
 
 from vgd_kernel.engine.execution.graph_steps import GraphSteps, Outcome
 from vgd_kernel.features.ai.attachments import JUST_ATTACHED
+from vgd_kernel.features.ai.graph_model import is_drawn
 from vgd_kernel.features.ai.graphs.drawn import DrawnGraph, node_name
 from vgd_kernel.features.ai.graphs.packing import MessagePacker
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
-from vgd_kernel.features.ai.nodes._exchange import EARLIER_USAGE
 from vgd_kernel.features.ai.nodes._turns import is_untrusted
 from vgd_kernel.features.ai.overrides import OVERRIDES
+from vgd_kernel.features.ai.step_totals import at_start, for_join, for_model
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.document.graphs import GraphShape
 from vgd_kernel.model.llm.questions import Question
@@ -29,6 +30,8 @@ _OF_ONE_TURN = frozenset(
     ("reset", "images", "filter", "system", "caller", OVERRIDES, JUST_ATTACHED)
 ) | {"sources", "search_query", "truncated", "reasoning", "fallback", "usage", "tools"}
 """Properties of one question or its answer, which the next message of a thread does not inherit."""
+
+_MODEL_STEPS = frozenset(("chat", "agent", "classify", "structured output", "answer"))
 
 _turn: ContextVar[Message] = ContextVar("turn")
 """The message that began the turn of the thread that this task works for."""
@@ -95,8 +98,19 @@ class DrawnProgram:
         self.describe = steps.describe
         names = {id: node_name(id) for id in self.shape.edges}
         self._ids = {name: id for id, name in names.items()}
+        entries = {id: steps.entry(id) for id in self.shape.edges}
+        self._models = {id for id in entries if self._asks_model(id)}
+        # a graph that tests the property, say to ask again, needs that of the latest answer
+        self._keeps_truncated = not any(
+            "truncated" in str(entries[id]) for id in entries if id not in self._models
+        )
         self._tracker = DrawnGraph(self.shape, self, names)
         self.graph: Pregel[Any, Any, Any, Any] = self._tracker.builder().compile(checkpointer=saver)
+
+    def _asks_model(self, step: str) -> bool:
+        kind = self.describe(step)[0]
+        is_written = kind == "langgraph" and not is_drawn(self._steps.entry(step))
+        return is_written or kind in _MODEL_STEPS
 
     @property
     def asks(self) -> bool:
@@ -105,15 +119,14 @@ class DrawnProgram:
 
     async def take(self, step: str, msgs: Sequence[Message]) -> Outcome:
         """Hand messages to a node, with the open request of their thread."""
-        reset = _was_reset.get()
-        is_model = self.describe(step)[0] in ("chat", "agent")
-        if (
-            is_model and reset is not None and step not in reset
-        ):  # the first one consumes the property
-            reset.add(step)
+        reset, kind = _was_reset.get(), self.describe(step)[0]
+        if kind in ("chat", "agent") and reset is not None and step not in reset:
+            reset.add(step)  # the first one consumes the property
             msgs = [msg | {"reset": True} for msg in msgs]
-        if is_model:
-            msgs = [msg | {EARLIER_USAGE: msg.get("usage")} for msg in msgs]
+        if step in self._models:
+            msgs = [for_model(msg, keeps_truncated=self._keeps_truncated) for msg in msgs]
+        elif kind == "join":
+            msgs = for_join(msgs)
         return await self._steps.take(step, [_with_request(msg) for msg in msgs])
 
     async def answer(self, question: Question, answer: Any) -> Outcome:
@@ -132,7 +145,7 @@ class DrawnProgram:
         if is_untrusted(before):  # the state may repeat its sources
             lasting["untrusted"] = True
         return self._tracker.input(
-            lasting | {key: msg[key] for key in msg if key not in SHARED_KEYS}
+            at_start(lasting | {key: msg[key] for key in msg if key not in SHARED_KEYS})
         )
 
     async def run(

@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import sys
 import threading
+from contextlib import suppress
+from contextvars import ContextVar
 from dataclasses import replace
 from typing import Any
 from uuid import UUID
 
 from langchain_core.callbacks import BaseCallbackHandler
-from langchain_core.runnables import ensure_config
+from langchain_core.runnables.config import var_child_runnable_config
+from langchain_core.tracers.context import register_configure_hook
 
 from vgd_kernel.features.ai.chat_models import ChatModels, ModelSettings, Usage
 from vgd_kernel.features.ai.models.spending import (
@@ -24,6 +28,16 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.system import patches
 
 _REMEDY = "The graph calls it, so add a chat model with this model name and its prices to the flow."
+
+_inherited: ContextVar[UsageMeter | None] = ContextVar("usage_meter", default=None)
+"""The meter of a thread that a step has started. LangChain adds it to each call's callbacks."""
+
+register_configure_hook(_inherited, inheritable=True)
+
+# LangChain logs a callback's error before it raises it, and the graph's node reports it anyway.
+logging.getLogger("langchain_core.callbacks.manager").addFilter(
+    lambda record: not record.getMessage().startswith("Error in UsageMeter.")
+)
 
 
 class UsageMeter(BaseCallbackHandler):
@@ -44,13 +58,16 @@ class UsageMeter(BaseCallbackHandler):
         self._unrecorded: list[Usage] = []
         self._lock = threading.Lock()
         self.is_truncated = False  # the latest answer
+        patches.runs.apply(patches.inherited_by_threads, _inherited, _current_meter)
 
     def on_llm_start(
         self, serialized: Any, prompts: list[str], *, run_id: UUID, **run: Any
     ) -> None:
         """Refuse a call that a budget does not allow. LangChain calls this for chat models too."""
+        if self._loop.is_closed():  # a thread has outlived the flow
+            return
         if "langchain_openai" in sys.modules:
-            patches.runs.apply(patches.openai_stream_usage, _is_metered)
+            patches.runs.apply(patches.openai_stream_usage, lambda: bool(_current_meter()))
         settings = self._settings_of(run.get("metadata") or {})
         budgets = [model.budget for model in self._models]
         need_price(settings, budgets, _REMEDY)
@@ -86,7 +103,8 @@ class UsageMeter(BaseCallbackHandler):
         usage = replace(count.usage(settings, prompts, contents), seconds=self._ctx.now() - began)
         with self._lock:
             self._unrecorded.append(usage)
-        self._loop.call_soon_threadsafe(self.record)
+        with suppress(RuntimeError):  # the flow has stopped meanwhile
+            self._loop.call_soon_threadsafe(self.record)
 
     def on_llm_error(self, error: BaseException, *, run_id: UUID, **run: Any) -> None:
         """Record the part of an answer that has arrived, which is billed too."""
@@ -103,6 +121,6 @@ class UsageMeter(BaseCallbackHandler):
             self._unrecorded.clear()
 
 
-def _is_metered() -> bool:
-    handlers = getattr(ensure_config().get("callbacks"), "handlers", ())
-    return any(isinstance(each, UsageMeter) for each in handlers)
+def _current_meter() -> UsageMeter | None:
+    handlers = getattr((var_child_runnable_config.get() or {}).get("callbacks"), "handlers", ())
+    return next((each for each in handlers if isinstance(each, UsageMeter)), _inherited.get())

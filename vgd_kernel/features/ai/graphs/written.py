@@ -39,6 +39,7 @@ from vgd_kernel.features.ai.models.streaming import split_thinking
 from vgd_kernel.features.ai.models.turns import said_with_calls
 from vgd_kernel.features.ai.nodes._sessions import exchanges_of, missed
 from vgd_kernel.features.ai.nodes._turns import question_turn, system_turns
+from vgd_kernel.features.ai.step_totals import add_earlier_steps
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.questions import Question
@@ -257,6 +258,7 @@ class WrittenProgram:
             if "usage" in record:
                 msg = {**msg, "usage": dict(record["usage"])}
                 pieces.add(msg["usage"], "usage")
+            msg = add_earlier_steps({**msg}, has_usage="usage" in record)
             result = pieces.end({**msg, "payload": None} if questions else self._result(state, msg))
         if not questions:
             self._ctx.send(result)

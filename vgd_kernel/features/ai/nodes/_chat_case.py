@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.features.ai.nodes._chat_turn import ChatTurn, Json, chat_message
+from vgd_kernel.features.ai.step_totals import USAGES
 from vgd_kernel.model import Message, Node
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.document.cases import Expected, FlowCase, Given
@@ -22,7 +23,9 @@ from vgd_kernel.model.values.serialize import to_jsonable
 MAX_RECORDED_CHARS = 200_000
 """The limit for one property as JSON; a larger one does not belong in a flow file."""
 
-_NOT_REPLAYED = frozenset({"_msgid", "chat", "history", "images", "piece", "session", "usage"})
+_NOT_REPLAYED = frozenset(
+    {"_msgid", "chat", "history", "images", "piece", "session", "usage", USAGES}
+)
 
 
 def _recorded(msg: Mapping[str, Any]) -> Json:

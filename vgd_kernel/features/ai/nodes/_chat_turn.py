@@ -44,7 +44,7 @@ class ChatTurn:
         tools: ``id``, ``name``, ``args``, ``result`` (None until there is one), ``failed``.
         sources: ``number``, ``title``, ``text``, ``url``.
         questions: ``id``, ``text``, ``details``, ``choices``, ``answer`` (None while open).
-        usage: ``input_tokens``, ``output_tokens``, ``cost``.
+        usage: ``input_tokens``, ``output_tokens``, ``cost``, and ``is_estimate`` if true.
         seconds: How long the flow worked; waits for the person do not count.
         is_truncated: The model stopped at its token limit.
         rating: 1 for thumbs up, -1 for thumbs down.
@@ -130,6 +130,8 @@ class ChatTurn:
             amount = usage.get(key)
             if isinstance(amount, (int, float)) and 0 <= amount < float("inf"):
                 self.usage[key] = self.usage.get(key, 0) + amount
+                if usage.get("is_estimate") is True:
+                    self.usage["is_estimate"] = True
 
 
 def chat_message(

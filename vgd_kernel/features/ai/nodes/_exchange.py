@@ -15,12 +15,10 @@ from vgd_kernel.features.ai.nodes._model_nodes import replace_question, report
 from vgd_kernel.features.ai.nodes._sessions import Sessions, session_of
 from vgd_kernel.features.ai.nodes._turns import is_untrusted, question_turn, system_turns
 from vgd_kernel.features.ai.overrides import OVERRIDES, read_overrides
+from vgd_kernel.features.ai.step_totals import add_earlier_steps
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.llm.streaming import Pieces
 from vgd_kernel.model.llm.tools import Tool
-
-EARLIER_USAGE = "_earlierUsage"
-"""The property in which a drawn graph passes the usage of the steps that led to a message."""
 
 _accepted: WeakKeyDictionary[ModelClient, int] = WeakKeyDictionary()
 """The size of the largest prompt that each model has accepted, in characters."""
@@ -134,9 +132,7 @@ class Exchange:
             msg["untrusted"] = True
         report(ctx, msg, Usage(**self.usage), reply)
         pieces.add(msg["usage"], "usage")
-        self.include(msg.pop(EARLIER_USAGE, None))
-        msg["usage"] = self.usage
-        return pieces.end(msg)
+        return pieces.end(add_earlier_steps(msg))
 
 
 def _size(*exchanges: list[Turn]) -> int:

@@ -11,6 +11,7 @@ from vgd_kernel.features.ai.nodes import _model_nodes as shared
 from vgd_kernel.features.ai.nodes._model_nodes import COLOR, IN_ORDER_FORM
 from vgd_kernel.features.ai.nodes._structured import ask_for_object
 from vgd_kernel.features.ai.nodes._turns import question_turn, system_turns
+from vgd_kernel.features.ai.step_totals import add_earlier_steps
 from vgd_kernel.model import Context, Message, Node, NodeSpec, OutputsFrom, Receive
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Item, checked
@@ -90,6 +91,7 @@ class Classify(Node):
             value, reply = await ask_for_object(client, ctx, turns, schema)
             msg["category"] = value["category"]
             shared.report(ctx, msg, reply.usage, reply)
+            add_earlier_steps(msg)
             return [msg if name == value["category"] else None for name in names]
 
         return shared.handler(ctx, client, work, in_order=self.in_order)

@@ -11,6 +11,7 @@ from vgd_kernel.features.ai.nodes import _model_nodes as shared
 from vgd_kernel.features.ai.nodes._model_nodes import COLOR, IN_ORDER_FORM
 from vgd_kernel.features.ai.nodes._structured import ask_for_object
 from vgd_kernel.features.ai.nodes._turns import is_untrusted, question_turn, system_turns
+from vgd_kernel.features.ai.step_totals import add_earlier_steps
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, code_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
@@ -96,6 +97,6 @@ class StructuredOutput(Node):
                 msg["untrusted"] = True
             shared.replace_question(msg, value)
             shared.report(ctx, msg, reply.usage, reply)
-            return msg
+            return add_earlier_steps(msg)
 
         return shared.handler(ctx, client, work, in_order=self.in_order)

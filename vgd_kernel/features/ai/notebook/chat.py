@@ -40,7 +40,7 @@ class ChatReply:
         tools: The calls: ``name``, ``args``, ``result``, ``failed``.
         sources: The cited sources: ``number``, ``title``, ``text``, ``url``.
         questions: The flow's questions: ``text``, ``choices``, ``details``, ``answer``.
-        usage: ``input_tokens``, ``output_tokens`` and ``cost``, if known.
+        usage: ``input_tokens``, ``output_tokens`` and ``cost``, if known; ``is_estimate`` if true.
         rating: 1 for thumbs up, -1 for thumbs down, else 0.
         document: The name of the attached document.
         gaps: The parts of that document that could not be read.

@@ -11,6 +11,7 @@ from vgd_kernel.features.ai.nodes import _model_nodes as shared
 from vgd_kernel.features.ai.nodes._exchange import Exchange
 from vgd_kernel.features.ai.nodes._turns import system_turns
 from vgd_kernel.features.ai.overrides import OVERRIDES, read_overrides
+from vgd_kernel.features.ai.step_totals import add_earlier_steps
 from vgd_kernel.features.documents.model import Document, citation, documents_of
 from vgd_kernel.features.documents.nodes._follow_ups import Memory, without_citations
 from vgd_kernel.features.documents.nodes._questions import part_of, retrieved_question
@@ -108,7 +109,7 @@ class Answer(Node):
                 }
                 pieces.add(result["sources"], "source")
                 pieces.add(result["usage"], "usage")
-                return pieces.end(result)
+                return pieces.end(add_earlier_steps(result))
 
         if client is None:
             return ctx.parallel(work, at_once=1)

@@ -58,6 +58,9 @@ it('says what is known of the cost', () => {
   expect(cost({ input_tokens: 1200, output_tokens: 34, cost: 0.00123 })).toBe(
     '1,234 tokens · $0.0012 · 1.3 s'
   );
+  expect(cost({ input_tokens: 5, cost: 0.007, is_estimate: true })).toBe(
+    'about 5 tokens · about $0.007 · 1.3 s'
+  );
   expect(cost({ cost: 1e-7 })).toBe('< $0.00001 · 1.3 s');
 });
 

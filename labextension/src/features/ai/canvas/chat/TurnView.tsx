@@ -146,7 +146,8 @@ function Sources({ sources }: { sources: readonly Source[] }): JSX.Element {
 }
 
 function Foot({ store, turn }: Props): JSX.Element {
-  const { inputTokens, outputTokens } = turn.usage;
+  const { inputTokens, outputTokens, isEstimate } = turn.usage;
+  const note = isEstimate ? ' (estimated: the provider reported no count)' : '';
   const thumb = (name: string, label: string, rating: number): JSX.Element => (
     <IconButton
       name={name}
@@ -168,7 +169,7 @@ function Foot({ store, turn }: Props): JSX.Element {
       <span
         data-testid="chat-cost"
         title={
-          inputTokens > 0 ? `${inputTokens} input tokens, ${outputTokens} output tokens` : undefined
+          inputTokens > 0 ? `${inputTokens} input tokens, ${outputTokens} output tokens${note}` : undefined
         }
       >
         {[

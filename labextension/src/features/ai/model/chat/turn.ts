@@ -44,6 +44,8 @@ export interface Usage {
   readonly outputTokens: number;
   /** In the currency of the model's prices; 0 where it has none. */
   readonly cost: number;
+  /** A provider reported no tokens, so they were estimated from the text. */
+  readonly isEstimate: boolean;
 }
 
 /** One user message and everything that the flow did in response. */
@@ -131,7 +133,8 @@ export function parseTurn(value: unknown): Turn {
     usage: {
       inputTokens: numberOf(usage['input_tokens']),
       outputTokens: numberOf(usage['output_tokens']),
-      cost: numberOf(usage['cost'])
+      cost: numberOf(usage['cost']),
+      isEstimate: usage['is_estimate'] === true
     },
     seconds: numberOf(turn['seconds']),
     isTruncated: turn['is_truncated'] === true,
@@ -167,9 +170,10 @@ export function isOpen(turn: Turn | undefined): boolean {
 export function costText({ usage, seconds }: Turn): string {
   const tokens = usage.inputTokens + usage.outputTokens;
   const money = usage.cost >= 0.1 ? usage.cost.toFixed(2) : Number(usage.cost.toPrecision(2));
+  const about = usage.isEstimate ? 'about ' : '';
   return [
-    tokens > 0 ? `${tokens.toLocaleString('en')} tokens` : '',
-    usage.cost > 0 ? (usage.cost < 0.00001 ? '< $0.00001' : `$${money}`) : '',
+    tokens > 0 ? `${about}${tokens.toLocaleString('en')} tokens` : '',
+    usage.cost > 0 ? (usage.cost < 0.00001 ? '< $0.00001' : `${about}$${money}`) : '',
     seconds >= 0.05 ? `${seconds.toFixed(1)} s` : ''
   ]
     .filter(Boolean)
