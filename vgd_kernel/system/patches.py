@@ -264,6 +264,19 @@ def openai_stream_usage(is_metered: Callable[[], bool]) -> Iterator[None]:
 
 
 @contextmanager
+def langchain_tool_text(convert: Callable[[Any], str | None]) -> Iterator[None]:
+    """Convert the results of LangChain's tools to text with a function, unless it returns None.
+
+    Condition: a written graph runs. Reason: LangChain uses `str`, which omits most of a table,
+    before any callback or middleware sees the result.
+    """
+    module: Any = importlib.import_module("langchain_core.tools.base")
+    original = module._stringify
+    with _replaced(module, "_stringify", lambda value: convert(value) or original(value)):
+        yield
+
+
+@contextmanager
 def inherited_by_threads(variable: ContextVar[Any], read: Callable[[], Any]) -> Iterator[None]:
     """Set a variable, in new threads and in a pool's calls, to what their creator's ``read`` gives.
 

@@ -89,6 +89,18 @@ def with_row_labels(value: Any, depth: int = 4) -> Any:
     return dict(zip(value, labeled, strict=True)) if isinstance(value, dict) else labeled
 
 
+def named_row(value: Any) -> Any:
+    """Return a ``sqlite3.Row`` as a dict, and any other value unchanged."""
+    if not any(
+        (kind.__module__, kind.__name__) == ("sqlite3", "Row") for kind in type(value).__mro__
+    ):
+        return value
+    row: dict[str, Any] = {}
+    for at, name in enumerate(value.keys()):
+        row[f"{name}.{at}" if name in row else name] = value[at]
+    return row
+
+
 def spelled_number(value: Any) -> Any:
     """Return an infinity as text and NaN as None, since JSON has neither; else the value."""
     if not isinstance(value, float) or math.isfinite(value):

@@ -19,6 +19,9 @@ from vgd_kernel.model.llm.tools import NO_RESULT, TRUNCATED, ToolResult
 
 
 def value(message: str):
+    import io
+    import sqlite3
+    from contextlib import closing
     from pathlib import Path
 
     import pandas as pd
@@ -27,7 +30,14 @@ def value(message: str):
 
     days = pd.Series(pd.to_datetime(["2026-01-05"]))
     sales = pd.DataFrame({"city": ["Oslo", "Rome", "Oslo"], "units": [1, 2, 3]})
+    with closing(sqlite3.connect(":memory:")) as database:
+        database.row_factory = sqlite3.Row
+        rows = database.execute("select 1 id, 'open' status, 2 id").fetchall()
     return {
+        "rows": rows,
+        "tuples": list(sales.itertuples(index=False)),
+        "buffer": io.StringIO("a,b"),
+        "blank": "",
         "text": "Grüße",
         "object": {"total": 6, "none": None},
         "zero": 0,
@@ -60,6 +70,10 @@ def with_value(msg):
 
 
 READS = {
+    "rows": ['"id":1', '"status":"open"', '"id.2":2'],
+    "tuples": ["Rome", "city", "units"],
+    "buffer": ["a,b"],
+    "blank": ["noresult"],
     "text": ["Grüße"],
     "object": ['"total":6', '"none":null'],
     "zero": ["0"],
@@ -287,6 +301,8 @@ def test_langchain_tools_keep_their_names_schemas_and_defaults(server):
         ("[ValueError('x' * 300 + 'end')]", "xend')\"]"),
         ("{'file': bytes(3)}", '{"file": "[file: unknown type, 3 bytes; content not shown]"}'),
         ("pd.DataFrame({'a': [1]}).dtypes", "\"dtype('int64')\"}]"),
+        ("{'a': object()}", 'which has no readable form]"}'),
+        ("[pd.Period('2026-01')]", '["2026-01"]'),
         ("b'a,b'", "a,b"),
         ("False", "false"),
         ("[]", "[]"),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib
+import json
 import os
 import subprocess
 import sys
@@ -672,3 +673,36 @@ def test_a_drawn_graph_that_tests_truncated_sees_that_of_the_latest_answer(serve
     result = flow.call("q", timeout_s=120)
     assert (result["payload"], result["usage"]["requests"]) == ("B", 2)
     assert "truncated" not in result
+
+
+def test_a_tool_of_a_written_graph_gives_a_whole_table_and_no_memory_address(server):
+    tools = """None
+import pandas as pd
+
+def order():
+    "Finds."
+    return pd.DataFrame([{f"column{n}": "x" * 70 for n in range(30)}])
+
+def handle():
+    "Opens."
+    return object()
+
+graph = create_agent(model, [order, handle])"""
+    server.script([Call("order"), Call("handle")], "A")
+    with talking(server, tools) as run:
+        say(run, "a")
+        assert any("a model cannot read" in log.text for log in run.logs())
+    table, other = last_prompt(server)[-2:]
+    assert json.loads(table) == [{f"column{n}": "x" * 70 for n in range(30)}]
+    assert "no readable form" in other
+
+
+def test_the_last_repeat_has_only_the_question_and_a_hopeless_one_costs_no_history(server):
+    server.script(*"ABCD", TOO_LONG, TOO_LONG, TOO_LONG, "E", TOO_LONG, TOO_LONG, "F")
+    with talking(server, "create_agent(model, [])") as run:
+        for text in "abcd":
+            say(run, text)
+        with pytest.raises(CallError, match=r"Shorten the question.*context_length"):
+            say(run, "x")
+        assert (say(run, "e")["payload"], last_prompt(server)) == ("E", [*"aAbBcCdDe"])
+        assert (say(run, "f")["payload"], last_prompt(server)) == ("F", ["f"])

@@ -37,7 +37,7 @@ from vgd_kernel.features.agents.calling.sdk_http import (
     wire_failure,
 )
 from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Site, Target, too_large
-from vgd_kernel.model.llm.tools import shortened
+from vgd_kernel.model.llm.tools import NO_RESULT, shortened
 from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.system.retry import backoff_s
 
@@ -141,7 +141,7 @@ class A2aConnection:
                 raise self._failure(error, wire) from None
         task = {**view.to_json(), "agent": self._target.address.url}
         parts = view.parts()
-        is_empty = view.state == "completed" and not parts
+        is_empty = view.state == "completed" and not parts and NO_RESULT not in view.notes()
         if (view.state in _FAILED or is_empty) and operation != "cancel":
             reason = _NO_ANSWER if is_empty else shortened(view.remark, 2000)
             failure = CallFailedError(f"The task is {view.state}: {reason}", "ETASK")

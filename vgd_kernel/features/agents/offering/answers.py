@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 from dataclasses import dataclass
 from pathlib import PurePath
 from typing import Any
@@ -14,7 +15,7 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.llm.tools import NO_RESULT, TRUNCATED, describe_path, media_type_of
 from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.values.serialize import MAX_DEPTH
-from vgd_kernel.model.values.table_values import labeled_table, spelled_number
+from vgd_kernel.model.values.table_values import labeled_table, named_row, spelled_number
 
 MAX_ANSWER_BYTES = 16_000_000
 """Matches the router's response limit, so that flows can call each other."""
@@ -65,7 +66,8 @@ def answer_of(msg: Message, ctx: Context) -> Answer:
         CallFailedError: It is too large, or no JSON data.
     """
     payload = msg.get("payload")
-    notes = [NO_RESULT] if payload is None or payload is UNDEFINED else []
+    is_blank = isinstance(payload, str) and not payload.strip()
+    notes = [NO_RESULT] if is_blank or payload is None or payload is UNDEFINED else []
     notes += [TRUNCATED] * (msg.get("truncated") is True)
     payload = _with_labels(payload, ctx, notes, ())
     if isinstance(payload, (str, bytes, bytearray)):
@@ -86,6 +88,10 @@ def answer_of(msg: Message, ctx: Context) -> Answer:
 
 def _with_labels(value: Any, ctx: Context, notes: list[str], parents: tuple[int, ...]) -> Any:
     """Return a value that keeps its labels in JSON; those that would change its form are noted."""
+    value = value.getvalue() if isinstance(value, io.StringIO) else named_row(value)
+    if isinstance(value, tuple) and hasattr(value, "_fields"):
+        note = f"[Each {type(value).__name__} tuple lists the fields {list(value._fields)}]"
+        notes += [note] * (note not in notes)
     if isinstance(value, (dict, list, tuple)):
         if id(value) in parents or len(parents) >= MAX_DEPTH:
             return value

@@ -50,7 +50,7 @@ class UsageMeter(BaseCallbackHandler):
 
     def __init__(self, ctx: Context, thread: dict[str, Any]) -> None:
         """``thread`` is the record whose ``usage`` is the total, also across interrupts."""
-        self._ctx = ctx
+        self.ctx = ctx
         self._thread = thread
         self._loop = asyncio.get_running_loop()
         self._models = ctx.service(ChatModels).in_run(ctx)  # type: ignore[type-abstract]  # protocol
@@ -58,7 +58,7 @@ class UsageMeter(BaseCallbackHandler):
         self._unrecorded: list[Usage] = []
         self._lock = threading.Lock()
         self.is_truncated = False  # the latest answer
-        patches.runs.apply(patches.inherited_by_threads, _inherited, _current_meter)
+        patches.runs.apply(patches.inherited_by_threads, _inherited, current_meter)
 
     def on_llm_start(
         self, serialized: Any, prompts: list[str], *, run_id: UUID, **run: Any
@@ -67,13 +67,13 @@ class UsageMeter(BaseCallbackHandler):
         if self._loop.is_closed():  # a thread has outlived the flow
             return
         if "langchain_openai" in sys.modules:
-            patches.runs.apply(patches.openai_stream_usage, lambda: bool(_current_meter()))
+            patches.runs.apply(patches.openai_stream_usage, lambda: bool(current_meter()))
         settings = self._settings_of(run.get("metadata") or {})
         budgets = [model.budget for model in self._models]
         need_price(settings, budgets, _REMEDY)
         with self._lock:
-            check_budgets(self._ctx, budgets, *self._unrecorded)
-        self._calls[run_id] = settings, prompts, TokenCount(), self._ctx.now()
+            check_budgets(self.ctx, budgets, *self._unrecorded)
+        self._calls[run_id] = settings, prompts, TokenCount(), self.ctx.now()
 
     def _settings_of(self, metadata: dict[str, Any]) -> ModelSettings:
         """Return the chat model of the same name, or else settings that find the list price."""
@@ -100,7 +100,7 @@ class UsageMeter(BaseCallbackHandler):
         metadata = (answers[0].generation_info or {}) | getattr(message, "response_metadata", {})
         self.is_truncated = bool(TRUNCATED.fullmatch(ending_of(metadata)))
         contents = answers[0].text, *map(str, getattr(message, "tool_calls", ()))
-        usage = replace(count.usage(settings, prompts, contents), seconds=self._ctx.now() - began)
+        usage = replace(count.usage(settings, prompts, contents), seconds=self.ctx.now() - began)
         with self._lock:
             self._unrecorded.append(usage)
         with suppress(RuntimeError):  # the flow has stopped meanwhile
@@ -116,11 +116,12 @@ class UsageMeter(BaseCallbackHandler):
         """Add the finished calls to the total and to the flow's spending, on the event loop."""
         with self._lock:
             for usage in self._unrecorded:
-                record_usage(self._ctx, usage)
+                record_usage(self.ctx, usage)
                 self._thread["usage"] = (Usage(**self._thread.get("usage", {})) + usage).to_json()
             self._unrecorded.clear()
 
 
-def _current_meter() -> UsageMeter | None:
+def current_meter() -> UsageMeter | None:
+    """Return the meter of the graph whose step is running here."""
     handlers = getattr((var_child_runnable_config.get() or {}).get("callbacks"), "handlers", ())
     return next((each for each in handlers if isinstance(each, UsageMeter)), _inherited.get())

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import json
 import pkgutil
 from collections.abc import Callable, Iterator
 from contextlib import (
@@ -11,6 +12,7 @@ from contextlib import (
     AbstractContextManager,
     AsyncExitStack,
     contextmanager,
+    suppress,
 )
 from itertools import chain, count
 from types import ModuleType
@@ -33,10 +35,11 @@ from vgd_kernel.features.ai.graphs.approvals import as_approval
 from vgd_kernel.features.ai.graphs.code_module import execute
 from vgd_kernel.features.ai.graphs.records import Records
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
-from vgd_kernel.features.ai.graphs.usage_meter import UsageMeter
+from vgd_kernel.features.ai.graphs.usage_meter import UsageMeter, current_meter
 from vgd_kernel.features.ai.models.failures import is_overflow
 from vgd_kernel.features.ai.models.streaming import split_thinking
 from vgd_kernel.features.ai.models.turns import said_with_calls
+from vgd_kernel.features.ai.nodes._results import ResultReader
 from vgd_kernel.features.ai.nodes._sessions import exchanges_of, missed
 from vgd_kernel.features.ai.nodes._turns import question_turn, system_turns
 from vgd_kernel.features.ai.step_totals import add_earlier_steps
@@ -44,9 +47,11 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.questions import Question
 from vgd_kernel.model.llm.streaming import Pieces
+from vgd_kernel.model.llm.tools import ToolResult
 from vgd_kernel.model.message import Message, clone_value
 from vgd_kernel.model.python.signatures import read_signature
 from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.system import patches
 
 PAUSE = "pause"
 """In place of the id of an interrupt: the graph stopped by ``interrupt_before`` or ``_after``."""
@@ -56,6 +61,10 @@ RETRIES = 2
 _EMPTY = (
     "The graph ended with an empty answer. Check its last step and its model. If that step is safe "
     "to repeat, give it a retry_policy."
+)
+_TOO_LONG = (
+    "The prompt is too long for the graph's model. Shorten the question, or start over with "
+    "msg.reset. A step with a retry_policy is repeated without earlier turns. {}"
 )
 _UNFINISHED = "Error: the call did not finish. It may have had an effect."
 _MODEL_STEPS = ("create_agent.<locals>.model_node", "create_react_agent.<locals>.call_model")
@@ -186,13 +195,22 @@ class WrittenProgram:
 
     async def _repairs(self, config: RunnableConfig) -> list[Any]:
         """Return the updates that make a conversation acceptable again after a failed question."""
-        forget = self._records.find(config["configurable"]["thread_id"]).record.get("forget")
-        saved = None if forget is None else await self._saver.aget_tuple(config)
-        stored = saved.checkpoint["channel_values"].get("messages", []) if saved else []
+        record = self._records.find(config["configurable"]["thread_id"]).record
+        forget = record.get("forget")
+        if forget and "whole" in record:  # leaving out earlier turns did not help
+            whole = await self._stored({"configurable": config["configurable"] | record["whole"]})
+            if whole:
+                kept = [each for each in whole if each.id not in forget]
+                return [RemoveMessage(REMOVE_ALL_MESSAGES), *kept]
+        stored = [] if forget is None else await self._stored(config)
         if not stored or forget:
             return [RemoveMessage(each.id) for each in stored if each.id in (forget or ())]
         calls = getattr(stored[-1], "tool_calls", ())
         return [ToolMessage(_UNFINISHED, tool_call_id=call["id"], status="error") for call in calls]
+
+    async def _stored(self, config: RunnableConfig) -> list[Any]:
+        saved = await self._saver.aget_tuple(config)
+        return list(saved.checkpoint["channel_values"].get("messages", [])) if saved else []
 
     async def _earlier(self, msg: Message, config: RunnableConfig, *, is_first: bool) -> list[Turn]:
         """Return a message's ``system`` and ``history``, unless the thread already has them."""
@@ -210,10 +228,10 @@ class WrittenProgram:
 
     async def _missed(self, msg: Message, config: RunnableConfig) -> list[Turn]:
         """Return the turns of ``msg.history`` that other nodes answered since the last run."""
-        saved = await self._saver.aget_tuple(config) if msg.get("history") else None
-        if saved is None or not self._can_forget:
+        if not (msg.get("history") and self._can_forget):
             return []
-        stored = saved.checkpoint["channel_values"].get("messages", [])
+        whole = self._records.find(config["configurable"]["thread_id"]).record.get("whole", {})
+        stored = await self._stored({"configurable": config["configurable"] | whole})
         questions = [each for each in stored if each.type == "human"]
         if not questions:
             return []
@@ -232,11 +250,13 @@ class WrittenProgram:
         """Run the graph and send its final state; stream model output to subscribers."""
         record = self._records.find(config["configurable"]["thread_id"]).record
         record["forget"] = [] if self._can_forget else None  # until the run has succeeded
+        record.pop("whole", None)
         if input is None or isinstance(input, Command):
             await self._check_steps(config)
         else:
             record.pop("usage", None)
         meter = UsageMeter(self._ctx, record)
+        patches.runs.apply(patches.langchain_tool_text, _tool_text)
         config = {
             **config,
             "configurable": _configurable(self._settings, msg) | config["configurable"],
@@ -278,6 +298,8 @@ class WrittenProgram:
         """
         thread = config["configurable"]["thread_id"]
         newest: RunnableConfig = {"configurable": {"thread_id": thread}}
+        record = self._records.find(thread).record
+        whole: dict[str, str] = {}  # the checkpoint from before any earlier turn was removed
         for attempt in count():
             try:
                 state, interrupts, step = await self._stream(input, config, durability, msg, pieces)
@@ -291,11 +313,21 @@ class WrittenProgram:
                 if not (self._is_chat(msg) and self._can_forget and is_overflow(error)):
                     raise
                 stopped = await self.graph.aget_state(newest)
-                failure, state, step = error, stopped.values, ",".join(stopped.next)
+                state, step = stopped.values, ",".join(stopped.next)
+                failure = ModelError(_TOO_LONG.format(error_text(error)), code="context")
+                failure.__cause__ = error
                 forget = _older_half(state["messages"])
+                if self._is_repeatable(step):
+                    whole = whole or {
+                        "checkpoint_id": stopped.config["configurable"]["checkpoint_id"]
+                    }
+                    if attempt or not forget:
+                        forget = [*chain(*_exchanges(state["messages"])[:-1])]
+                    if not forget:  # the question is too long by itself
+                        record["whole"] = whole
             if attempt == RETRIES or not forget or not self._is_repeatable(step):
                 forget = [*forget, *_exchanges(state["messages"])[-1]]
-                self._records.find(thread).record["forget"] = [turn.id for turn in forget]
+                record["forget"] = [turn.id for turn in forget]
                 break
             self._ctx.log(f"Repeating {step} without {len(forget)} turns: {failure}", level="warn")
             input = Command(update={"messages": [RemoveMessage(t.id) for t in forget]}, goto=step)
@@ -427,6 +459,18 @@ def _configurable(settings: GraphSettings, msg: Message) -> dict[str, Any]:
         raise FlowError(f"msg.configurable cannot set {keys}. Use msg.thread to select a thread.")
     sender = {name: msg[name] for name in ("caller", "session") if name in msg}
     return {**clone_value(dict(settings.configurable)), **own, **sender}
+
+
+def _tool_text(result: Any) -> str | None:
+    """Return what an agent would read of a graph's tool result, if LangChain's text loses data."""
+    if (meter := current_meter()) is None:
+        return None
+    with suppress(TypeError, ValueError, RecursionError):
+        return json.dumps(result, ensure_ascii=False)  # as LangChain does
+    is_data = isinstance(result, (dict, list, tuple)) or hasattr(type(result), "shape")
+    if not is_data and " at 0x" not in str(result):
+        return None
+    return ResultReader(ToolResult(result), meter.ctx).text
 
 
 def _exchanges(messages: list[Any]) -> list[list[Any]]:

@@ -24,7 +24,12 @@ from vgd_kernel.model.llm.tools import (
     shortened,
 )
 from vgd_kernel.model.values.serialize import MAX_DEPTH, to_jsonable
-from vgd_kernel.model.values.table_values import labeled_table, native_value, spelled_number
+from vgd_kernel.model.values.table_values import (
+    labeled_table,
+    named_row,
+    native_value,
+    spelled_number,
+)
 
 MAX_RESULT_CHARS = 40_000
 """Characters of a result that the model reads: about 10,000 tokens."""
@@ -32,6 +37,7 @@ MAX_RESULT_CHARS = 40_000
 MAX_ROWS = MAX_RESULT_CHARS // 8
 """Rows of a table that are converted; no more can fit."""
 
+_ADDRESS = re.compile(r"<[^\n]* at 0x[0-9a-fA-F]+>")
 _DATA_URL = re.compile(r"data:image/(png|jpeg|gif|webp);base64,[A-Za-z0-9+/=]+")
 
 
@@ -53,6 +59,7 @@ class ResultReader:
         self.images: dict[str, dict[str, str]] = {}
         self._ctx = ctx
         self._long_tables: list[int] = []
+        self._unreadable: set[str] = set()
         self._labels: dict[int, tuple[Any, str]] = {}  # a figure is drawn once
         self.value = to_jsonable(self._labeled(result.value, ()))
         parts = [*(result.parts or [result.value]), *result.images]
@@ -85,7 +92,7 @@ class ResultReader:
         if id(value) in parents or len(parents) >= MAX_DEPTH:
             return "[left out: nested too deeply]"
         parents = (*parents, id(value))
-        if isinstance(value, io.BytesIO):
+        if isinstance(value, (io.BytesIO, io.StringIO)):
             value = value.getvalue()
         if isinstance(value, (bytes, bytearray, memoryview)):
             value = File(data=bytes(value))
@@ -101,11 +108,26 @@ class ResultReader:
         try:
             return to_jsonable(spelled_number(value), strict=True)
         except MessageError:
-            return repr(value)
+            return self._described(value)
+
+    def _described(self, value: Any) -> str:
+        """Return the text of a value that has no JSON form; a memory address is of no use."""
+        kind = type(value).__name__
+        texts = [str(value)] if kind in ("Period", "Interval") else [repr(value), str(value)]
+        if text := next((each for each in texts if not _ADDRESS.fullmatch(each)), ""):
+            return text
+        if self._ctx and kind not in self._unreadable:
+            self._unreadable.add(kind)
+            self._ctx.log(
+                f"A tool returned a {kind}, which a model cannot read. Return text, a dict, a "
+                "list or a table.",
+                level="warn",
+            )
+        return f"[left out: a {kind}, which has no readable form]"
 
     def _unpacked(self, value: Any) -> Any:
         """Return a table as its rows, an array as its items, and a record as its fields."""
-        value, kind = labeled_table(value, keeps_numbers=True), type(value)
+        value, kind = labeled_table(named_row(value), keeps_numbers=True), type(value)
         if any(hasattr(type(value), name) for name in ("itertuples", "to_dicts", "column_names")):
             return self._rows(value)
         if dataclasses.is_dataclass(kind):
