@@ -283,7 +283,8 @@ def inherited_by_threads(variable: ContextVar[Any], read: Callable[[], Any]) -> 
     Condition: a written graph runs. Reason: LangChain finds its callbacks in context variables,
     which threads do not inherit, so their model calls would escape usage and budgets.
     """
-    start, submit = threading.Thread.start, ThreadPoolExecutor.submit
+    start = threading.Thread.start
+    submit: Callable[..., Any] = ThreadPoolExecutor.submit
     is_submitting = ContextVar("is_submitting", default=False)
 
     def call_with(
