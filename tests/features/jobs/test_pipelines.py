@@ -10,6 +10,8 @@ import random
 import secrets
 import shutil
 import signal
+import sqlite3
+import time
 from contextlib import closing
 from pathlib import Path
 from types import SimpleNamespace
@@ -19,7 +21,8 @@ from patience import PATIENCE_S
 
 from vgd_kernel import Flow, equipment
 from vgd_kernel.features.jobs.cli import flow_process
-from vgd_kernel.features.jobs.histories import histories_of
+from vgd_kernel.features.jobs.histories import histories_of, prepare_retry
+from vgd_kernel.features.jobs.run_history.stored import StoredRun
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import runner
 from vgd_kernel.features.jobs.running.folder import (
@@ -27,6 +30,7 @@ from vgd_kernel.features.jobs.running.folder import (
     RETRIED,
     RETRY_VARIABLE,
     begin_appends,
+    files_of,
     warning_of,
 )
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
@@ -41,7 +45,7 @@ from vgd_kernel.system.signals import INTERRUPT
 STEP = """
 from pathlib import Path
 folder = Path({folder!r})
-with open(folder / "executed", "a") as log:
+with open(folder / "executed.log", "a") as log:
     log.write({name!r} + " ")
 inputs = [(folder / name).read_text() for name in {inputs!r}]
 (folder / {name!r}).write_text("half written")
@@ -67,7 +71,7 @@ def write_step(folder, name, inputs=(), version=0):
 
 def executed(folder):
     """Return the steps that have run since the last call."""
-    log = folder / "executed"
+    log = folder / "executed.log"
     names = log.read_text().split() if log.exists() else []
     log.unlink(missing_ok=True)
     return sorted(names)
@@ -793,7 +797,7 @@ REAL_STEP = """
 import sys
 sys.path.append("../lib")
 import shared, vgd_kernel as vgd
-print("first", file=open("executed", "a"), flush=True)
+print("first", file=open("executed.log", "a"), flush=True)
 with open("in.csv", "w") as file:
     file.write(f"n\\n{shared.K}\\n")
 vgd.result("weeks", {1: open("raw.txt").read()})
@@ -827,9 +831,85 @@ def test_a_real_kernel_reports_its_files_appends_and_results(folder, monkeypatch
     with closing(Canvas(flow)) as canvas:
         changed_keys = "The result 'weeks' is passed on as JSON: keys become text."
         assert click_after("../lib/shared.py", "K = 1") == (True, ["1"], changed_keys)
-        assert click_after("other.txt", "") == (False, ["1"], "")
+        assert click_after("other.py", "") == (False, ["1"], "")
         assert "was reused, but raw.txt has changed" in click_after("raw.txt", "new")[2]
         assert click_after("in.csv", "by hand") == (True, ["1"], changed_keys)
         has_run, rows, warnings = click_after("../lib/shared.py", "K = 22")
         assert (has_run, rows) == (True, ["1", "22"])
         assert "same data to all.csv" in warnings
+
+
+@pytest.fixture
+def mended(folder, in_process, monkeypatch):
+    """A function that fails the job a, b, z in z, makes a change, and continues it as run 2."""
+    for name in "abz":
+        write_step(folder, name)
+    (folder / "z.broken").touch()
+    (folder / "in").mkdir()
+    flow, target = Flow("mended"), folder / "mended.flow.json"
+
+    def continue_after(way, change, **parameters):
+        flow.notebook("a.ipynb", id="a", parameters=parameters).notebook(
+            "b.ipynb", id="b"
+        ).notebook("z.ipynb", id="z")
+        flow.save(target)
+        monkeypatch.setenv("VGD_RUN_FOLDER", str(folder / "runs/1"))
+        with pytest.raises(FlowError, match=r"z\.ipynb"):
+            in_process(target, folder / "runs/1", "1", None, {})
+        (folder / "z.broken").unlink()
+        executed(folder)
+        time.sleep(0.02)  # file times are coarse
+        change()
+        time.sleep(0.02)
+        if way == "retry":
+            (history,) = histories_of(folder, "runs/1").values()
+            failed = SimpleNamespace(folder="runs/1", files=files_of(folder / "runs/1"))
+            prepare_retry(folder, failed, history, "runs/2")
+        how = (None, {RETRY_VARIABLE: "1"}) if way == "retry" else ("1", {})
+        monkeypatch.setenv("VGD_RUN_FOLDER", str(folder / "runs/2"))
+        in_process(target, folder / "runs/2", "2", *how)
+        return executed(folder), warning_of(folder / "runs/2")
+
+    return continue_after
+
+
+BOTH_WAYS = pytest.mark.parametrize("way", ["resume", "retry"])
+
+
+@BOTH_WAYS
+def test_what_later_steps_wrote_is_no_change(folder, mended, way):
+    assert mended(way, lambda: None) == (["z"], "")
+    (history,) = histories_of(folder, "runs/2").values()
+    states = {id: node["state"] for id, node in StoredRun.open(history).nodes.items()}
+    assert states == {"a": "reused", "b": "reused", "z": "succeeded"}
+
+
+@BOTH_WAYS
+def test_a_new_file_is_named_in_the_warning_of_the_run(folder, mended, way):
+    ran, warning = mended(way, (folder / "in/feb.csv").touch)
+    assert ran == ["z"]
+    assert warning.count("a.ipynb was reused, but feb.csv has changed") == 1
+
+
+@BOTH_WAYS
+def test_a_step_runs_again_if_its_database_was_overwritten(folder, mended, monkeypatch, way):
+    code = (
+        "import sqlite3\nc = sqlite3.connect('s.db')\nc.execute('pragma user_version=5')\nc.close()"
+    )
+    monkeypatch.setitem(globals(), "STEP", STEP + code)
+    write_step(folder, "b")
+
+    def by_hand():
+        with closing(sqlite3.connect(folder / "s.db")) as connection:
+            connection.execute("pragma user_version=1")
+
+    assert mended(way, by_hand)[0] == ["b", "z"]
+    copies = [file.relative_to(folder / "runs/2") for file in files_of(folder / "runs/2")]
+    assert [str(copy.parent) for copy in copies if copy.stem != "a"] == ["b", "z"]
+
+
+@BOTH_WAYS
+def test_the_warnings_of_a_step_are_those_of_the_run(folder, mended, way):
+    warning = mended(way, lambda: None, sise=1)[1]
+    assert warning.count("a.ipynb has no parameter 'sise'") == 1
+    assert warning_of(folder / "runs/1") == warning

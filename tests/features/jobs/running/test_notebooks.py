@@ -176,3 +176,13 @@ async def test_a_run_is_reused_for_another_due_time_only_if_it_does_not_read_it(
         due = {"VGD_DUE_TIME": f"2026-01-0{day}T06:00:00+01:00", "VGD_DUE_PARAMETER": "day"}
         await Notebooks(runner, 1, due).run(report, {}, since=0)
     assert len(runner.asked) == runs
+
+
+@pytest.mark.asyncio
+async def test_a_forgotten_tag_is_reported_if_a_value_comes_in(notebooks, report):
+    report.write_text(report.read_text().replace('"parameters"', ""))
+    warnings = []
+    for offered in ({"other": 7}, {"n": 7}):
+        await notebooks.run(report, {}, offered=offered, step=StepRun(warn=warnings.append))
+    (warning,) = warnings
+    assert "sets n itself and ignores the incoming value" in warning

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import shutil
 import signal
 import threading
 from collections.abc import Collection, Mapping
@@ -41,9 +42,10 @@ from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.llm.tools import shortened
 from vgd_kernel.model.python.environment import PythonEnvironments
-from vgd_kernel.model.runtime.append_log import AppendLog
+from vgd_kernel.model.runtime.append_log import AppendLog, add_warning
 from vgd_kernel.model.security.confinement import Policy
-from vgd_kernel.model.telemetry.events import DebugMessage, Event, StatusChanged
+from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.model.values.table_values import with_row_labels
 from vgd_kernel.services.heavy.pool import make_sleep_interruptible
@@ -129,6 +131,10 @@ def _plan_retry(folder: Path, document: FlowDocument, history: HistoryWriter) ->
     retry = Retry(history.retried, document, installed(), Path.cwd())
     history.facts |= {"note": retry.plan.note, "is_partial": retry.plan.is_partial}
     say(f"--- {retry.plan.note}", error=True)
+    for text in retry.plan.warnings:
+        add_warning(folder, text)
+    for copy in retry.replaced_copies(folder):
+        shutil.rmtree(copy, ignore_errors=True)
     return retry
 
 
@@ -138,6 +144,7 @@ class _Watcher:
     def __init__(self, folder: Path) -> None:
         self.text = ""
         self.names: dict[str, str] = {}
+        self.steps: set[str] = set()
         self._folder = folder
         self._recorded_bytes = 0
         self._last_values: dict[str, Any] = {}
@@ -154,6 +161,8 @@ class _Watcher:
                     self._recorded_bytes += add_result(self._folder, name, to_jsonable(value))
                 else:
                     self._last_values[name] = to_jsonable(value)
+            case LogRecord(level="warn", node=node, text=text) if node in self.steps:
+                add_warning(self._folder, redact(text))
             case StatusChanged(node=node, text=text) if text:
                 self.text = f"{self.names.get(node, node)}: {text}"
 
@@ -223,6 +232,7 @@ async def _run(
 ) -> Verdict:
     graph = Graph(document.entries(), installed())
     watcher.names = {id: graph.name(id) for id in graph.nodes}
+    watcher.steps = set(filter(graph.is_step, graph.nodes))
     confined = under_policy(document, "jobs")
     run = stop.run = await start_run(confined, installed(), options, history=history)
     reporter = asyncio.ensure_future(_report_progress(run, watcher, reports))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
@@ -30,6 +31,9 @@ from vgd_kernel.model.runtime.folders import Input, folder_of, inputs_named
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.guard import Reach, guard_of
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, NotebookRunner, StepRun
+
+_CLOCK_TICK_S = 0.004
+"""File times lag behind the clock by up to this."""
 
 
 class Notebook(Node):
@@ -132,6 +136,7 @@ class Notebook(Node):
         sandboxed: dict[str, Any] = {"guard": guard} if guard.is_active else {}
         memory = memory_of(ctx)
         resumed, continued, oldest = ctx.env(RESUMED_SINCE), memory.continued_s, memory.oldest_s
+        began_s = time.time() - _CLOCK_TICK_S
         is_continued = resumed is UNDEFINED and continued is not None
 
         def since() -> float | None:
@@ -167,6 +172,7 @@ class Notebook(Node):
                         may_repeat=self.reuse == "always" or not is_continued,
                         ambiguous=ambiguous_results(ctx, msg),
                         warn=lambda text: ctx.log(text, level="warn", msg=msg),
+                        began_s=began_s,
                         nested_log=memory.nested_log,
                         is_variable=lambda name: ctx.env(name) is not UNDEFINED,
                     ),

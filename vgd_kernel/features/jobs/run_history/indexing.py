@@ -168,10 +168,12 @@ class Indexer:
             duration_s = record.last_s - self._record.started_s
         status, fault = state.statuses.get(id), state.faults.get(id)
         shown = status and status.text and redact(shown_status(status.text))
+        is_cached = outcome == "succeeded" and self._graph.runs_notebook(id) and _is_cached(record)
         return {
+            **({"is_cached": True} if is_cached else {}),
             "name": redact(self._graph.name(id)),
             "type": entry["type"],
-            "state": outcome,
+            "state": "reused" if is_cached else outcome,
             "status": {"fill": status.fill, "shape": status.shape, "text": shown}
             if status and shown
             else None,
@@ -335,6 +337,12 @@ def _line(payload: Any) -> str:
         return "" if isinstance(payload, (bytes, bytearray)) else to_line(payload)
     except Exception:  # noqa: BLE001 - a payload may be anything
         return ""
+
+
+def _is_cached(record: NodeRecord) -> bool:
+    """Return whether all that a notebook node sent came from earlier runs."""
+    runs = [sample.copy.msg.get("run") for sample in record.outputs.get(0, ())]
+    return bool(runs) and all(isinstance(run, dict) and run.get("cached") for run in runs)
 
 
 def _was_only_planned(record: NodeRecord) -> bool:

@@ -22,7 +22,7 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.features.jobs.run_history.graph import Graph, storable
 from vgd_kernel.features.jobs.run_history.stored import StoredRun, is_whole, why_not_whole
-from vgd_kernel.features.jobs.running.cache import NotebookCache
+from vgd_kernel.features.jobs.running.cache import CachedRun, NotebookCache
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import SENDER, clone
@@ -64,6 +64,7 @@ class RetryPlan:
         replays: The stored messages to deliver.
         is_partial: A node gets only some of its messages again.
         note: A description for the user.
+        warnings: Those of the steps that do not run again, and about files that are not read again.
     """
 
     starts: list[str]
@@ -73,6 +74,7 @@ class RetryPlan:
     replays: list[Replay] = field(default_factory=list)
     is_partial: bool = False
     note: str = ""
+    warnings: list[str] = field(default_factory=list)
 
 
 class Retry:
@@ -131,7 +133,13 @@ class Retry:
         effects = [id for id in skipped if not new.is_repeatable(id)]
         plan.note += f" Not run again: {self._names(effects[:8])}." if effects else ""
         if files := sorted({name for id in skipped for name in self._changed_files(id)}):
-            plan.note += f" Changed since, but not read again: {', '.join(files[:8])}."
+            plan.warnings.append(f"Changed since, but not read again: {', '.join(files[:8])}.")
+        plan.warnings += filter(
+            None, (run.warning() for id in skipped for run in self._runs(id)[1])
+        )
+        plan.note = " ".join([plan.note, *plan.warnings])
+        for id in filter(new.is_step, skipped):
+            plan.warnings += self._stored.nodes[id]["warnings"]
         return plan
 
     def _resume(self, plan: RetryPlan, id: str) -> None:
@@ -157,7 +165,7 @@ class Retry:
             for id, node in nodes.items():
                 wires = max(1, len(self._old.incoming.get(id, ())))
                 is_cut_off = node["handled"] < node["received"] or node["received"] > wires
-                if is_cut_off and node["state"] != "reused":
+                if is_cut_off and (node["state"] != "reused" or node.get("is_cached")):
                     raise RetryError(
                         f"The run was stopped, and it is unknown which messages {self._name(id)} "
                         f"had finished. {_AGAIN}"
@@ -228,12 +236,18 @@ class Retry:
             mixed |= foreign if new.has_step(new.nodes) else foreign & read
         return mixed
 
+    def _runs(self, id: str) -> tuple[str, list[CachedRun]]:
+        """Return `NotebookCache.latest` for a finished notebook node."""
+        notebook, index = self._new.notebook(id, self._folder), self._stored.index
+        if notebook is None or not self._has_run(id) or "flow_run" not in self._stored.nodes[id]:
+            return "", []
+        return NotebookCache(notebook.parent).latest(
+            notebook, (index["started"], index["finished"])
+        )
+
     def _why_outdated(self, id: str) -> str:
         """Return why the files of a finished notebook may not be as it left them."""
-        notebook, nodes = self._new.notebook(id, self._folder), self._stored.nodes
-        if notebook is None or not self._has_run(id) or "flow_run" not in nodes[id]:
-            return ""
-        latest, runs = NotebookCache(notebook.parent).latest(notebook)
+        (latest, runs), nodes = self._runs(id), self._stored.nodes
         if latest not in {node.get("flow_run", "") for node in nodes.values()} | {""}:
             return f"a later run may have overwritten the files of {self._name(id)}"
         name = max((run.changed_file() for run in runs), default="")
@@ -395,6 +409,20 @@ class Retry:
             if origin not in skipped and (not each["number"] or each["number"] not in seen):
                 seen.add(each["number"])  # a message may have had several errors
                 plan.replays.append(Replay(each["time"], id, origin, side["value"], position))
+
+    def replaced_copies(self, run_folder: Path) -> list[Path]:
+        """Return the folders with the failed run's copies of the notebooks that run again."""
+        notebooks = {
+            id: path for id in self._new.nodes if (path := self._new.notebook(id, self._folder))
+        }
+        kept = {path.name for id, path in notebooks.items() if id not in self.plan.nodes}
+        names = {path.name for path in notebooks.values()} - kept
+        copies = () if self.plan.is_partial else run_folder.glob("*/*.ipynb")
+        return [
+            copy.parent
+            for copy in copies
+            if copy.name in names and copy.parent.name.startswith(copy.stem)
+        ]
 
     def silenced(self, document: FlowDocument) -> FlowDocument:
         """Return a flow in which the sources that must not fire again only keep their wires."""

@@ -203,7 +203,7 @@ class _EngineNodes:
         note = "This node was not run again. Its data is from the run that was retried."
         return NodeData(
             inputs, outputs, list(self._errors(node)), node["error_count"], display,
-            note=note if node["state"] == "reused" else "",
+            note=note if node["state"] == "reused" and not node.get("is_cached") else "",
         )  # fmt: skip
 
     def _errors(self, node: Json) -> Iterator[NodeError]:

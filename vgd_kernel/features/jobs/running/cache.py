@@ -6,6 +6,9 @@ entry is invalid without its executed copy.
 
 A notebook's files are as its latest run left them. So ``NAME.ipynb.latest`` lists the keys that
 the notebook's latest flow run used; its other entries are *superseded*.
+
+An entry is touched whenever a step of the flow run that uses it ends. So a file that is newer than
+the entry was not written by that pipeline.
 """
 
 from __future__ import annotations
@@ -16,11 +19,13 @@ import os
 import re
 import threading
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.running.folder import RUNS, USED
+from vgd_kernel.features.jobs.running.nearby import change_times
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.security.guard import Guard
@@ -59,6 +64,8 @@ class CachedRun:
         duration_s: How long it took.
         files: The stamps of the files that it wrote, imported or named in its results.
         read: Those of other files that it read; later steps may change them, so that only warns.
+        made: The other files in its folder that changed while it ran.
+        changed: The files in its folder that have changed since, but not through its pipeline.
     """
 
     output: Path
@@ -67,16 +74,35 @@ class CachedRun:
     duration_s: float
     files: dict[str, str] = field(default_factory=dict)
     read: dict[str, str] = field(default_factory=dict)
+    made: list[str] = field(default_factory=list)
+    changed: list[str] = field(default_factory=list)
 
     @property
     def id(self) -> str:
         """Tells this execution from all others."""
         return f"{self.output.parent.name}@{self.begun}"
 
-    def changed_file(self, *, among_read: bool = False) -> str:
-        """Return the name of one of ``files``, or of ``read``, that has changed; else nothing."""
-        stamps = self.read if among_read else self.files
-        return next((Path(p).name for p in stamps if str(file_stamp(Path(p))) != stamps[p]), "")
+    def changed_file(self) -> str:
+        """Return the name of a file that is not as this run left it; else nothing."""
+        made = (path for path in self.made if path in self.changed or not Path(path).exists())
+        return next((Path(path).name for path in (*_differing(self.files), *made)), "")
+
+    def warning(self) -> str:
+        """Return the warning for its reuse, if files that it may have read have changed."""
+        names = [
+            *dict.fromkeys(Path(path).name for path in (*_differing(self.read), *self.changed))
+        ]
+        if not names:
+            return ""
+        files = ", ".join(names[:5]) + (f" and {len(names) - 5} more" if names[5:] else "")
+        return (
+            f"{self.output.name} was reused, but {files} {'have' if names[1:] else 'has'} changed. "
+            "If the notebook reads such a file, add it to Input files and run again."
+        )
+
+
+def _differing(stamps: Mapping[str, str]) -> list[str]:
+    return [path for path in stamps if str(file_stamp(Path(path))) != stamps[path]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,6 +133,19 @@ class NotebookCache:
             return None
         return run if run.begun >= since and run.output.is_file() else None
 
+    def check(self, key: str, run: CachedRun, folder: Path, own: tuple[float, float]) -> CachedRun:
+        """Return a run with its ``changed`` files; its pipeline was at work during ``own``."""
+        stamp = file_stamp(self._folder / f"{key}.json")
+        since_s = (stamp[1] / 1e9 if stamp else run.begun) + 1e-6  # times are rounded
+        times = change_times(folder).items()
+        new = (path for path, at in times if at > since_s and not own[0] <= at <= own[1])
+        return replace(run, changed=sorted({*run.changed, *new}))
+
+    def touch(self, key: str) -> None:
+        """Record that the files as they are now are the work of the entry's pipeline."""
+        with suppress(OSError):
+            os.utime(self._folder / f"{key}.json")
+
     def use(self, notebook: Path, key: str, flow_run: str) -> Use:
         """Record that a flow run needs a notebook's run with a key, and return its earlier uses."""
         file = self._folder / f"{notebook.name}.latest"
@@ -127,11 +166,12 @@ class NotebookCache:
                 stream.write(json.dumps({"run": flow_run, "keys": keys, "before": before}).encode())
         return use
 
-    def latest(self, notebook: Path) -> tuple[str, list[CachedRun]]:
+    def latest(self, notebook: Path, own: tuple[float, float]) -> tuple[str, list[CachedRun]]:
         """Return the ID of the last flow run that needed a notebook, if known, and its runs."""
         try:
             latest = json.loads((self._folder / f"{notebook.name}.latest").read_bytes())
-            return latest["run"], [run for key in latest["keys"] if (run := self.find(key, 0))]
+            runs = {key: run for key in latest["keys"] if (run := self.find(key, 0))}
+            return latest["run"], [self.check(key, runs[key], notebook.parent, own) for key in runs]
         except (OSError, ValueError, KeyError, TypeError):
             return "", []
 
@@ -205,8 +245,13 @@ def files_in_key(notebook: Path, inputs: Sequence[str]) -> list[Path]:
     return [*map(notebook.parent.joinpath, code), *declared]
 
 
-def with_files(run: CachedRun, notebook: Path, inputs: Sequence[str], guard: Guard) -> CachedRun:
-    """Return a run that has just ended, with the files that it has used beyond its key."""
+def with_files(
+    run: CachedRun, notebook: Path, inputs: Sequence[str], guard: Guard, before: Mapping[str, float]
+) -> CachedRun:
+    """Return a run that has just ended, with the files that it has used beyond its key.
+
+    ``before`` has the `change_times` from its start.
+    """
     report, folder = run.output.with_name(USED), notebook.parent
     used = json.loads(report.read_bytes()) if report.is_file() else {}
     texts = _JSON_TEXT.findall(json.dumps(list(run.results.values())))
@@ -215,10 +260,12 @@ def with_files(run: CachedRun, notebook: Path, inputs: Sequence[str], guard: Gua
     for name, is_output in used.items():
         path = folder / _BYTECODE.sub(r"\1.py", name)
         skip = path in covered or any(map(_FOREIGN.match, {*path.parts} - {*folder.parts}))
+        skip |= is_output is None  # a log
         if not skip and os.path.isfile(path) and guard.allows_path(path):  # noqa: PTH113 - any text
             stamps = run.files if is_output or path.name.endswith(_SUFFIXES) else run.read
             stamps[str(path)] = str(file_stamp(path))
-    return run
+    made = (path for path, at in change_times(folder).items() if at != before.get(path))
+    return replace(run, made=[path for path in made if used.get(path, False) is False])
 
 
 def _matches(notebook: Path, pattern: str) -> list[Path]:

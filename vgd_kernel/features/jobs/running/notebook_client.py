@@ -46,15 +46,16 @@ import os, sys
 files = sys.vgd_files = {}
 
 def hear(event, arguments):
-    if (is_moved := event == "os.rename") or (event == "open" and not arguments[2] & os.O_APPEND):
+    if (is_moved := event == "os.rename") or event == "open":
         if isinstance(path := arguments[is_moved], (str, os.PathLike)) and len(files) < 100_000:
             path = os.path.abspath(os.fsdecode(path))
             is_written = is_moved or bool(arguments[2] & (os.O_WRONLY | os.O_RDWR))
-            files[path] = files.get(path) or is_written
+            is_log = not is_moved and arguments[2] & os.O_APPEND
+            files[path] = files.get(path) if is_log else files.get(path) or is_written
 
 sys.addaudithook(hear)
 """
-"""Notes the files that Python opens, except logs; it misses those of programs and C libraries."""
+"""Notes whether Python wrote each file that it opened; None for logs. See also `nearby`."""
 
 _USED_FILES = "__import__('IPython').display.JSON(__import__('sys').vgd_files.copy())"
 

@@ -68,6 +68,12 @@ def notebook_parameters(notebook: Mapping[str, Any]) -> dict[str, Parameter] | N
     return {} if first is None else _parse("".join(first.get("source", "")))
 
 
+def untagged(notebook: Mapping[str, Any]) -> list[str]:
+    """Return the names that any cell sets to a constant, as a cell of parameters would."""
+    found = (each for source in code_of(notebook) for each in _parse(source).values())
+    return list(dict.fromkeys(each.name for each in found if each.default is not None))
+
+
 def _parse(source: str) -> dict[str, Parameter]:
     source = _MAGIC.sub("", source)
     try:

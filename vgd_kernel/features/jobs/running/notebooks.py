@@ -7,7 +7,10 @@ import os
 import secrets
 import shutil
 import time
+from collections import deque
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 from weakref import WeakKeyDictionary
@@ -17,12 +20,20 @@ from vgd_kernel.engine.reporting.tracer import current_trace
 from vgd_kernel.features.jobs.kernel_launcher import rules_for
 from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.running import JobRunner, Outcome
-from vgd_kernel.features.jobs.running.cache import CachedRun, NotebookCache, key_of, with_files
+from vgd_kernel.features.jobs.running.cache import (
+    MAX_ENTRIES,
+    CachedRun,
+    NotebookCache,
+    key_of,
+    with_files,
+)
 from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
 from vgd_kernel.features.jobs.running.folder import NOTEBOOK_VARIABLE, RUNS, new_folder, step_folder
+from vgd_kernel.features.jobs.running.nearby import change_times
 from vgd_kernel.features.jobs.running.notebook_parameters import (
     notebook_parameters,
     read_notebook,
+    untagged,
 )
 from vgd_kernel.features.jobs.running.parameters import (
     NotebookError,
@@ -34,6 +45,7 @@ from vgd_kernel.features.jobs.running.results import add_result
 from vgd_kernel.features.jobs.running.targets import undeclared
 from vgd_kernel.model.runtime.append_log import WARNINGS, add_warning
 from vgd_kernel.model.security.guard import NO_GUARD, Guard
+from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.services import (
     DUE_PARAMETER_VARIABLE,
     DUE_TIME_VARIABLE,
@@ -59,6 +71,7 @@ class Notebooks:
         self._due_parameter = environment.get(DUE_PARAMETER_VARIABLE, "")
         self._slots: WeakKeyDictionary[asyncio.AbstractEventLoop, asyncio.Semaphore]
         self._slots = WeakKeyDictionary()
+        self._used: deque[tuple[str, NotebookCache, str]] = deque(maxlen=MAX_ENTRIES)
 
     async def run(
         self,
@@ -84,6 +97,7 @@ class Notebooks:
         )
         cache = NotebookCache(runs)
         step = step or StepRun()
+        step = replace(step, warn=partial(self._warn, step.warn))
         used = values.keys() - parameters.keys()
         warnings += (text for name, text in step.ambiguous.items() if name in used)
         warnings += (
@@ -97,15 +111,18 @@ class Notebooks:
             key_of, notebook, values, inputs, self._due_time, step.lineage
         )
         before = await asyncio.to_thread(_reusable, cache, notebook, key, step, since, guard)
-        result = before or await self._execute(notebook, values, report, guard, runs, step)
-        if before is None:
-            result = await asyncio.to_thread(with_files, result, notebook, inputs, guard)
+        try:
+            if (result := before) is None:
+                times = await asyncio.to_thread(change_times, notebook.parent)
+                result = await self._execute(notebook, values, report, guard, runs, step)
+                result = await asyncio.to_thread(with_files, result, notebook, inputs, guard, times)
+            elif text := await asyncio.to_thread(result.warning):
+                step.warn(text)
             await asyncio.to_thread(cache.keep, key, result)
-        elif name := await asyncio.to_thread(before.changed_file, among_read=True):
-            text = f"{notebook.name} was reused, but {name} has changed. Add it to Input files."
-            step.warn(text)
-            if self._job is not None:
-                add_warning(self._job, text)
+            self._used.append((step.flow_run, cache, key))
+        finally:
+            if before is None and step.flow_run:
+                await asyncio.to_thread(self._touch, step.flow_run)
         if output is not None:
             await asyncio.to_thread(_copy, result.output, output)
         if self._job is not None:
@@ -119,6 +136,17 @@ class Notebooks:
             result.id,
         )
 
+    def _warn(self, show: Callable[[str], None], text: str) -> None:
+        show(text)
+        if self._job is not None:
+            add_warning(self._job, redact(text))
+
+    def _touch(self, flow_run: str) -> None:
+        """Keep what a step has just written from counting as a change for the steps before it."""
+        for run, cache, key in self._used.copy():
+            if run == flow_run:
+                cache.touch(key)
+
     def _values(
         self, notebook: Path, explicit: Mapping[str, Any], offered: Mapping[str, Any]
     ) -> tuple[dict[str, Any], list[str], list[str]]:
@@ -130,7 +158,7 @@ class Notebooks:
             TargetError: It cannot be read.
             ParameterError: A value is of another type.
         """
-        known = notebook_parameters(read_notebook(notebook))
+        known = notebook_parameters(data := read_notebook(notebook))
         if known is None:
             return {**offered, **explicit}, [], []
         values = {name: value for name, value in offered.items() if name in known} | dict(explicit)
@@ -139,6 +167,12 @@ class Notebooks:
             values.setdefault(due.name, due_value(due, self._due_time))
         typed = in_types(known, values, of=f"the notebook {notebook.name}", more=True)
         warnings = [*undeclared(notebook, explicit), *type_warnings(known, values)]
+        warnings += (
+            f"{notebook.name} sets {name} itself and ignores the incoming value. To use it, "
+            "tag the cell 'parameters'."
+            for name in ([] if known else untagged(data))
+            if name in offered or name in explicit
+        )
         return typed, warnings, [name for name in known if name not in values]
 
     async def _execute(
@@ -195,6 +229,9 @@ def _reusable(
         step.may_repeat or not use.is_repeated
     )
     run = cache.find(key, since) if since is not None and is_valid else None
+    if run is not None:
+        run = cache.check(key, run, notebook.parent, (step.began_s, time.time()))
+        run = replace(run, changed=[path for path in run.changed if guard.allows_path(Path(path))])
     # a sandboxed notebook can write entries
     if run is None or not guard.allows_path(run.output) or run.changed_file():
         cache.forget(key)
