@@ -48,6 +48,7 @@ _LOWERCASE = (
 )
 _IS_TEXT = "This server reads {} as text. Write `name` for a column, and 'text' for text."
 _IS_ESCAPE = "This server reads {} in a string as an escape. For a backslash, write two."
+_FIRST_RESULT = "The procedure returned several results. Only the first one is sent on."
 _DOMAINS = "SELECT typname, format_type(typbasetype, typtypmod) FROM pg_type WHERE typtype = 'd'"
 _INTEGERS = ("smallint", "integer", "bigint", "boolean")  # COPY takes 1 for these, but not 1.0
 
@@ -158,7 +159,11 @@ class ServerDriver:
             if result.returns_rows:
                 description = result.cursor.description if is_mysql else ()
                 fetched.columns = self._names(result, statement, fetched.warnings)
-                fetched.rows = list(result.fetchmany(most))
+                is_call = is_mysql and not statement.is_query  # it may have several results
+                fetched.rows = list((result.cursor if is_call else result).fetchmany(most))
+                while is_call and result.cursor.nextset():  # closing would swallow a later error
+                    if result.cursor.description:
+                        fetched.warnings.add(_FIRST_RESULT)
                 fetched.declared = list(_mysql_types(description, fetched.rows))
         # SHOW WARNINGS would reset the counts; only PyMySQL says whether there are any
         may_warn = is_mysql and getattr(result.context.cursor, "warning_count", True)
@@ -401,7 +406,7 @@ def _type_name(dialect: str, domains: Mapping[str, str], column: Mapping[str, An
     type = column["type"]
     if hasattr(type, "data_type") and type.name in domains:
         return domains[type.name].upper()
-    name = str(type)
+    name = f"{type.item_type}[]" if hasattr(type, "item_type") else str(type)
     if hasattr(type, "timezone"):
         digits = getattr(type, "fsp", getattr(type, "precision", None))  # of a second
         name += ("" if digits is None else f"({digits})") + " WITH TIME ZONE" * bool(type.timezone)

@@ -82,7 +82,7 @@ class Statement:
 
         def add(key: str, value: Any, *, expands: bool) -> None:
             if not (expands and _is_list(value)):
-                items.append((key, value))
+                items.append((key, None if _is_missing(value) else value))
                 pieces.append("")
                 return
             for at, item in enumerate(list(value) or [None]):
@@ -428,6 +428,21 @@ def sorted_names(sql: str, dialect: str) -> set[str]:
     return {unquoted(item[0]) for items in lists for item in items if item}
 
 
+@lru_cache(maxsize=64)
+def words_of(sql: str, dialect: str) -> tuple[str, ...]:
+    """Return the lowercase tokens; names and placeholders have no quotes, qualifier or colon."""
+    return tuple(unquoted(word.removeprefix(":")) for word in _words(sql, dialect))
+
+
+@lru_cache(maxsize=64)
+def compared_names(sql: str, dialect: str) -> list[tuple[str, str]]:
+    """Return each column that a condition compares with a named placeholder, and that name."""
+    name = r'"[^"]+"|`[^`]+`|\w+'
+    conditions = " ".join(_words(sql, dialect)).partition(" where ")[2]
+    pairs = re.findall(rf"({name}) (?:[=<>!] ?=?>?|(?:not )?in) ?(?:\( )?:({name})", conditions)
+    return [(unquoted(column), unquoted(key)) for column, key in pairs]
+
+
 def changed_tables(sql: str, dialect: str) -> tuple[set[str], set[str]]:
     """Return the lowercase names of the tables that SQL writes to, and of those it deletes from."""
     text = " ".join(word for word in _words(sql, dialect) if not word.startswith("'"))
@@ -458,6 +473,8 @@ def inserted_names(
         if rest[0] == "(":
             targets = [unquoted("".join(item)) for item in _items(rest[1:])]
             rest = rest[2 * len(targets) + 1 :]
+        if "where" in rest and "from" not in rest[: rest.index("where")]:
+            rest = rest[: rest.index("where")]
         items = _items(rest[2:] if rest[:1] == ["values"] else rest[1:])
         sources = [unquoted("".join(item).removeprefix(":")) for item in items]
         pairs = zip(incoming if {*sources} <= {"*", "?"} else sources, targets, strict=False)

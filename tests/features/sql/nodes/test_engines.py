@@ -686,6 +686,10 @@ def test_mariadb_names_what_it_reads_as_text_or_as_an_escape(desk):
             ("mariadb", "TIMESTAMP NOT NULL DEFAULT now()", "2026-01-01", None, ""),
             ("postgresql", "MONEY", "1.23", "1.234", ""),
             ("postgresql", "@_eur", 1.23, 1.234, ""),
+            ("postgresql", "INT[]", [1, 2], [1.5, 2.5], ""),
+            ("duckdb", "INT", 1, 1.5, "INSERT INTO @ SELECT :v WHERE true"),
+            ("duckdb", "DOUBLE", 2**53, 2**53 + 1, ""),
+            ("duckdb", "BOOLEAN", 1, 2, ""),
             ("duckdb", "TIMESTAMP(0)", "2026-03-01 23:59:59", "2026-03-01 23:59:59.7", ""),
         )
     ],
@@ -705,6 +709,63 @@ def test_a_decimal_that_loses_digits_is_named(desk):
     query = "SELECT CAST('123456789012345678.91' AS DECIMAL(20, 2)) AS v, 1.5 AS w, 1.0 / 3 AS x"
     assert [warning.split('"')[1] for warning in warnings_of(desk, query)[1]] == ["v"]
     assert warnings_of(desk, query, output="dataframe")[1] == []
+
+
+@only(MARIADB)
+def test_a_procedure_that_fails_after_a_result_is_rolled_back(desk):
+    body = "INSERT INTO @ (id) VALUES (1); SELECT 1 AS a; SELECT 2 AS b;"
+    fail = "IF fails THEN SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'boom'; END IF;"
+    desk.rows(f"CREATE PROCEDURE @_p(fails INT) BEGIN DELETE FROM @; {body} {fail} END")
+    assert "boom" in outcome(desk, "CALL @_p(1)")
+    assert desk.rows() == []
+    rows, [warning] = warnings_of(desk, "CALL @_p(0)")
+    assert (rows, "several results" in warning) == ([{"a": 1}], True)
+
+
+def test_nan_in_a_list_is_null(desk):
+    desk.rows("INSERT INTO @ (id) VALUES (1), (2)")
+    for operator, expected in (("IN", [{"id": 1}]), ("NOT IN", [])):
+        query = f"SELECT id FROM @ WHERE id {operator} :x"
+        assert desk.rows(query, {"x": pd.Series([1, None])}) == expected
+
+
+@only("duckdb", MARIADB)
+def test_a_code_that_is_compared_with_a_number_is_named(desk, tmp_path, monkeypatch):
+    desk.rows("INSERT INTO @ VALUES (1, '007')")
+    monkeypatch.setenv(APPENDS_VARIABLE, str(tmp_path / APPENDS))
+    query = "SELECT id FROM @ WHERE name = :c AND id IN :id"
+    assert warnings_of(desk, query, {"c": "7", "id": [1]}) == ([], [])
+    [warning] = warnings_of(desk, query, {"c": 7, "id": [1]})[1]
+    assert warning.startswith('Column "name"')
+    assert warning_of(tmp_path) == warning
+
+
+@only("sqlite")
+def test_a_pandas_date_that_cannot_match_is_named(desk):
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (d DATE)"
+    day = pd.Timestamp("2026-03-02")
+    desk.rows("INSERT INTO @ VALUES ('2026-03-02')")
+    assert warnings_of(desk, "SELECT 1 AS n FROM @ WHERE d = date(:x)", {"x": day})[1] == []
+    for query, payload in (
+        ("SELECT d FROM @ WHERE d IN :x", {"x": [day]}),
+        ("INSERT INTO @ SELECT * FROM payload", pd.DataFrame({"d": [day]})),
+    ):
+        [warning] = warnings_of(desk, query, payload)[1]
+        assert "Write date()" in warning
+
+
+@only("duckdb")
+@pytest.mark.parametrize(
+    "query",
+    [
+        "INSERT INTO @ SELECT * FROM payload ON CONFLICT (id) DO UPDATE SET name = excluded.name",
+        "INSERT OR REPLACE INTO @ SELECT * FROM payload",
+    ],
+)
+def test_an_upsert_that_drops_a_later_row_warns(desk, query):
+    assert warnings_of(desk, query, pd.DataFrame({"id": [1, 2], "name": ["a", "b"]}))[1] == []
+    [warning] = warnings_of(desk, query, pd.DataFrame({"id": 3, "name": ["a", "b"]}))[1]
+    assert ("only the first" in warning, desk.rows()[-1]["name"]) == (True, "a")
 
 
 def test_a_batch_is_one_transaction(desk):

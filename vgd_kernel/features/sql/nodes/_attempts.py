@@ -44,7 +44,7 @@ class Attempts:
         self._store = f"sql:{database.engine}:{database.file}"
         self._is_lasting = self._log.is_job and bool(database.file or database.engine == "server")
         self._unrecorded = set(self._cleared)
-        self._reused: set[str] = set()
+        self._reused, self._warned = set[str](), set[str]()
 
     async def before(self, values: Sequence[Arguments], ids: list[str]) -> list[str]:
         """Record a transaction before it begins, and return its IDs for *Exactly once*."""
@@ -74,6 +74,12 @@ class Attempts:
         if not (ids and self._can_skip) or any(self._earlier.values()) or self._log.is_incomplete:
             target = self._database.table or "a database"
             warn_of_repeat(self._ctx, f"added the same rows to {target}")
+
+    def add_warnings(self, warnings: Sequence[str]) -> None:
+        """Add warnings about changed values to the job's run, since nobody watches its log."""
+        for text in (each for each in warnings if each not in self._warned):
+            self._warned.add(text)
+            self._log.add_warning(text)
 
     def _record(self, table: str, rows: str, id: str) -> None:
         log = self._log

@@ -15,12 +15,13 @@ from vgd_kernel.features.sql.statements import inserted_names
 CHECKED_ROWS = 20_000
 
 _SCALE = re.compile(r"\w*INT(?:EGER)?\b|(?:DECIMAL|NUMERIC)\(\d+, ?(\d+)\)")
-_TEXT = re.compile(r"(?i)TEXT|N?(VAR)?CHAR")
-_OTHERS = re.compile(r"DATE|TIME|YEAR|MONEY")
+TEXT = re.compile(r"(?i)TEXT|N?(VAR)?CHAR")
+_OTHERS = re.compile(r"DATE|TIME|YEAR|MONEY|BOOLEAN")
 _DIGITS = {"TIMESTAMP_S": 0, "TIMESTAMP_MS": 3}
 _REPLACED = (  # a type, the values that it replaces, and how
     ("AUTO_INCREMENT$", r"0(\.0)?$", "replaces 0 with the next number. Use other IDs"),
     ("^YEAR", r"[1-9]\d?(\.0)?$", "guesses the century. Send all four digits"),
+    ("^BOOLEAN", r"-?(?![01](\.0)?$)[\d.]+$", "stores true for any number but 0"),
     ("NOT NULL$", r"(None|NaT|nan|<NA>)$", "may store the current time for an empty cell"),
 )
 _POSITIONS = "takes a number as a position in its list. Convert the numbers to text first"
@@ -30,11 +31,11 @@ _CLOCK = re.compile(r":\d\d[.\d]*\s*(Z|UTC|[-+]\d[\d:]*)?$")
 
 def losses(values: Any, sql: str, database: Database, tables: Mapping[str, Any]) -> Iterator[str]:
     """Yield the warnings for a message; ``tables`` has the column types, by lowercase names."""
-    columns = _columns(values)
+    columns = columns_of(values)
     inserted = inserted_names(sql, database.dialect, tables, list(columns))
     for name, type in tables.get(database.table.lower(), {}).items() or inserted:
         cells, effect = islice(columns.get(name, ()), CHECKED_ROWS), ""
-        if _TEXT.match(type) and (database.table or database.engine != "server"):
+        if TEXT.match(type) and (database.table or database.engine != "server"):
             effect = _ADDS_ZERO if any(map(_is_whole_float, cells)) else ""
         elif type in ("ENUM", "SET") and database.dialect == "mysql":
             effect = _POSITIONS if any(re.fullmatch(r"[\d.]+", repr(x)) for x in cells) else ""
@@ -49,7 +50,8 @@ def _is_whole_float(cell: Any) -> bool:
     return isinstance(value, float) and value.is_integer()
 
 
-def _columns(values: Any) -> dict[str, Any]:
+def columns_of(values: Any) -> dict[str, Any]:
+    """Return the cells of a table or an object, by lowercase names."""
     if hasattr(values, "columns"):
         return {str(x).lower(): values[x] for x in getattr(values, "column_names", values.columns)}
     columns: dict[str, Any] = {}
@@ -60,6 +62,9 @@ def _columns(values: Any) -> dict[str, Any]:
 
 
 def _effect(cell: str, type: str, database: Database) -> str:
+    if type.endswith("[]"):
+        items = re.findall(r"-?\d[\d.e+-]*", cell) if NUMERIC.match(type) else ()
+        return next(filter(None, (_effect(x, type[:-2], database) for x in items)), "")
     for types, cells, effect in _REPLACED:
         if re.search(types, type) and re.match(cells, cell):
             return effect
@@ -80,6 +85,9 @@ def _effect(cell: str, type: str, database: Database) -> str:
             return "assumes the session's time zone. Give the times their own zone first"
     elif re.match(r"0\d", cell):
         return "drops the leading zeros of codes such as 007. Store them as TEXT"
+    elif type.startswith("DOUBLE"):
+        if re.fullmatch(r"-?\d{16,99}", cell) and float(cell) != int(cell):
+            return "rounds integers of this size. Store them as BIGINT or TEXT"
     elif (scale := _SCALE.match(type.replace("MONEY", "DECIMAL(19, 2)"))) or type in (
         "REAL",
         "FLOAT",

@@ -34,6 +34,7 @@ from vgd_kernel.features.sql.model import (
     SqlError,
 )
 from vgd_kernel.features.sql.nodes._attempts import Attempts
+from vgd_kernel.features.sql.nodes._comparisons import dropped_rows, mismatches, suspects
 from vgd_kernel.features.sql.nodes._inputs import InputTables, stored_types, typed_payload
 from vgd_kernel.features.sql.nodes._losses import losses
 from vgd_kernel.features.sql.statements import parse_script
@@ -455,16 +456,22 @@ def handler(node: Sql, ctx: Context) -> Receive:
             ids = await attempts.before(values, ids)
         results = await connection.run(sql, values, ids)
         attempts.after(ids, results)
-        if inserts and any(each.changed for each in results):
-            if not types:
-                types[""] = {}  # they are read only once
-                with contextlib.suppress(VgdError):  # the rows are committed
-                    types.update(await stored_types(connection))
+        compared = [name for each in values[:1] for name in suspects(each, sql, database)]
+        has_stored = inserts and any(each.changed for each in results)
+        if not (compared or has_stored):
+            return results
+        if not types:
+            types[""] = {}  # they are read only once
+            with contextlib.suppress(VgdError):  # the rows are committed
+                types.update(await stored_types(connection))
+        warnings = list(mismatches(compared, sql, database, types))
+        if has_stored:
             written = (each.payload if node.table else each.values for each in values)
             found = (text for each in written for text in losses(each, sql, database, types))
-            warnings = [*results[0].warnings, *await asyncio.to_thread(list[str], found)]
-            results[0] = replace(results[0], warnings=warnings)
-        return results
+            warnings += await asyncio.to_thread(list[str], found)
+            warnings += dropped_rows(values[0], sql, database, results[0])
+        attempts.add_warnings(warnings)
+        return [replace(results[0], warnings=[*results[0].warnings, *warnings]), *results[1:]]
 
     @folder.wrap
     async def transact(msgs: Sequence[Message]) -> list[Result]:
