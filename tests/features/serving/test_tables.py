@@ -126,3 +126,14 @@ def test_a_text_category_that_arrives_as_a_number_is_still_known(steps):
     for type in ("float", "Int64"):
         rows = plain(table.assign(zip=pd.to_numeric(table.zip).astype(type)))
         assert np.allclose(model(rows)["probabilities"], estimator.predict_proba(table))
+
+
+@pytest.mark.parametrize("cells", [[True, False, None, True], ["a", "b", None, "a"]])
+@pytest.mark.parametrize(
+    "steps", [(), (SimpleImputer(missing_values=None, strategy="most_frequent"),)]
+)
+def test_a_model_that_was_fitted_with_none_gets_none(cells, steps):
+    table = pd.DataFrame({"vip": pd.Series(cells * 5, dtype=object), "age": [1, 2, 3, 4] * 5})
+    estimator = pipeline(*steps).fit(table, LABELS)
+    model = SklearnModel(*saved(estimator), ())
+    assert np.allclose(model(plain(table))["probabilities"], estimator.predict_proba(table))

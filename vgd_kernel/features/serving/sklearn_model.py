@@ -81,7 +81,9 @@ class SklearnModel:
                 if isinstance(row[at], str) and _NUMBER.fullmatch(row[at]):
                     row[at] = _number(row[at])
             for at, codes in self._codes.items():  # and 1067 is not its category "01067"
-                if type(row[at]) in (int, float):
+                if _is_missing(row[at]):
+                    row[at] = codes.get(None, row[at])
+                elif type(row[at]) in (int, float):
                     row[at] = codes.get(row[at], row[at])
         # NumPy and pandas infer types from all rows, so only rows of the same types share a call
         return in_groups(self._predict, cells, self._types)
@@ -180,25 +182,35 @@ def _text_columns(estimator: Any, names: list[Any], is_text: bool = True) -> set
     return set()
 
 
-def _codes(estimator: Any, names: list[int]) -> dict[int, dict[float, str]]:
-    """Return the text categories that spell a number, by input column and by that number."""
+def _codes(estimator: Any, names: list[int]) -> dict[int, dict[float | None, str | None]]:
+    """Return, by input column, the fitted spelling of each number, and None if it was fitted."""
     if getattr(estimator, "n_features_in_", len(names)) != len(names):
         return {}
     if hasattr(estimator, "steps"):  # an imputer passes the values on
-        steps = (step for _, step in estimator.steps if hasattr(step, "fit"))
-        return _codes(next((x for x in steps if not hasattr(x, "statistics_")), None), names)
-    if hasattr(estimator, "transformers_"):
+        steps = [step for _, step in estimator.steps if hasattr(step, "fit")]
+        end = next((at for at, x in enumerate(steps) if not hasattr(x, "statistics_")), 0)
+        parts = [(step, names) for step in steps[: end + 1]]
+    elif hasattr(estimator, "transformers_"):
         indices = estimator._transformer_to_input_indices
         parts = [(step, [names[at] for at in indices[x]]) for x, step, _ in estimator.transformers_]
     elif hasattr(estimator, "categories_"):
-        return {
-            name: {_number(text): text for text in sorted(texts, key=len, reverse=True)}
-            for name, categories in zip(names, estimator.categories_, strict=False)
-            if (texts := [x for x in categories if isinstance(x, str) and _NUMBER.fullmatch(x)])
-        }
+        return dict(zip(names, map(_spellings, estimator.categories_), strict=False))
+    elif hasattr(estimator, "statistics_"):
+        return {name: {None: None} for name in names if estimator.missing_values is None}
     else:
         parts = [(step, names) for step in _first_steps(estimator) if step is not estimator]
-    return {name: codes for step, own in parts for name, codes in _codes(step, own).items()}
+    found: dict[int, dict[float | None, str | None]] = {}
+    for name, codes in (pair for step, own in parts for pair in _codes(step, own).items()):
+        found.setdefault(name, {}).update(codes)
+    return found
+
+
+def _spellings(categories: Any) -> dict[float | None, str | None]:
+    texts = [x for x in categories if isinstance(x, str) and _NUMBER.fullmatch(x)]
+    codes: dict[float | None, str | None] = {_number(x): x for x in sorted(texts, key=len)[::-1]}
+    if any(x is None for x in categories) and not any(map(_is_missing, categories)):
+        codes[None] = None
+    return codes
 
 
 def _number(text: str) -> float:
