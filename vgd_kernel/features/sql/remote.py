@@ -49,6 +49,10 @@ _LOWERCASE = (
 _IS_TEXT = "This server reads {} as text. Write `name` for a column, and 'text' for text."
 _IS_ESCAPE = "This server reads {} in a string as an escape. For a backslash, write two."
 _FIRST_RESULT = "The procedure returned several results. Only the first one is sent on."
+_SETTING = re.compile(
+    r"(?is)\A(\s|--[^\n]*\n|/\*.*?\*/)*+"
+    r"(set\s+(?!global\b|statement\b|password\b)|use\b|alter\s+session\b|select\s+set_config\b)"
+)
 _DOMAINS = "SELECT typname, format_type(typbasetype, typtypmod) FROM pg_type WHERE typtype = 'd'"
 _INTEGERS = ("smallint", "integer", "bigint", "boolean")  # COPY takes 1 for these, but not 1.0
 
@@ -72,6 +76,7 @@ class ServerDriver:
         self._database, self._is_late = database, is_late
         self._connection: sqlalchemy.Connection | None = None
         self._raw: Any = None
+        self._settings: list[Statement] = []
         self._mode = ""  # MySQL's sql_mode
         self._described = lru_cache(64)(self._describe)
         self._originals: dict[tuple[int, str], str] = {}  # incoming columns by table OID and name
@@ -127,12 +132,21 @@ class ServerDriver:
             id, self._mode = connection.exec_driver_sql("SELECT connection_id(), @@sql_mode").one()
             self._kill = f"KILL QUERY {id}"
 
+    def keep_settings(self, setup: Iterable[Statement]) -> None:
+        """Repeat the session settings among the setup's statements after each reconnect."""
+        self._settings = [each for each in setup if _SETTING.match(each.text)]
+
     def _connected(self) -> sqlalchemy.Connection:
         try:
             self._connection = self._engine.connect()
         except exc.DBAPIError as error:
             raise self._unreachable(error) from None
         self._raw, self._verbs = self._connection.connection.dbapi_connection, []
+        if self._settings and not self._connection.info.get("has_settings"):  # it is a new one
+            for statement in self._settings:
+                self._connection.execute(sqlalchemy.text(self._bind(statement, ())[0])).close()
+            self._connection.commit()
+            self._connection.info["has_settings"] = True
         return self._connection
 
     def execute(self, statement: Statement, values: Sequence[Any], most: int) -> Fetched:

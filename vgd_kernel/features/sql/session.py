@@ -233,6 +233,8 @@ class Session:
                 self._dry_run(setup)
             elif is_in_memory or not (database.read_only or self._is_set_up):
                 self._set_up(setup)
+                if hasattr(driver, "keep_settings"):  # a server's connection may be replaced
+                    driver.keep_settings(setup.statements)
             if database.read_only:
                 driver.seal()
         except BaseException:

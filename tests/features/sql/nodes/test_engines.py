@@ -722,6 +722,30 @@ def test_a_procedure_that_fails_after_a_result_is_rolled_back(desk):
     assert (rows, "several results" in warning) == ([{"a": 1}], True)
 
 
+@only(POSTGRESQL, MARIADB)
+def test_the_settings_of_the_setup_outlast_a_reconnect(desk):
+    setting, query, end = {
+        "postgresql": (
+            "SET TIME ZONE 'Asia/Tokyo'",
+            "SELECT pg_backend_pid() AS id, current_setting('TimeZone') AS zone",
+            "SELECT pg_terminate_backend({}, 60000)",
+        ),
+        "mariadb": (
+            "SET time_zone = '+09:00'",
+            "SELECT connection_id() AS id, @@time_zone AS zone",
+            "KILL CONNECTION {}",
+        ),
+    }[desk.engine]
+    setup = f"{desk.config['setup']}; INSERT INTO {desk.table} (id) VALUES (1); -- zone\n{setting}"
+    desk.entry = lambda query, **config: {**desk.config, "query": query, **config}  # it keeps @@
+    with desk.start(query, setup=setup) as live:
+        [before] = call(live, payload={})["payload"]
+        desk.rows(end.format(before["id"]))
+        [after] = call(live, payload={})["payload"]
+    assert after["id"] != before["id"]
+    assert after["zone"] == before["zone"] in setting
+
+
 def test_nan_in_a_list_is_null(desk):
     desk.rows("INSERT INTO @ (id) VALUES (1), (2)")
     for operator, expected in (("IN", [{"id": 1}]), ("NOT IN", [])):
