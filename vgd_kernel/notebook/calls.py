@@ -108,6 +108,13 @@ class Calls:
             async with asyncio.timeout(timeout_s):
                 return await answer
         except TimeoutError:
+            for question in self._run.commons.open_questions():
+                if question.msg.get("_msgid") == id:
+                    raise CallError(
+                        f"No response within {timeout_s:g} s, because node {question.node!r} is "
+                        f"waiting for an answer: {question.text} Use run.questions() and "
+                        'run.answer(). For a tool that changes nothing, set effect="reads".'
+                    ) from None
             record = self._unclaimed if self._unclaimed is not unclaimed else None
             cause = summarize(failures(self._run.faults()))
             if not cause and self._unmatched != unmatched:

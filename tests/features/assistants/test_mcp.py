@@ -107,6 +107,7 @@ def test_an_assistant_writes_python_and_sees_failures_and_questions(home):
         tools.build_flow(platform, "s.flow.json", f"import pandas as pd{series}")
         run = tools.run_flow(platform, "s.flow.json")
         assert (run["results"], '[["Oslo", 4]]' in run["log"]) == ({"doubled": {"sums": [4]}}, True)
+        assert '[["Oslo", 4]]' in run["labeled"]["doubled"]
 
         ask = {"id": "ask", "type": "ask a person", "z": "t", "question": "Pay?", "wires": [[]]}
         start = FLOW[1] | {"wires": [["f", "g", "ask"]]}

@@ -38,5 +38,6 @@ FEATURE = Feature(
         "nodes._turns",
         "notebook.chat",
         "notebook.chat_wiring",
+        "step_totals",
     )
 )

@@ -11,6 +11,7 @@ import asyncio
 import functools
 import inspect
 import json
+import re
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from importlib.metadata import version
@@ -167,7 +168,7 @@ def run_flow(
 ) -> Any:
     """Run a flow file once: its inject nodes fire, and it ends when nothing is left to do.
 
-    The results are the last values of its named debug nodes; the log has a table's row labels.
+    The results are the last values of its named debug nodes; "labeled" has their row labels.
     Parameters: payload (what the inject nodes send), run_for_s, and the environment values of its
     tabs. The run is that of a job of the flow, which is added if there is none, and is canceled
     after the timeout. "nodes" has each node's outcome, message counts, status, errors and warnings,
@@ -177,9 +178,14 @@ def run_flow(
     id = (job or client.create_job(path))["id"]
     run = _run_job(client, id, parameters, timeout_s)
     log = client.run_log(id, run["id"])["text"]
+    # a job's results keep their shape, so its log has the labels
+    lines = re.findall(r"^(.+?), with row labels: (.*(?:\n\[\d+ more .*)?)", log, re.MULTILINE)
+    labeled = {name: text for name, text in lines if name in (run["results"] or ())}
     if len(log) > MAX_LOG_CHARS:
         log = f"[{len(log) - MAX_LOG_CHARS:,} earlier characters omitted]\n{log[-MAX_LOG_CHARS:]}"
     outcome = {key: run[key] for key in ("state", "results", "error")} | {"log": log}
+    if labeled:
+        outcome["labeled"] = labeled
     with suppress(ServerError):  # a run that could not start has no history
         nodes = client.run_history(id, run["id"], "latest")["nodes"]
         outcome["nodes"] = {id: _node_outcome(node) for id, node in nodes.items()}

@@ -15,6 +15,7 @@ from pydantic import BaseModel, Field
 from vgd_kernel import Flow
 from vgd_kernel.features.ai.nodes._results import ResultReader
 from vgd_kernel.features.deployments.notebook.portable import portable
+from vgd_kernel.model.errors import CallError
 from vgd_kernel.model.llm.tools import NO_RESULT, TRUNCATED, ToolResult
 
 
@@ -334,3 +335,57 @@ def test_messages_after_a_calls_result_cause_one_warning(server, is_offered, let
     finally:
         home.stop()
     assert len(warnings) == (letters != "a")
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("last", ["chat", "langgraph"])
+@pytest.mark.parametrize("fails", [False, True])
+def test_every_model_behind_a_tool_is_counted_even_if_it_fails(server, last, fails):
+    server.keeps_alive = False
+    flow = ModelFlow(server.url, "agent")
+    tool = flow.add("tool", name="ask", parameters=[{"name": "message"}])
+    code = (
+        "from langchain.agents import create_agent\nfrom langchain_openai import ChatOpenAI\n"
+        f"graph = create_agent(ChatOpenAI(base_url={server.url!r}, api_key='x', streaming=True))"
+    )
+    second = flow.add(last, **({"model": "model"} if last == "chat" else {"code": code}))
+    tool.change(payload="Total?").chat(model="model") >> second
+    second.python(refuse if fails else accept).link_out(mode="return")
+    flow["node"].set(tools=[tool])
+    server.script(Call("ask", message="Total?"), "A", "B", "Done")
+    with flow.run():
+        answer = flow.ask("Go")
+    assert ("error" in answer["tools"][0], answer["usage"]["requests"]) == (fails, 4)
+
+
+@pytest.mark.integration
+def test_models_behind_the_tool_of_a_tool_are_counted(server):
+    flow = ModelFlow(server.url, "agent")
+    outer, inner = (flow.add("tool", name=name, parameters=[{"name": "message"}]) for name in "ab")
+    outer.change(payload="Go").agent(model="model", tools=[inner]).link_out(mode="return")
+    inner.change(payload="Go").chat(model="model").link_out(mode="return")
+    flow["node"].set(tools=[outer])
+    server.script(Call("a", message="Go"), Call("b", message="Go"), "B", "A", "Done")
+    with flow.run():
+        assert flow.ask("Go")["usage"]["requests"] == 5
+
+
+def accept(msg):
+    return msg
+
+
+def refuse(msg):
+    raise ValueError("no")
+
+
+@pytest.mark.integration
+def test_a_call_that_waits_for_an_approval_names_the_question(server):
+    flow = Flow()
+    tool = flow.tool(name="pay", effect="asks", parameters=[{"name": "message"}])
+    tool.link_out(mode="return")
+    flow.inject().agent(model=flow.chat_model(url=server.url, model="m"), tools=[tool]).debug()
+    server.script("Ready", Call("pay", message="1"))
+    with flow.run() as run:
+        run.call("Hi", timeout_s=120)  # loads the model
+        with pytest.raises(CallError, match='waiting for an answer: Run the tool "pay"'):
+            run.call("Pay", timeout_s=3)

@@ -208,3 +208,12 @@ def test_a_node_catches_up_on_the_turns_that_another_branch_answered(server):
             history += [{"role": "assistant", "content": text.upper()}]
     prompts = ["".join(turn["content"] for turn in each["messages"]) for each in server.requests]
     assert prompts == ["a", "aAbBc", "aAbBcCd"]
+
+
+def test_an_assistant_turn_that_opens_the_history_reaches_the_model(server):
+    flow = ModelFlow(server.url)
+    with flow.run():
+        flow.ask("Yes", history=[{"role": "assistant", "content": "Shall I refund it?"}])
+    turns = server.requests[-1]["messages"]
+    assert [turn["role"] for turn in turns] == ["user", "assistant", "user"]
+    assert turns[1]["content"] == "Shall I refund it?"

@@ -235,3 +235,19 @@ def test_an_estimated_usage_is_marked(flow, model, server):
     server.script("Counted", Say("Guessed", has_usage=False))
     chat = flow.chat()
     assert [chat.ask(text).usage.get("is_estimate") for text in "ab"] == [None, True]
+
+
+def report(msg):
+    import pandas as pd
+
+    tables = {"counts": pd.Series({"open": 2}), "long": {"all": pd.DataFrame({"i": range(500)})}}
+    return {**msg, "payload": tables.get(msg["payload"])}
+
+
+def test_an_answer_keeps_row_labels_and_says_what_is_missing(flow):
+    flow.chat_in().python(report).chat_out()
+    chat = flow.chat()
+    assert '"open"' in chat.ask("counts").answer
+    assert chat.ask("long").answer.endswith("Only the first 200 of 500 rows are shown.")
+    assert chat.ask("nothing").answer == ""
+    assert sum("empty answer" in log.text for log in flow.live.logs()) == 1

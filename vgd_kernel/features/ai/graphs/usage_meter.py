@@ -24,7 +24,9 @@ from vgd_kernel.features.ai.models.spending import (
     record_usage,
 )
 from vgd_kernel.features.ai.models.streaming import TRUNCATED, ending_of
+from vgd_kernel.features.ai.models.tool_usage import count_for_caller
 from vgd_kernel.model.context import Context
+from vgd_kernel.model.message import Message
 from vgd_kernel.system import patches
 
 _REMEDY = "The graph calls it, so add a chat model with this model name and its prices to the flow."
@@ -48,10 +50,11 @@ class UsageMeter(BaseCallbackHandler):
 
     raise_error = run_inline = True
 
-    def __init__(self, ctx: Context, thread: dict[str, Any]) -> None:
+    def __init__(self, ctx: Context, thread: dict[str, Any], msg: Message) -> None:
         """``thread`` is the record whose ``usage`` is the total, also across interrupts."""
         self.ctx = ctx
         self._thread = thread
+        self._msg = msg
         self._loop = asyncio.get_running_loop()
         self._models = ctx.service(ChatModels).in_run(ctx)  # type: ignore[type-abstract]  # protocol
         self._calls: dict[UUID, tuple[ModelSettings, list[str], TokenCount, float]] = {}
@@ -117,6 +120,7 @@ class UsageMeter(BaseCallbackHandler):
         with self._lock:
             for usage in self._unrecorded:
                 record_usage(self.ctx, usage)
+                count_for_caller(self._msg, usage)
                 self._thread["usage"] = (Usage(**self._thread.get("usage", {})) + usage).to_json()
             self._unrecorded.clear()
 

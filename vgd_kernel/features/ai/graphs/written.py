@@ -255,7 +255,7 @@ class WrittenProgram:
             await self._check_steps(config)
         else:
             record.pop("usage", None)
-        meter = UsageMeter(self._ctx, record)
+        meter = UsageMeter(self._ctx, record, msg)
         patches.runs.apply(patches.langchain_tool_text, _tool_text)
         config = {
             **config,

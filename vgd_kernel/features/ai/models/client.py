@@ -16,6 +16,7 @@ from itertools import count
 from typing import Any, cast
 from urllib.parse import urlsplit
 
+from vgd_kernel.engine.delivery.lineage import handling
 from vgd_kernel.features.ai.chat_models import (
     BudgetError,
     ModelError,
@@ -38,6 +39,7 @@ from vgd_kernel.features.ai.models.spending import (
     spending,
 )
 from vgd_kernel.features.ai.models.streaming import Request
+from vgd_kernel.features.ai.models.tool_usage import count_for_caller
 from vgd_kernel.features.ai.models.turns import outgoing
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
@@ -372,6 +374,8 @@ class Client:
     def _record_usage(self, ctx: Context, usage: Usage) -> None:
         self._total += usage
         record_usage(ctx, usage)
+        if ctx is not self._ctx and (current := handling.get()):  # not for a probe
+            count_for_caller(current[1], usage)
 
     def _report(self) -> dict[str, Any]:
         return {"model": self._total.to_json(), "flow": spending(self._ctx)}

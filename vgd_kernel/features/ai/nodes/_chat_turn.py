@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, fields
 from typing import Any, Literal
 
 from vgd_kernel.features.ai.attachments import ATTACHED, JUST_ATTACHED
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.model.values.table_values import with_row_labels
 from vgd_kernel.model.values.well_formed import well_formed
 
 State = Literal["working", "waiting", "done", "stopped", "failed"]
@@ -192,5 +193,18 @@ def answer_text(payload: Any) -> str:
     """Return a payload as Markdown: a text as it is, objects and lists as a block of JSON."""
     if payload is None:
         return ""
-    text = detail_text(payload, MAX_RESPONSE_CHARS)
-    return text if isinstance(payload, (str, int, float)) else f"```json\n{text}\n```"
+    if isinstance(payload, (str, int, float)):
+        return detail_text(payload, MAX_RESPONSE_CHARS)
+    data = to_jsonable(with_row_labels(payload))
+    text = _cut(json.dumps(data, indent=2, ensure_ascii=False), MAX_RESPONSE_CHARS)
+    return "\n\n".join((f"```json\n{text}\n```", *_row_notes(data)))
+
+
+def _row_notes(data: Any) -> Iterator[str]:
+    """Yield a sentence for each table in JSON data that has only its first rows."""
+    match data:
+        case {"type": "DataFrame", "data": list(rows), "rows": int(count)} if count > len(rows):
+            yield f"Only the first {len(rows):,} of {count:,} rows are shown."
+        case dict() | list():
+            for item in data.values() if isinstance(data, dict) else data:
+                yield from _row_notes(item)

@@ -26,6 +26,7 @@ MAX_CHARACTERS = 400_000
 
 MAX_ID_LENGTH = 200
 
+_OPENING = "[The conversation begins]"
 _KEY = f"{DURABLE_PREFIX}session:"
 
 
@@ -163,7 +164,8 @@ def exchanges_of(history: Any) -> list[list[Turn]]:
             case {"role": "user", "content": str(text)}:
                 exchanges.append([{"role": "user", "content": text}])
             case {"role": "assistant", "content": str(text)}:
-                if exchanges and text:  # providers refuse an empty turn, or one before a question
+                if text:  # providers refuse an empty turn, or one before a question
+                    exchanges = exchanges or [[{"role": "user", "content": _OPENING}]]
                     exchanges[-1].append({"role": "assistant", "content": text})
             case _:
                 raise FlowError(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Mapping
 from contextlib import ExitStack, suppress
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from itertools import chain, takewhile
 from typing import Any, ClassVar, Literal, Self
 
@@ -19,6 +19,7 @@ from vgd_kernel.features.ai.chat_models import (
     Usage,
     model_client,
 )
+from vgd_kernel.features.ai.models.tool_usage import ToolFailedError, count_for_caller
 from vgd_kernel.features.ai.nodes import _model_nodes as shared
 from vgd_kernel.features.ai.nodes._exchange import Exchange
 from vgd_kernel.features.ai.nodes._model_nodes import CHAT_FORM, COLOR
@@ -270,9 +271,9 @@ class AgentLoop:
             tools, context = await self._tools_for(msg, progress)
             if decision is not None:
                 outcome = await self._decided(progress, tools, context, *decision)
-                self._record(progress, outcome, pieces)
+                self._record(msg, progress, outcome, pieces)
             while True:
-                if text := await self._make_calls(progress, tools, context, pieces):
+                if text := await self._make_calls(msg, progress, tools, context, pieces):
                     await self._ask_person(msg, progress, text, pieces)
                     stack.pop_all()
                     return None
@@ -343,7 +344,12 @@ class AgentLoop:
         return {tool.name: tool for tool in tools}
 
     async def _make_calls(
-        self, progress: Progress, tools: Mapping[str, Tool], context: Message, pieces: Pieces
+        self,
+        msg: Message,
+        progress: Progress,
+        tools: Mapping[str, Tool],
+        context: Message,
+        pieces: Pieces,
     ) -> str:
         """Make the pending calls; stop at one that needs approval, and return what to ask."""
         while progress.pending:
@@ -366,7 +372,7 @@ class AgentLoop:
             ]
             try:
                 for task in tasks:
-                    self._record(progress, await task, pieces)
+                    self._record(msg, progress, await task, pieces)
             finally:
                 await cancel_and_wait(*tasks, ignore_errors=True)
         return ""
@@ -414,13 +420,15 @@ class AgentLoop:
         await self._ctx.persist(key)
         return outcome
 
-    def _record(self, progress: Progress, outcome: Outcome, pieces: Pieces) -> None:
+    def _record(self, msg: Message, progress: Progress, outcome: Outcome, pieces: Pieces) -> None:
         call, exchange = progress.pending.pop(0), progress.exchange
         blocks = [{"type": "text", "text": outcome.text}, *outcome.images]
         content = blocks if outcome.images else outcome.text
         exchange.turns.append({"role": "tool", "tool_call_id": call["id"], "content": content})
         exchange.is_untrusted |= outcome.is_untrusted
         exchange.include(outcome.usage)
+        with suppress(TypeError):  # there is none, or the flow uses the name for something else
+            count_for_caller(msg, Usage(**outcome.usage))
         progress.records.append(outcome.record)
         pieces.add(outcome.record, "tool")
         if sources := [each for each in outcome.sources if each not in progress.sources]:
@@ -521,7 +529,8 @@ async def make_call(
         result = await tool.call(call["args"], **clone(context), **mark)
         reader = ResultReader(result, ctx)
     except (FlowError, PeerError) as error:
-        return failed(call, str(error), is_untrusted=tool.is_untrusted)
+        usage = error.usage.to_json() if isinstance(error, ToolFailedError) else None
+        return replace(failed(call, str(error), is_untrusted=tool.is_untrusted), usage=usage)
     # where the call carried the mark, the result has it whatever the tool did
     is_marked = result.is_untrusted and not is_untrusted
     is_outside = is_marked or tool.is_untrusted or bool(result.sources)

@@ -58,6 +58,9 @@ class ChatOut(Node):
                     f'The chat in node "{node}" is not running in this process. Give chat in and '
                     "chat out the same placement."
                 )
+            answer = msg.get("payload")
+            if answer is None or (isinstance(answer, str) and not answer.strip()):
+                ctx.log("The chat gets an empty answer. Set msg.payload earlier.", level="warn")
             await chat.finish(turn, ctx.id, msg)
 
         return receive

@@ -10,6 +10,8 @@ from typing import Any, Self
 
 from pydantic import Field
 
+from vgd_kernel.features.ai.chat_models import Usage
+from vgd_kernel.features.ai.models.tool_usage import ToolFailedError, counting
 from vgd_kernel.features.ai.nodes._model_nodes import COLOR
 from vgd_kernel.features.ai.nodes._signatures import Signature, declared, signature_of
 from vgd_kernel.features.ai.nodes._turns import is_untrusted, sources_of
@@ -194,17 +196,19 @@ class WiredTool:
         )
         timer = ctx.after(timeout_s, self._end, call, late)
         try:
-            ctx.send({**msg, "_msgid": call, "_linkSource": [{"id": call, "node": ctx.id}]})
-            outcome = await answer
+            with counting(call) as requests:
+                ctx.send({**msg, "_msgid": call, "_linkSource": [{"id": call, "node": ctx.id}]})
+                outcome = await answer
         except asyncio.CancelledError:
             ctx.cancel(call)  # stop any model that is still working on it
             raise
         finally:
             timer.cancel()
             del self._open[call]
+        usage = sum(requests, Usage())
         if isinstance(outcome, str):
             ctx.cancel(call)
-            raise CallError(f'The tool "{name}" failed: {outcome}')
+            raise ToolFailedError(f'The tool "{name}" failed: {outcome}', usage)
         is_outside = self._config.untrusted or is_untrusted(outcome)
         images = outcome.get("images") or []
         images = images if isinstance(images, (list, tuple)) else [images]
@@ -213,9 +217,9 @@ class WiredTool:
         if isinstance(value, (bytes, bytearray)):
             filename = PureWindowsPath(str(outcome.get("filename") or "")).name  # either slash
             parts = [File(filename, str(outcome.get("mimeType") or ""), bytes(value))]
-        return ToolResult(
-            value, sources_of(outcome), is_outside, images, parts, outcome.get("usage")
-        )
+        # the message still has the count of a model in another process
+        used = usage.to_json() if usage != Usage() else outcome.get("usage")
+        return ToolResult(value, sources_of(outcome), is_outside, images, parts, used)
 
     def _refuse_if_blocked(self, name: str) -> None:
         if fault := self._ctx.obstacle(returns):
