@@ -21,6 +21,19 @@ def wires(flow):
     return {id: entry["wires"] for id, entry in flow.nodes.items() if "wires" in entry}
 
 
+def test_a_text_that_equals_an_id_is_no_reference():
+    inside = [
+        node("price", type="add column", z="s", name="price", column="price"),
+        node("log", type="debug", z="s", complete="price"),
+        node("out", type="mqtt out", z="s", broker="broker", topic="broker"),
+        {"id": "broker", "type": "mqtt-broker", "z": "s"},
+    ]
+    entries = [{"id": "tab", "type": "tab"}, subflow("s"), node("i", type="subflow:s"), *inside]
+    nodes = expand(entries).nodes
+    assert (nodes["i-price"]["column"], nodes["i-log"]["complete"]) == ("price", "price")
+    assert (nodes["i-out"]["broker"], nodes["i-out"]["topic"]) == ("i-broker", "broker")
+
+
 def test_an_instance_is_wired_to_copies_of_the_nodes_inside():
     entries = [
         subflow("s", into=["x"], out=[[{"id": "y", "port": 1}]]),

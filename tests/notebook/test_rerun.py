@@ -205,6 +205,11 @@ def test_a_changed_parameter_names_the_cell_that_used_it(notebook, old, new, use
     assert (notebook.is_fresh(), notebook.stale()) == (True, [])
 
 
+def test_a_node_that_is_placed_without_a_position_gets_one(notebook):
+    notebook.start('flow.place("subflow:s", id="i", z="tab", wires=[])', "flow.svg();")
+    assert {"x", "y"} <= notebook.flow.entry("i").keys()
+
+
 def test_a_new_flow_names_the_cells_that_have_not_extended_it_yet(notebook, caplog):
     notebook.start("rides.debug()", "flow.settle()")
     for id in "abc":

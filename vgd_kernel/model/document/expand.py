@@ -12,9 +12,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from vgd_kernel.model.document.references import RANDOM_ID, REFERENCES, reference_keys_of
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.registry import has_role
+from vgd_kernel.model.registry import has_role, installed
 
 SUBFLOW_PREFIX = "subflow:"
 
@@ -270,10 +271,18 @@ def _copy(child: Entry, instance: str, ids: Mapping[str, str]) -> Entry:
             or (key == "tools" and has_role(child, "calls tools"))
         ):
             node[key] = [ids.get(target, target) for target in map(str, value)]
-        elif isinstance(value, str) and value in ids:
+        elif isinstance(value, str) and value in ids and _is_reference(child, key, value):
             node[key] = ids[value]
     node["z"] = instance
     return node
+
+
+def _is_reference(entry: Entry, key: str, id: str) -> bool:
+    """Return whether a field means the node whose ID it holds, not a column of that name."""
+    if key in REFERENCES or RANDOM_ID.fullmatch(id):
+        return True
+    cls = installed().get(entry["type"])
+    return cls is None or key in reference_keys_of(cls)
 
 
 def bad_instance(entry: Mapping[str, Any], id: str, *, known: bool) -> Problem:

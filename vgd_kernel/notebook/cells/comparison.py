@@ -6,14 +6,12 @@ a new execution of the code gives it.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Container, Mapping
-from functools import lru_cache
 from typing import Any, Literal, NamedTuple
 
-from vgd_kernel.model import Node, Registry
-from vgd_kernel.model.builder.signatures import signature_of
+from vgd_kernel.model import Registry
 from vgd_kernel.model.document.pins import pins_of, without_pin
+from vgd_kernel.model.document.references import RANDOM_ID, REFERENCES, reference_keys_of
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.revisions.difference import MISSING, same
@@ -23,9 +21,7 @@ PLACES = ("x", "y", "w", "h")
 Wire = tuple[str, int, str]
 """The source, its port and the target."""
 
-_REFERENCES = frozenset({"id", "z", "g", "wires", "links", "scope", "nodes", "tools"})
 _PORTS = frozenset({"in", "out", "status"})
-_RANDOM_ID = re.compile(r"[0-9a-f]{16}|[0-9a-f]{6,8}\.[0-9a-f]{3,6}")
 
 
 class Difference(NamedTuple):
@@ -45,16 +41,9 @@ class Difference(NamedTuple):
     port: int = 0
 
 
-@lru_cache(maxsize=1024)
-def _reference_keys(cls: type[Node] | None) -> frozenset[str]:
-    parameters = signature_of(cls).parameters.values() if cls else ()
-    kinds = ("config:", "sender", "nodes")
-    return _REFERENCES | {each.keys[0] for each in parameters if each.refers_to.startswith(kinds)}
-
-
 def reference_keys(type: str, registry: Registry) -> frozenset[str]:
     """Return the fields in which the entries of a type name other entries."""
-    return _REFERENCES | _PORTS if type == "subflow" else _reference_keys(registry.get(type))
+    return REFERENCES | _PORTS if type == "subflow" else reference_keys_of(registry.get(type))
 
 
 class Renaming:
@@ -64,8 +53,7 @@ class Renaming:
         """``configs`` are the old IDs of config nodes. Any field of an unknown type may be one."""
         self._ids = {old: new for old, new in ids.items() if old != new}
         self._configs = {old: new for old, new in self._ids.items() if old in configs}
-        # Such an ID is no ordinary word, so it is a reference wherever it is.
-        self._random = {old: new for old, new in self._ids.items() if _RANDOM_ID.fullmatch(old)}
+        self._random = {old: new for old, new in self._ids.items() if RANDOM_ID.fullmatch(old)}
         self._registry = registry
 
     def __call__(self, fields: Mapping[str, Any], type: str = "") -> Entry:

@@ -127,6 +127,9 @@ class Layout:
                 result, as the code alone orders them. They swap rows to keep that order.
         """
         flow = self._flow
+        for entry in [each for each in flow if "wires" in each and "x" not in each]:  # from place()
+            x, y = free_position((STEP_X, STEP_Y), entry["type"], flow, flow.registry)
+            flow.update(entry["id"], {"x": x, "y": y})
         new = [entry for entry in flow if entry["id"] not in self._seen and "x" in entry]
         self._seen.update(entry["id"] for entry in new)
         if not (new and self._is_stored):
