@@ -673,6 +673,7 @@ def test_mariadb_names_what_it_reads_as_text_or_as_an_escape(desk):
     assert warnings_of(desk, r"""SELECT 'C:\\new "x"' AS "A b", :"c d" AS e""", {"c d": 1})[1] == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("desk", "type", "kept", "changed", "insert"),
     [
