@@ -1,6 +1,7 @@
 """Flow files, the palette and who asks, over REST."""
 
 import json
+from functools import partial
 
 import pytest
 from vgd_server import flow_files
@@ -109,3 +110,13 @@ async def test_a_flow_becomes_a_notebook(call):
     nodes = answer["notebook"]["metadata"]["vgd"]["layouts"]["café"]["nodes"]
     assert [(node["name"], node["x"]) for node in nodes] == [("start", 40), ("out", 500)]
     await call("POST", "/flows/notebook", body={"flow": [{"id": "a"}], "name": "x"}, expect=400)
+
+
+async def test_a_viewer_s_masked_copy_does_not_replace_the_values(call):
+    def flow(value):
+        return [{"id": "get", "type": "http request", "url": f"http://plant/?sid={value}"}]
+
+    put = partial(call, "PUT", "/flows/{path}", path="a.flow.json")
+    revision = (await put(body={"flow": flow("north7")}, expect=201))["revision"]
+    await put(body={"flow": flow("[secret]"), "revision": revision}, expect=400)
+    assert (await call("GET", "/flows/{path}", path="a.flow.json"))["flow"] == flow("north7")
