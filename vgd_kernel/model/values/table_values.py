@@ -90,7 +90,13 @@ def with_row_labels(value: Any, depth: int = 4) -> Any:
 
 
 def named_row(value: Any) -> Any:
-    """Return a ``sqlite3.Row`` as a dict, and any other value unchanged."""
+    """Return a ``sqlite3.Row`` or NumPy record as a dict, and a record array as a list."""
+    if type(value).__module__.startswith("numpy") and getattr(
+        getattr(value, "dtype", None), "names", None
+    ):
+        return (
+            dict(zip(value.dtype.names, value[()], strict=True)) if value.ndim == 0 else list(value)
+        )
     if not any(
         (kind.__module__, kind.__name__) == ("sqlite3", "Row") for kind in type(value).__mro__
     ):

@@ -39,6 +39,7 @@ def value(message: str):
         "tuples": list(sales.itertuples(index=False)),
         "buffer": io.StringIO("a,b"),
         "blank": "",
+        "records": sales.to_records(index=False),
         "text": "Grüße",
         "object": {"total": 6, "none": None},
         "zero": 0,
@@ -74,6 +75,7 @@ READS = {
     "rows": ['"id":1', '"status":"open"', '"id.2":2'],
     "tuples": ["Rome", "city", "units"],
     "buffer": ["a,b"],
+    "records": ['"city":"Rome"', '"units":2'],
     "blank": ["noresult"],
     "text": ["Grüße"],
     "object": ['"total":6', '"none":null'],
@@ -173,10 +175,17 @@ def test_mcp_text_data_links_and_files_all_arrive(server):
     def cities() -> list[str]:
         return ["Oslo", "Rome"]
 
+    @docs.tool()
+    def locked() -> types.CallToolResult:
+        content, details = [{"type": "text", "text": "failed"}], {"why": "in use"}
+        return types.CallToolResult(content=content, structured_content=details, is_error=True)
+
     with serving(lambda _: docs.streamable_http_app()) as url:
         flow = ModelFlow(server.url, "agent")
         flow["node"].set(tools=[flow.mcp_server(f"{url}/mcp")])
-        found, listed = read(server, flow, [Call("search"), Call("cities")])
+        found, listed, error = read(server, flow, [Call("search"), Call("cities"), Call("locked")])
+    assert "failed" in error
+    assert "in use" in error
     assert found.splitlines() == [
         "Refunds are possible.",
         "[file: Policy, doc://7, unknown type, 30 days, 9 bytes; content not shown]",

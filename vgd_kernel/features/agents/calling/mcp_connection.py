@@ -207,7 +207,11 @@ class McpConnection:
         result = await client.call_tool(name, arguments, progress_callback=on_progress, meta=meta)
         content = [as_data(block) for block in result.content]
         if result.is_error:
-            reason = shortened(str(_value(content) or result.structured_content or ""), 2000)
+            text, details = _value(content), result.structured_content
+            reason = str(text or details or "")
+            if text and details and len(_parts(content, details)) > 1:  # not a repetition
+                reason += f" {details}"
+            reason = shortened(reason, 2000)
             raise CallFailedError(f"The tool failed: {reason}", "ETOOL")
         structured = result.structured_content
         tools.check_result(name, structured)

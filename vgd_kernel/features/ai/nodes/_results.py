@@ -98,7 +98,7 @@ class ResultReader:
             value = File(data=bytes(value))
         if isinstance(value, File):
             return self._file(value)
-        value = self._unpacked(native_value(value, zone=None))
+        value = self._unpacked(native_value(named_row(value), zone=None))
         if isinstance(value, datetime.datetime):  # in its own zone, or without one
             return value.isoformat()
         if isinstance(value, Mapping):
@@ -127,7 +127,7 @@ class ResultReader:
 
     def _unpacked(self, value: Any) -> Any:
         """Return a table as its rows, an array as its items, and a record as its fields."""
-        value, kind = labeled_table(named_row(value), keeps_numbers=True), type(value)
+        value, kind = labeled_table(value, keeps_numbers=True), type(value)
         if any(hasattr(type(value), name) for name in ("itertuples", "to_dicts", "column_names")):
             return self._rows(value)
         if dataclasses.is_dataclass(kind):
