@@ -913,3 +913,35 @@ def test_the_warnings_of_a_step_are_those_of_the_run(folder, mended, way):
     warning = mended(way, lambda: None, sise=1)[1]
     assert warning.count("a.ipynb has no parameter 'sise'") == 1
     assert warning_of(folder / "runs/1") == warning
+
+
+@BOTH_WAYS
+def test_a_file_outside_the_folder_is_named_if_the_code_names_it(folder, mended, monkeypatch, way):
+    (inbox := folder.with_name(f"{folder.name}-inbox")).mkdir()
+    monkeypatch.setitem(globals(), "STEP", f"{STEP}pattern = '../{inbox.name}/*.csv'")
+    write_step(folder, "a")
+    assert "a.ipynb was reused, but feb.csv has" in mended(way, (inbox / "feb.csv").touch)[1]
+
+
+@BOTH_WAYS
+def test_a_step_runs_again_if_the_failed_one_changed_its_database(folder, mended, monkeypatch, way):
+    code = "import sqlite3, time\ntime.sleep(0.02)\nc = sqlite3.connect('s.db')\n"
+    code += "c.execute('pragma user_version=%d' % ord({name!r}))\nc.close()"
+    monkeypatch.setitem(globals(), "STEP", code + STEP)
+    for name in "bz":
+        write_step(folder, name)
+    assert mended(way, lambda: None)[0] == ["b", "z"]
+
+
+@pytest.mark.long
+def test_a_step_that_appended_before_it_failed_warns_when_it_runs_again(folder, monkeypatch):
+    flow, logs = Flow("ledger"), []
+    flow.notebook("t.ipynb")
+    for ending in ("1 / 0", "", ""):
+        code = f"with open('history.csv', 'a') as file: file.write('1')\n{ending}"
+        monkeypatch.setitem(globals(), "STEP", code)
+        write_step(folder, "t")
+        with flow.run() as run:
+            assert run.wait(PATIENCE_S)
+            logs.append(" ".join(line.text for line in run.logs()))
+    assert ["appended to history.csv" in text for text in logs] == [False, True, False], logs

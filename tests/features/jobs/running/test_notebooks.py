@@ -12,6 +12,7 @@ from vgd_kernel.features.jobs.running import Outcome, cache
 from vgd_kernel.features.jobs.running.notebooks import Notebooks
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import read_results
+from vgd_kernel.model.security.guard import NO_GUARD
 from vgd_kernel.model.services import StepRun
 
 
@@ -186,3 +187,14 @@ async def test_a_forgotten_tag_is_reported_if_a_value_comes_in(notebooks, report
         await notebooks.run(report, {}, offered=offered, step=StepRun(warn=warnings.append))
     (warning,) = warnings
     assert "sets n itself and ignores the incoming value" in warning
+
+
+def test_a_folder_that_a_result_names_must_keep_its_listing(report):
+    (parts := report.with_name("parts")).mkdir()
+    os.utime(parts, (0, 0))
+    run = cache.CachedRun(report, {"folder": "parts", "here": "."}, 0.0, 1.0)
+    run = cache.with_files(run, report, (), NO_GUARD, {})
+    report.with_name("other.csv").touch()
+    assert run.changed_file() == ""
+    (parts / "total.csv").touch()
+    assert run.changed_file() == "parts"

@@ -133,13 +133,40 @@ class NotebookCache:
             return None
         return run if run.begun >= since and run.output.is_file() else None
 
-    def check(self, key: str, run: CachedRun, folder: Path, own: tuple[float, float]) -> CachedRun:
+    def check(
+        self, key: str, run: CachedRun, notebook: Path, own: tuple[float, float]
+    ) -> CachedRun:
         """Return a run with its ``changed`` files; its pipeline was at work during ``own``."""
         stamp = file_stamp(self._folder / f"{key}.json")
         since_s = (stamp[1] / 1e9 if stamp else run.begun) + 1e-6  # times are rounded
-        times = change_times(folder).items()
+        times = change_times(notebook).items()
         new = (path for path, at in times if at > since_s and not own[0] <= at <= own[1])
         return replace(run, changed=sorted({*run.changed, *new}))
+
+    def note_overwritten(self, key: str, notebook: Path) -> None:
+        """Record which of an entry's own files a step that has just failed has changed."""
+        if run := self.find(key, 0):
+            changed = self.check(key, run, notebook, (0, 0)).changed
+            if own := {*changed} & {*run.made}:
+                self.keep(key, replace(run, changed=sorted({*run.changed, *own})))
+
+    def note_appends(self, notebook: Path, report: Path) -> None:
+        """Record the data files to which a failed run has appended, from its report of files."""
+        used = json.loads(report.read_bytes()) if report.is_file() else {}
+        appended = (path for path in change_times(notebook) if used.get(path, False) is None)
+        if names := ", ".join(Path(path).name for path in appended):
+            self._folder.mkdir(parents=True, exist_ok=True)
+            (self._folder / f"{notebook.name}.appended").write_bytes(names.encode())
+
+    def take_appends(self, notebook: Path) -> str:
+        """Return a warning if the notebook's last run failed after appending, and forget that."""
+        file = self._folder / f"{notebook.name}.appended"
+        try:
+            names = file.read_bytes().decode(errors="replace")
+            file.unlink()
+        except OSError:
+            return ""
+        return f"{notebook.name} appended to {names} before it failed. Check for duplicate rows."
 
     def touch(self, key: str) -> None:
         """Record that the files as they are now are the work of the entry's pipeline."""
@@ -171,7 +198,7 @@ class NotebookCache:
         try:
             latest = json.loads((self._folder / f"{notebook.name}.latest").read_bytes())
             runs = {key: run for key in latest["keys"] if (run := self.find(key, 0))}
-            return latest["run"], [self.check(key, runs[key], notebook.parent, own) for key in runs]
+            return latest["run"], [self.check(key, runs[key], notebook, own) for key in runs]
         except (OSError, ValueError, KeyError, TypeError):
             return "", []
 
@@ -261,10 +288,12 @@ def with_files(
         path = folder / _BYTECODE.sub(r"\1.py", name)
         skip = path in covered or any(map(_FOREIGN.match, {*path.parts} - {*folder.parts}))
         skip |= is_output is None  # a log
-        if not skip and os.path.isfile(path) and guard.allows_path(path):  # noqa: PTH113 - any text
+        skip |= not is_output and os.path.isdir(path)  # noqa: PTH112 - any text
+        skip |= folder.is_relative_to(os.path.normpath(path))  # it holds the runs too
+        if not skip and os.path.exists(path) and guard.allows_path(path):  # noqa: PTH110 - any text
             stamps = run.files if is_output or path.name.endswith(_SUFFIXES) else run.read
             stamps[str(path)] = str(file_stamp(path))
-    made = (path for path, at in change_times(folder).items() if at != before.get(path))
+    made = (path for path, at in change_times(notebook).items() if at != before.get(path))
     return replace(run, made=[path for path in made if used.get(path, False) is False])
 
 

@@ -159,9 +159,11 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
             reply = self._execute_hidden(_FINISH_FLOWS)
             if reply["status"] == "error":
                 raise TargetError(masked(reply["evalue"] or reply["ename"], self._secrets))
+        if is_ipython and self._task.get("is_step"):
+            self._execute_hidden("")  # waits until requests are accepted again after an error
             request = self.kc.execute("", silent=True, user_expressions={"files": _USED_FILES})
             answer = self.wait_for_reply(request)["content"]["user_expressions"]["files"]
-            if files := answer.get("data", {}).get("application/json"):  # only a step has them
+            if files := answer.get("data", {}).get("application/json"):
                 Path(self._task["folder"], USED).write_bytes(json.dumps(files).encode())
 
     def _execute_hidden(self, source: str, **names: int) -> Any:

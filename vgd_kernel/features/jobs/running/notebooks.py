@@ -28,7 +28,13 @@ from vgd_kernel.features.jobs.running.cache import (
     with_files,
 )
 from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
-from vgd_kernel.features.jobs.running.folder import NOTEBOOK_VARIABLE, RUNS, new_folder, step_folder
+from vgd_kernel.features.jobs.running.folder import (
+    NOTEBOOK_VARIABLE,
+    RUNS,
+    USED,
+    new_folder,
+    step_folder,
+)
 from vgd_kernel.features.jobs.running.nearby import change_times
 from vgd_kernel.features.jobs.running.notebook_parameters import (
     notebook_parameters,
@@ -71,7 +77,7 @@ class Notebooks:
         self._due_parameter = environment.get(DUE_PARAMETER_VARIABLE, "")
         self._slots: WeakKeyDictionary[asyncio.AbstractEventLoop, asyncio.Semaphore]
         self._slots = WeakKeyDictionary()
-        self._used: deque[tuple[str, NotebookCache, str]] = deque(maxlen=MAX_ENTRIES)
+        self._used: deque[tuple[str, NotebookCache, str, Path]] = deque(maxlen=MAX_ENTRIES)
 
     async def run(
         self,
@@ -113,16 +119,18 @@ class Notebooks:
         before = await asyncio.to_thread(_reusable, cache, notebook, key, step, since, guard)
         try:
             if (result := before) is None:
-                times = await asyncio.to_thread(change_times, notebook.parent)
+                if text := await asyncio.to_thread(cache.take_appends, notebook):
+                    step.warn(text)
+                times = await asyncio.to_thread(change_times, notebook)
                 result = await self._execute(notebook, values, report, guard, runs, step)
                 result = await asyncio.to_thread(with_files, result, notebook, inputs, guard, times)
             elif text := await asyncio.to_thread(result.warning):
                 step.warn(text)
             await asyncio.to_thread(cache.keep, key, result)
-            self._used.append((step.flow_run, cache, key))
+            self._used.append((step.flow_run, cache, key, notebook))
         finally:
             if before is None and step.flow_run:
-                await asyncio.to_thread(self._touch, step.flow_run)
+                await asyncio.to_thread(self._touch, step.flow_run, has_failed=result is None)
         if output is not None:
             await asyncio.to_thread(_copy, result.output, output)
         if self._job is not None:
@@ -141,10 +149,12 @@ class Notebooks:
         if self._job is not None:
             add_warning(self._job, redact(text))
 
-    def _touch(self, flow_run: str) -> None:
+    def _touch(self, flow_run: str, *, has_failed: bool) -> None:
         """Keep what a step has just written from counting as a change for the steps before it."""
-        for run, cache, key in self._used.copy():
+        for run, cache, key, notebook in self._used.copy():
             if run == flow_run:
+                if has_failed:  # its next attempt must not find what it has left half done
+                    cache.note_overwritten(key, notebook)
                 cache.touch(key)
 
     def _values(
@@ -210,6 +220,9 @@ class Notebooks:
                     **traced,
                 )
             except TargetError as error:
+                if not guard.is_active:  # a sandboxed notebook can write the report
+                    cache = NotebookCache(runs)
+                    await asyncio.to_thread(cache.note_appends, notebook, folder / USED)
                 raise await asyncio.to_thread(_with_copy, error, notebook, folder) from None
             finally:
                 file = (step.nested_log or folder / WARNINGS).with_name(WARNINGS)
@@ -230,7 +243,7 @@ def _reusable(
     )
     run = cache.find(key, since) if since is not None and is_valid else None
     if run is not None:
-        run = cache.check(key, run, notebook.parent, (step.began_s, time.time()))
+        run = cache.check(key, run, notebook, (step.began_s, time.time()))
         run = replace(run, changed=[path for path in run.changed if guard.allows_path(Path(path))])
     # a sandboxed notebook can write entries
     if run is None or not guard.allows_path(run.output) or run.changed_file():
