@@ -30,7 +30,7 @@ from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_n
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.security.guard import Guard
 from vgd_kernel.model.services import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
-from vgd_kernel.system.files import atomic_writer, file_stamp
+from vgd_kernel.system.files import atomic_writer, file_stamp, read_json_object
 from vgd_kernel.system.live_files import file_digest, is_side_file
 
 _FLOW_MIME = "application/vnd.visualgriddev.flow+json"
@@ -47,6 +47,7 @@ _DATING_NODES = re.compile(r"""write table|WriteTable|\breport\\?["']|\bReport\(
 _USES = re.compile(
     r"\bimport(?:\b|_module)|__import__|%run\b|\bsource\(|sys\.path\b|\.flow\.json|^\s*!"
 )
+_SCRIPT = re.compile(r"(?<![\w./-])[\w./-]+\.(?:py|sh|R)\b")  # as in !python prep.py
 _JSON_TEXT = re.compile(r'"(?:[^"\\]|\\.)*"')
 _BYTECODE = re.compile(r"__pycache__.([^.]+)\..*")
 _FOREIGN = re.compile(r"\.\w|(proc|sys|\w+-packages|python3\S+|vgd_kernel|runs|appends\.jsonl)$")
@@ -150,23 +151,23 @@ class NotebookCache:
             if own := {*changed} & {*run.made}:
                 self.keep(key, replace(run, changed=sorted({*run.changed, *own})))
 
-    def note_appends(self, notebook: Path, report: Path) -> None:
-        """Record the data files to which a failed run has appended, from its report of files."""
+    def note_appends(self, notebook: Path, report: Path, *, has_failed: bool) -> None:
+        """Record the data files to which a run has appended, from its report of files."""
         used = json.loads(report.read_bytes()) if report.is_file() else {}
-        appended = (path for path in change_times(notebook) if used.get(path, False) is None)
-        if names := ", ".join(Path(path).name for path in appended):
+        files = change_times(notebook) if None in used.values() else ()
+        if names := [Path(path).name for path in files if used.get(path, False) is None]:
             self._folder.mkdir(parents=True, exist_ok=True)
-            (self._folder / f"{notebook.name}.appended").write_bytes(names.encode())
+            record = json.dumps({"names": names, "has_failed": has_failed})
+            (self._folder / f"{notebook.name}.appended").write_bytes(record.encode())
 
-    def take_appends(self, notebook: Path) -> str:
-        """Return a warning if the notebook's last run failed after appending, and forget that."""
-        file = self._folder / f"{notebook.name}.appended"
-        try:
-            names = file.read_bytes().decode(errors="replace")
-            file.unlink()
-        except OSError:
+    def take_appends(self, notebook: Path, *, is_repeat: bool) -> str:
+        """Return a warning if the next run repeats the appends of the last one, and forget them."""
+        record = read_json_object(file := self._folder / f"{notebook.name}.appended")
+        file.unlink(missing_ok=True)
+        if not record or not (is_repeat or record.get("has_failed")):
             return ""
-        return f"{notebook.name} appended to {names} before it failed. Check for duplicate rows."
+        names = ", ".join(record["names"])
+        return f"An earlier attempt of {notebook.name} appended to {names}. Check for duplicates."
 
     def touch(self, key: str) -> None:
         """Record that the files as they are now are the work of the entry's pipeline."""
@@ -283,7 +284,10 @@ def with_files(
     used = json.loads(report.read_bytes()) if report.is_file() else {}
     texts = _JSON_TEXT.findall(json.dumps(list(run.results.values())))
     used |= dict.fromkeys(map(json.loads, texts), True)
+    scripts = _SCRIPT.findall("\n".join(code_of(read_notebook(notebook))))
+    used |= dict.fromkeys(scripts, True)
     covered, run = {notebook, *files_in_key(notebook, inputs)}, replace(run, files={}, read={})
+    covered -= {*map(folder.joinpath, scripts)}  # a retry from a node computes no key
     for name, is_output in used.items():
         path = folder / _BYTECODE.sub(r"\1.py", name)
         skip = path in covered or any(map(_FOREIGN.match, {*path.parts} - {*folder.parts}))

@@ -119,7 +119,8 @@ class Notebooks:
         before = await asyncio.to_thread(_reusable, cache, notebook, key, step, since, guard)
         try:
             if (result := before) is None:
-                if text := await asyncio.to_thread(cache.take_appends, notebook):
+                take_appends = partial(cache.take_appends, notebook, is_repeat=since is not None)
+                if text := await asyncio.to_thread(take_appends):
                     step.warn(text)
                 times = await asyncio.to_thread(change_times, notebook)
                 result = await self._execute(notebook, values, report, guard, runs, step)
@@ -209,8 +210,9 @@ class Notebooks:
                 traced["sandbox"] = rules
             own = runs / notebook.name
             folder = step_folder(self._job, notebook) if self._job else new_folder(own)
+            outcome: Outcome | None = None
             try:
-                outcome: Outcome = await self._runner.run(
+                outcome = await self._runner.run(
                     notebook,
                     values,
                     run=secrets.token_hex(8),
@@ -220,11 +222,11 @@ class Notebooks:
                     **traced,
                 )
             except TargetError as error:
-                if not guard.is_active:  # a sandboxed notebook can write the report
-                    cache = NotebookCache(runs)
-                    await asyncio.to_thread(cache.note_appends, notebook, folder / USED)
                 raise await asyncio.to_thread(_with_copy, error, notebook, folder) from None
             finally:
+                if not guard.is_active:  # a sandboxed notebook can write the report
+                    note = partial(NotebookCache(runs).note_appends, notebook, folder / USED)
+                    await asyncio.to_thread(note, has_failed=outcome is None)
                 file = (step.nested_log or folder / WARNINGS).with_name(WARNINGS)
                 if file.is_file():
                     step.warn(" ".join(file.read_text("utf-8").splitlines()))
