@@ -112,6 +112,12 @@ def test_actions_change_the_code_and_undo_reverts_both(lab: Lab, page: Page) -> 
     expect(output(page, 1)).to_have_text("(40, 'units > 40')")
     expect(editor.locator(".react-flow__edge")).to_have_count(2)
 
+    set_limit(editor, '5 and region = "north"')  # the kernel respells it with ==
+    find("code-choice").locator(".vgd-code-option").first.click()
+    assert '== "north"' in source_of(page, 0)
+    use_tool(editor, "undo")
+    assert source_of(page, 0) == FLOW
+
     # 4. Undo and redo in the cell take the canvas along.
     rename(editor, "out", "last")
     assert source_of(page, 0) == FLOW.replace('"out"', '"last"')

@@ -398,6 +398,9 @@ class BaseFlow(FlowDocument):
         Raises:
             FlowSyntaxError: The ID already exists.
         """
+        subflow = type.removeprefix("subflow:")
+        if subflow != type and self._aliases.get(subflow) in self:  # it was drawn on the canvas
+            type = f"subflow:{self._aliases[subflow]}"
         self.insert({"id": id, "type": type, **fields})
         return NodeRef(cast("Flow", self), id)
 

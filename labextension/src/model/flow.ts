@@ -81,6 +81,8 @@ export class FlowDoc implements FlowStore {
   private readonly editListeners = new Set<(own: boolean) => void>();
   private readonly cache = new Map<string, Entry>();
   private snapshot: FlowSnapshot | null = null;
+  /** Set while the kernel commits the last step, which it may respell. */
+  isAmending = false;
   private merging = '';
   /** The last content read. The next read updates only the entries that changed. */
   private content: Content = NOTHING;
@@ -153,6 +155,7 @@ export class FlowDoc implements FlowStore {
   }
 
   change(command: (writer: FlowWriter) => void, merge = ''): void {
+    this.isAmending = false;
     if (merge === '' || merge !== this.merging) this.undoManager.stopCapturing();
     this.merging = merge;
     this.ydoc.transact(() => {
@@ -165,8 +168,20 @@ export class FlowDoc implements FlowStore {
     }, this);
   }
 
+  /** Applies a replica's update. While `isAmending`, it becomes part of the last undo step. */
+  receive(update: Uint8Array, origin: unknown): void {
+    const { trackedOrigins } = this.undoManager;
+    if (this.isAmending) {
+      trackedOrigins.add(origin);
+      this.undoManager.lastChange = Date.now();
+    }
+    Y.applyUpdate(this.ydoc, update, origin);
+    trackedOrigins.delete(origin);
+  }
+
   undo(): void {
     this.merging = '';
+    this.isAmending = false;
     this.undoManager.undo();
   }
 

@@ -47,7 +47,7 @@ export function syncFlow(
     (message, buffers) => {
       const [bytes] = bytesOf(buffers);
       if (!isObject(message) || !bytes) return;
-      if (message['kind'] === 'y-up') Y.applyUpdate(doc.ydoc, bytes, remote);
+      if (message['kind'] === 'y-up') doc.receive(bytes, remote);
       if (message['kind'] === 'y-sv') {
         isSynced = true;
         if (!code?.isActive) send('y-up', Y.encodeStateAsUpdate(doc.ydoc, bytes));

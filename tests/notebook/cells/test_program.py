@@ -862,3 +862,11 @@ def test_a_pasted_node_says_which_variables_it_no_longer_follows(notebook, node,
     canvas.insert({**entry, "id": "copy", "wires": [[] for _ in entry["wires"]]})
     notice = book.apply(canvas).notice
     assert f"in place of {lost}," in notice if lost else not notice
+
+
+def test_a_cell_that_runs_again_finds_a_subflow_that_was_drawn(notebook):
+    book = notebook(f"{HEAD}flow.inject()", "flow")
+    definition = {"id": "0123456789abcdef", "type": "subflow", "name": "Part", "in": [], "out": []}
+    book.draw(lambda canvas: canvas.insert(definition))
+    instance = book.flow.place("subflow:part", id="one", z="tab", wires=[])
+    assert instance.entry["type"] == f"subflow:{definition['id']}"

@@ -217,12 +217,16 @@ export class FlowCode implements CodeWriter {
     const sources = new Map(notebook.sources());
     if (reply.cells.some(({ id, before }) => sources.get(id) !== before)) return false; // typed since
     const restore = writeCells(notebook.panel, reply.cells);
-    const isCommitted = await this.insist('code.commit', { token: reply.token }).catch(
-      (error: unknown) => {
+    const { doc } = this.session;
+    doc.isAmending = this.queue.length === 1 && !action.step.isReplay && doc.getSnapshot().canUndo;
+    const isCommitted = await this.insist('code.commit', { token: reply.token })
+      .catch((error: unknown) => {
         restore();
         throw error;
-      }
-    );
+      })
+      .finally(() => {
+        doc.isAmending = false;
+      });
     if (isCommitted === false) restore(); // without a reply, the cell may have run its new text
     return isCommitted === true;
   }

@@ -169,7 +169,9 @@ function Foot({ store, turn }: Props): JSX.Element {
       <span
         data-testid="chat-cost"
         title={
-          inputTokens > 0 ? `${inputTokens} input tokens, ${outputTokens} output tokens${note}` : undefined
+          inputTokens > 0
+            ? `${inputTokens} input tokens, ${outputTokens} output tokens${note}`
+            : undefined
         }
       >
         {[
