@@ -113,6 +113,7 @@ async def test_a_run_gets_its_secrets_and_leaves_none_behind(tmp_path, monkeypat
     assert [file for file in files if any(mark in file.read_bytes() for mark in marks)] == []
 
 
+@pytest.mark.starts("python")  # the run may begin before the platform stops
 @pytest.mark.asyncio
 @pytest.mark.parametrize("target", ["weekly.ipynb", "weekly.flow.json"])
 async def test_a_trigger_passes_a_secret_by_reference(tmp_path, target):
