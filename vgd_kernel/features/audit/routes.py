@@ -37,8 +37,6 @@ class _AuditLogHandler(VGDHandler):
 
 
 class AuditHandler(_AuditLogHandler):
-    """``/audit``."""
-
     @allowed("audit:read")
     async def get(self) -> None:
         """Return the entries after a number, oldest first."""
@@ -49,8 +47,6 @@ class AuditHandler(_AuditLogHandler):
 
 
 class ChangesHandler(_AuditLogHandler):
-    """``/audit/changes``."""
-
     @allowed("audit:read")
     async def get(self) -> None:
         """Return changes, filtered by time, user and resource."""

@@ -29,8 +29,6 @@ class ChangeBody(Body):
 
 
 class PackagesHandler(VGDHandler):
-    """``/packages/{question}``."""
-
     @allowed("palette:read", verbatim=True)
     async def get(self, question: str) -> None:
         """Handle a read-only request, whose arguments are the query parameters."""

@@ -27,8 +27,6 @@ class _Handler(VGDHandler):
 
 
 class DevicesHandler(_Handler):
-    """``/devices``."""
-
     @allowed("workers:read")
     async def get(self) -> None:
         """Return all devices, including those that are offline."""
@@ -36,8 +34,6 @@ class DevicesHandler(_Handler):
 
 
 class DeviceHandler(_Handler):
-    """``/devices/{name}``."""
-
     @allowed("workers:read")
     async def get(self, name: str) -> None:
         """Return a device."""
@@ -57,8 +53,6 @@ class DeviceHandler(_Handler):
 
 
 class LogHandler(_Handler):
-    """``/devices/{name}/log``."""
-
     @allowed("deployments:read")  # it has what flows print
     async def get(self, name: str) -> None:
         """Return the last lines of its worker's output."""
@@ -67,8 +61,6 @@ class LogHandler(_Handler):
 
 
 class RestartHandler(_Handler):
-    """``/devices/{name}/restart``."""
-
     @allowed("workers:change")
     async def post(self, name: str) -> None:
         """Restart its worker."""
@@ -76,8 +68,6 @@ class RestartHandler(_Handler):
 
 
 class ClonesHandler(_Handler):
-    """``/devices/{name}/clones``."""
-
     @allowed("servers:change")  # it lets a refused machine have the device's secrets
     async def delete(self, name: str) -> None:
         """Forget its clones."""

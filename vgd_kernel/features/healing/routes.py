@@ -49,8 +49,6 @@ class _RemedyHandler(VGDHandler):
 
 
 class HealingHandler(VGDHandler):
-    """``/healing``."""
-
     @allowed("deployments:read")
     async def get(self) -> None:
         """Return incidents, rules, forecasts and the capacity."""
@@ -59,8 +57,6 @@ class HealingHandler(VGDHandler):
 
 
 class ActionsHandler(_RemedyHandler):
-    """``/healing/actions``."""
-
     @allowed("deployments:change")
     async def post(self) -> None:
         """Apply a remedy, or describe it in a dry run."""
@@ -75,8 +71,6 @@ class ActionsHandler(_RemedyHandler):
 
 
 class ApplyHandler(_RemedyHandler):
-    """``/healing/actions/{action}/apply``."""
-
     @allowed("deployments:change")
     async def post(self, action: str) -> None:
         """Apply a pending action."""
@@ -86,8 +80,6 @@ class ApplyHandler(_RemedyHandler):
 
 
 class UndoHandler(_RemedyHandler):
-    """``/healing/actions/{action}/undo``."""
-
     @allowed("deployments:change")
     async def post(self, action: str) -> None:
         """Undo an action."""
@@ -97,8 +89,6 @@ class UndoHandler(_RemedyHandler):
 
 
 class RulesHandler(_RemedyHandler):
-    """``/healing/rules``."""
-
     @allowed("deployments:change")
     async def put(self) -> None:
         """Set or remove a rule."""
@@ -110,8 +100,6 @@ class RulesHandler(_RemedyHandler):
 
 
 class DeadLettersHandler(VGDHandler):
-    """``/deployments/{name}/set-aside``."""
-
     @allowed("deployments:read")
     async def get(self, name: str) -> None:
         """Return the dead-letter queue."""
@@ -119,8 +107,6 @@ class DeadLettersHandler(VGDHandler):
 
 
 class DeadLetterHandler(VGDHandler):
-    """``/deployments/{name}/set-aside/{message}``."""
-
     @allowed("deployments:run")
     async def post(self, name: str, message: str) -> None:
         """Resend a message, or a corrected version of it."""

@@ -80,8 +80,6 @@ class _ViewHandler(VGDHandler):
 
 
 class RunHistoryHandler(VGDHandler):
-    """``/jobs/{id}/runs/{run}/history``."""
-
     @allowed("jobs:read", share="job")
     async def get(self, id: str, run: str) -> None:
         """Return the flows that a run has stored."""
@@ -89,8 +87,6 @@ class RunHistoryHandler(VGDHandler):
 
 
 class RunEntryHandler(_ViewHandler):
-    """``/jobs/{id}/runs/{run}/history/{entry}``."""
-
     @allowed("jobs:read", share="job")
     async def get(self, id: str, run: str, entry: str) -> None:
         """Return a flow as it ran, and whether the run can be retried."""
@@ -108,8 +104,6 @@ class RunEntryHandler(_ViewHandler):
 
 
 class RunViewHandler(_ViewHandler):
-    """``/jobs/{id}/runs/{run}/history/{entry}/{view}``."""
-
     @allowed("jobs:read", share="job")
     async def get(self, id: str, run: str, entry: str, view: str) -> None:
         """Return a node's data, the pins for debugging, or a comparison with another run."""
@@ -133,8 +127,6 @@ class RunViewHandler(_ViewHandler):
 
 
 class RetryHandler(VGDHandler):
-    """``/jobs/{id}/runs/{run}/retry``."""
-
     @allowed("jobs:run", share="job")
     async def post(self, id: str, run: str) -> None:
         """Continue a failed run where it failed."""
@@ -143,8 +135,6 @@ class RetryHandler(VGDHandler):
 
 
 class MessageHistoryHandler(VGDHandler):
-    """``/deployments/{name}/recordings``."""
-
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return the failed messages and the samples of a deployment, newest first."""
@@ -154,8 +144,6 @@ class MessageHistoryHandler(VGDHandler):
 
 
 class MessageEntryHandler(_ViewHandler):
-    """``/deployments/{name}/recordings/{entry}``."""
-
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str, entry: str) -> None:
         """Return the flow with what each node did with one message."""
@@ -168,8 +156,6 @@ class MessageEntryHandler(_ViewHandler):
 
 
 class MessageViewHandler(_ViewHandler):
-    """``/deployments/{name}/recordings/{entry}/{view}``."""
-
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str, entry: str, view: str) -> None:
         """Return a node's data, the pins for debugging, or a comparison with another message."""

@@ -11,8 +11,6 @@ from vgd_kernel.features.mesh.survey import Survey
 
 
 class MeshHandler(VGDHandler):
-    """``/mesh``."""
-
     @allowed("workers:read")
     async def get(self) -> None:
         """Return a current or past snapshot, starting the embedded cluster if needed."""
@@ -24,8 +22,6 @@ class MeshHandler(VGDHandler):
 
 
 class MeshHistoryHandler(VGDHandler):
-    """``/mesh/history``."""
-
     @allowed("workers:read")
     async def get(self) -> None:
         """Return what has changed over the last day."""

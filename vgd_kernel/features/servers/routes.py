@@ -10,8 +10,6 @@ from vgd_kernel.model.units.times import Hours
 
 
 class ServersHandler(VGDHandler):
-    """``/servers``."""
-
     @allowed("servers:read")
     async def get(self) -> None:
         """Return the group's servers, if any, and the problem that blocks changes."""
@@ -27,8 +25,6 @@ class ServersHandler(VGDHandler):
 
 
 class ServerHandler(VGDHandler):
-    """``/servers/{name}``."""
-
     @allowed("servers:change")
     async def delete(self, name: str) -> None:
         """Remove another server."""
@@ -44,8 +40,6 @@ class TokenBody(Body):
 
 
 class TokensHandler(VGDHandler):
-    """``/server-tokens``."""
-
     @allowed("servers:change")
     async def post(self) -> None:
         """Create a one-time join token; the first one starts etcd here."""

@@ -17,8 +17,6 @@ class UpgradeBody(UpgradeRequest, Body):
 
 
 class UpgradesHandler(VGDHandler):
-    """``/upgrades``."""
-
     @allowed("workers:read")
     async def get(self) -> None:
         """Return the latest upgrades."""
@@ -38,8 +36,6 @@ class UpgradesHandler(VGDHandler):
 
 
 class UpgradeHandler(VGDHandler):
-    """``/upgrades/{id}``."""
-
     @allowed("workers:read")
     async def get(self, id: str) -> None:
         """Return an upgrade with its devices."""
@@ -47,8 +43,6 @@ class UpgradeHandler(VGDHandler):
 
 
 class CancelHandler(VGDHandler):
-    """``/upgrades/{id}/cancel``."""
-
     @allowed("servers:change")
     async def post(self, id: str) -> None:
         """Cancel an upgrade."""

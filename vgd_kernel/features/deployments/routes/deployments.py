@@ -66,8 +66,6 @@ async def guard_stage(handler: VGDHandler, platform: Platform, name: str) -> Non
 
 
 class DeploymentsHandler(VGDHandler):
-    """``/deployments``."""
-
     @allowed("deployments:read", share="any")
     async def get(self) -> None:
         """Return all deployments."""
@@ -80,8 +78,6 @@ class DeploymentsHandler(VGDHandler):
 
 
 class DeploymentHandler(VGDHandler):
-    """``/deployments/{name}``."""
-
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return one deployment."""
@@ -138,8 +134,6 @@ class DeploymentHandler(VGDHandler):
 
 
 class NodesHandler(VGDHandler):
-    """``/deployments/{name}/nodes``."""
-
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return the partitions that contain each node of a deployment."""
@@ -148,8 +142,6 @@ class NodesHandler(VGDHandler):
 
 
 class StartHandler(VGDHandler):
-    """``/deployments/{name}/start``."""
-
     @allowed("deployments:run", share="deployment")
     async def post(self, name: str) -> None:
         """Set a deployment's desired state to running."""
@@ -158,8 +150,6 @@ class StartHandler(VGDHandler):
 
 
 class StopHandler(VGDHandler):
-    """``/deployments/{name}/stop``."""
-
     @allowed("deployments:run", share="deployment")
     async def post(self, name: str) -> None:
         """Set a deployment's desired state to stopped."""
@@ -168,8 +158,6 @@ class StopHandler(VGDHandler):
 
 
 class ScaleHandler(VGDHandler):
-    """``/deployments/{name}/scale``."""
-
     @allowed("deployments:change", share="deployment")
     async def post(self, name: str) -> None:
         """Change a partition's replica count; the remaining replicas keep running."""
@@ -179,8 +167,6 @@ class ScaleHandler(VGDHandler):
 
 
 class RollbackHandler(VGDHandler):
-    """``/deployments/{name}/rollback``."""
-
     @allowed("deployments:change", share="deployment")
     async def post(self, name: str) -> None:
         """Deploy an older revision again, as a new revision."""
@@ -231,8 +217,6 @@ WATCHES = [("deployment", DeploymentWatch)]
 
 
 class StatusHandler(VGDHandler):
-    """``/deployments/{name}/status``."""
-
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return the deployment and, while it runs, each node's counters and status."""
@@ -248,8 +232,6 @@ class MoveBody(Body):
 
 
 class MoveHandler(VGDHandler):
-    """``/deployments/{name}/move``."""
-
     @allowed("workers:change")
     async def post(self, name: str) -> None:
         """Move a replica to the best other worker that fits; without one it stays."""
@@ -268,8 +250,6 @@ class MoveHandler(VGDHandler):
 
 
 class RevisionsHandler(VGDHandler):
-    """``/deployments/{name}/revisions``."""
-
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return all revisions, oldest first, without their flows."""
@@ -279,8 +259,6 @@ class RevisionsHandler(VGDHandler):
 
 
 class RevisionHandler(VGDHandler):
-    """``/deployments/{name}/revisions/{revision}``."""
-
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str, number: str) -> None:
         """Return one revision with its flow, without secrets even if it awaits its migration."""

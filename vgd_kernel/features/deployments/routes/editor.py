@@ -21,8 +21,6 @@ from vgd_kernel.services.secrets import SecretStore
 
 
 class EditorHandler(VGDHandler):
-    """``/editor/{question}``."""
-
     @allowed("flows:change")
     async def post(self, question: str) -> None:
         """Run a query with the request body as its arguments."""

@@ -24,8 +24,6 @@ class ForgetBody(Body):
 
 
 class GroupHandler(VGDHandler):
-    """``/deployments/{name}/devices``."""
-
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return the devices, with the names of their variables."""
@@ -43,8 +41,6 @@ class GroupHandler(VGDHandler):
 
 
 class ForgetHandler(VGDHandler):
-    """``/deployments/{name}/devices/forget``."""
-
     @allowed("deployments:change")
     async def post(self, name: str) -> None:
         """Remove an offline device from the group."""

@@ -31,8 +31,6 @@ class QuestionBody(Body):
 
 
 class MessagesHandler(VGDHandler):
-    """``/deployments/{name}/messages``."""
-
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return debug messages after a sequence number, optionally waiting for the first."""
@@ -66,8 +64,6 @@ class MessagesHandler(VGDHandler):
 
 
 class QuestionsHandler(VGDHandler):
-    """``/deployments/{name}/questions``."""
-
     @allowed("deployments:run", share="deployment")
     async def post(self, name: str) -> None:
         """Query a running node and return its response."""
@@ -84,8 +80,6 @@ class QuestionsHandler(VGDHandler):
 
 
 class LogsHandler(VGDHandler):
-    """``/deployments/{name}/logs``."""
-
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return the lines after a sequence number, optionally waiting for the first."""

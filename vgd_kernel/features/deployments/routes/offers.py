@@ -65,8 +65,6 @@ Place = tuple[str, Mapping[str, str]]
 
 
 class OffersHandler(VGDHandler):
-    """``/offers/{name}/{path}``."""
-
     _relaying: asyncio.Task[None] | None = None
 
     @allowed("deployments:run", verbatim=True)

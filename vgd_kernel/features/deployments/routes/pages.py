@@ -48,8 +48,6 @@ class PageBody(Body):
 
 
 class PagesHandler(VGDHandler):
-    """``/pages``."""
-
     @allowed("deployments:run", verbatim=True)
     async def post(self) -> None:
         """Return the ``address`` of a page, below the API's own."""

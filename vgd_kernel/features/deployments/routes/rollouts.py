@@ -33,8 +33,6 @@ class PromotionBody(StageBody):
 
 
 class FinishHandler(VGDHandler):
-    """``/deployments/{name}/rollout/finish``."""
-
     @allowed("deployments:change", share="deployment")
     async def post(self, name: str) -> None:
         """End a rollout, and keep the new revision."""
@@ -44,8 +42,6 @@ class FinishHandler(VGDHandler):
 
 
 class AbortHandler(VGDHandler):
-    """``/deployments/{name}/rollout/abort``."""
-
     @allowed("deployments:change", share="deployment")
     async def post(self, name: str) -> None:
         """Abort a rollout, and roll back to the previous revision."""
@@ -54,8 +50,6 @@ class AbortHandler(VGDHandler):
 
 
 class HistoryHandler(VGDHandler):
-    """``/deployments/{name}/history``."""
-
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return the outcome of each revision, and the recent metrics."""
@@ -64,8 +58,6 @@ class HistoryHandler(VGDHandler):
 
 
 class OverviewHandler(VGDHandler):
-    """``/history``."""
-
     @allowed("deployments:read")
     async def get(self) -> None:
         """Return the recent revisions and metrics of all deployments."""
@@ -74,8 +66,6 @@ class OverviewHandler(VGDHandler):
 
 
 class PreviewHandler(VGDHandler):
-    """``/deployments/{name}/promotion/preview``."""
-
     @allowed("deployments:promote")
     async def post(self, name: str) -> None:
         """Return what a promotion would change, and anything that blocks it."""
@@ -83,8 +73,6 @@ class PreviewHandler(VGDHandler):
 
 
 class PromotionHandler(VGDHandler):
-    """``/deployments/{name}/promotion``."""
-
     @allowed("deployments:promote")
     async def post(self, name: str) -> None:
         """Promote the newest revision to a stage."""

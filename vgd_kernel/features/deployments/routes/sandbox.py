@@ -43,8 +43,6 @@ class ReachBody(DraftBody):
 
 
 class ReachHandler(VGDHandler):
-    """``/sandbox/reach``."""
-
     @allowed("flows:read", share="any")
     async def post(self) -> None:
         """Return what a flow accesses, and the sandbox node that applies the policy to it."""
@@ -63,8 +61,6 @@ class ReachHandler(VGDHandler):
 
 
 class DeploymentReachHandler(VGDHandler):
-    """``/deployments/{name}/reach``."""
-
     @allowed("deployments:read", share="deployment")
     async def post(self, name: str) -> None:
         """Return what a flow would access if deployed under a name, which may be new."""
@@ -84,8 +80,6 @@ class DeploymentReachHandler(VGDHandler):
 
 
 class SandboxHandler(VGDHandler):
-    """``/deployments/{name}/sandbox``."""
-
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return the access of a deployment."""

@@ -34,8 +34,6 @@ if TYPE_CHECKING:
 
 
 class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):  # type: ignore[misc]  # jupyter_server has no types here
-    """``/deployments/{name}/stream``."""
-
     auth_resource = "vgd"
     _pump: asyncio.Task[None] | None = None
     _name = ""

@@ -17,8 +17,6 @@ from vgd_kernel.services.security.certificates import to_pem
 
 
 class WorkersHandler(VGDHandler):
-    """``/workers``."""
-
     @allowed("workers:read")
     async def get(self) -> None:
         """Return the workers; the first call starts the embedded cluster."""
@@ -33,8 +31,6 @@ class DrainBody(Body):
 
 
 class DrainHandler(VGDHandler):
-    """``/workers/{name}/drain``."""
-
     @allowed("workers:change")
     async def post(self, name: str) -> None:
         """Move what runs on a worker elsewhere, and place nothing new there."""
@@ -73,8 +69,6 @@ class _AuthorityHandler(VGDHandler):
 
 
 class CertificatesHandler(_AuthorityHandler):
-    """``/worker-certificates``."""
-
     @allowed("workers:read")
     async def get(self) -> None:
         """Return the authority, its revocation list, and the workers with a valid certificate."""
@@ -89,8 +83,6 @@ class CertificatesHandler(_AuthorityHandler):
 
 
 class RevocationHandler(_AuthorityHandler):
-    """``/worker-certificates/revoke``."""
-
     @allowed("servers:change")
     async def post(self) -> None:
         """Revoke all certificates of these workers; names without one are skipped."""

@@ -18,8 +18,6 @@ _Text = Annotated[str, Field(max_length=500)]
 
 
 class AlertsHandler(VGDHandler):
-    """``/alerts``."""
-
     @allowed("deployments:read")
     async def get(self) -> None:
         """Return the alerts, those that were resolved, and the silences."""
@@ -28,8 +26,6 @@ class AlertsHandler(VGDHandler):
 
 
 class AcknowledgeHandler(VGDHandler):
-    """``/alerts/{id}/acknowledge``."""
-
     @allowed("deployments:change")
     async def post(self, id: str) -> None:
         """Acknowledge an alert."""
@@ -38,8 +34,6 @@ class AcknowledgeHandler(VGDHandler):
 
 
 class RulesHandler(VGDHandler):
-    """``/alert-rules``."""
-
     @allowed("deployments:read")
     async def get(self) -> None:
         """Return the rules that are evaluated."""
@@ -56,8 +50,6 @@ class SilenceBody(Body):
 
 
 class SilencesHandler(VGDHandler):
-    """``/silences``."""
-
     @allowed("deployments:change")
     async def post(self) -> None:
         """Begin a silence."""
@@ -72,8 +64,6 @@ class SilencesHandler(VGDHandler):
 
 
 class SilenceHandler(VGDHandler):
-    """``/silences/{id}``."""
-
     @allowed("deployments:change")
     async def delete(self, id: str) -> None:
         """End a silence."""

@@ -27,8 +27,6 @@ MAX_NAMES, MAX_FLOWS, MAX_SERIES = 20, 50, 500
 
 
 class OperationsHandler(VGDHandler):
-    """``/operations``."""
-
     @allowed("deployments:read")
     async def get(self) -> None:
         """Return the health and metrics of every flow, now or at the time ``at``."""
@@ -44,8 +42,6 @@ class OperationsHandler(VGDHandler):
 
 
 class SeriesHandler(VGDHandler):
-    """``/series``."""
-
     @allowed("deployments:read")
     async def get(self) -> None:
         """Return recorded series, or without a name, the available names."""
@@ -104,8 +100,6 @@ def _step_s(least_s: float, interval_s: float) -> float:
 
 
 class PlotlyHandler(VGDHandler):
-    """``/plotly.js``."""
-
     @allowed("deployments:read")
     async def get(self) -> None:
         """Return the plotly.js that comes with the Python package, so that no CDN is needed."""
