@@ -36,7 +36,6 @@ def _public_names() -> dict[str, str]:
 
 
 def __getattr__(name: str) -> Any:
-    """Load a public name from its module."""
     if name == "__version__":
         return importlib.import_module("importlib.metadata").version("visualgriddev")
     if name == "__all__":

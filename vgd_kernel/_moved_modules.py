@@ -104,7 +104,6 @@ class MovedModules:
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """Return the specification of an old or current module of this project."""
         if not name.startswith((_ROOT, _SERVER)):
             return None
         current = PathFinder.find_spec(name, path, target)

@@ -43,7 +43,6 @@ ServiceT = TypeVar("ServiceT")
 
 
 def secret_store(registry: Registry) -> SecretStore:
-    """Return this user's secret store."""
     settings = read_settings(Path.cwd())
     return SecretStore(secrets_folder(settings), registry, _external(settings))
 

@@ -48,7 +48,6 @@ if TYPE_CHECKING:
 
 @cache
 def runtime_services() -> Mapping[type, Any]:
-    """Return the services for runs in this process, by protocol."""
     return make_services(read_settings(Path.cwd()))
 
 
@@ -58,7 +57,6 @@ def deployment_services() -> Mapping[type, Any]:
 
 
 def make_services(settings: Settings) -> Mapping[type, Any]:
-    """Create the services for runs with the given settings."""
     client = settings.cluster.client_identity or identity_folder(settings)
     named = settings.cluster.tasks
     tasks = ClusterTasks(lambda: named or settings.cluster.scheduler, client, own=bool(named))

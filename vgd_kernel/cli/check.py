@@ -19,7 +19,6 @@ PERMISSION = ""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("file", metavar="FILE", help="flow file, or - for standard input")
     parser.add_argument("--strict", action="store_true", help="also exit with code 1 on warnings")
 

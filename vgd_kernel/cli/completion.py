@@ -88,13 +88,11 @@ class _Command:
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.epilog, parser.formatter_class = _INSTALL, argparse.RawDescriptionHelpFormatter
     parser.add_argument("shell", choices=("bash", "zsh", "fish"), help="the shell to print it for")
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Print the script."""
     commands = list(_commands(make_parser(), "vgd"))
     if arguments.shell == "fish":
         script = _fish(commands)

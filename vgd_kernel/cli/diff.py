@@ -15,7 +15,6 @@ PERMISSION = ""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("before", metavar="A", help="old flow file, or - for standard input")
     parser.add_argument("after", metavar="B", help="new flow file")
 

@@ -16,7 +16,6 @@ PERMISSION = ""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("file", metavar="FILE", help="flow file, or - for standard input")
     parser.add_argument(
         "-o", "--output", metavar="SVG", help="output file (default: standard output)"
@@ -25,7 +24,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Draw to a file or to standard output."""
     document = read_flow(arguments.file)
     tab = document.find(arguments.tab)["id"] if arguments.tab else ""
     svg = draw(document, types_for(document, flow_file(arguments.file)), tab=tab)

@@ -17,7 +17,6 @@ PERMISSION = {"list": "flows:read", "get": "flows:read", "put": "flows:change"}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     verbs.add_parser("list", help="list flow files")
     get = verbs.add_parser("get", help="print a flow file")
@@ -32,7 +31,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the verb."""
     with server() as client:
         match arguments.verb:
             case "list":

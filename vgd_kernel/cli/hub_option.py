@@ -19,7 +19,6 @@ if TYPE_CHECKING:
 
 
 def add_hub(parser: argparse.ArgumentParser, *, default: object = False) -> None:
-    """Add ``--hub`` to a command or verb."""
     parser.add_argument(
         "--hub", action="store_true", default=default,
         help="all spaces on the JupyterHub (for administrators, or when run in the hub's folder)",

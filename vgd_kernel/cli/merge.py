@@ -21,7 +21,6 @@ PERMISSION = ""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("base", metavar="BASE", help="common ancestor of both flow files")
     parser.add_argument("ours", metavar="OURS", help="our flow file; overwritten with the result")
     parser.add_argument("theirs", metavar="THEIRS", help="their flow file")

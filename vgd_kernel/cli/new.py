@@ -17,7 +17,6 @@ PERMISSION = ""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("kind", choices=("node-package",), help="what to create")
     parser.add_argument("name", metavar="NAME", help="package name, such as vgd-weather")
     parser.add_argument("--folder", type=Path, help="a new or empty folder (default: ./NAME)")

@@ -18,7 +18,6 @@ PERMISSION = ""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "type", nargs="?", metavar="TYPE", help="show the help and fields of this type"
     )

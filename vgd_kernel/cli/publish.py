@@ -43,7 +43,6 @@ NO_TESTS = 5
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.epilog = EPILOG
     parser.add_argument(
         "folder", nargs="?", type=Path, default=Path(), metavar="FOLDER",

@@ -34,7 +34,6 @@ PERMISSION = ""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("file", metavar="FILE", help="flow file, or - for standard input")
     parser.add_argument(
         "--inject",
@@ -138,7 +137,6 @@ class Printer:
         self._repeats: dict[str, int] = {}
 
     def __call__(self, event: Event) -> None:
-        """Print one event."""
         if isinstance(event, DebugMessage):
             self._debug(event)
         elif isinstance(event, LogRecord) and event.level in ("warn", "error"):
@@ -148,7 +146,6 @@ class Printer:
                 say(line, error=True)
 
     def _is_repeated(self, warning: str) -> bool:
-        """Count a warning, and return whether it was printed before."""
         if warning in self._repeats:
             self._repeats[warning] += 1
             return True

@@ -39,7 +39,6 @@ _GRANTS = (
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     status = verbs.add_parser(
         "status", help="start a sandbox worker and report which protections are active"
@@ -65,12 +64,10 @@ def add_grants(parser: argparse.ArgumentParser, prefix: str = "", remark: str = 
 
 
 def grants_of(arguments: argparse.Namespace) -> dict[str, Any]:
-    """Return the grants on a command line, by kind."""
     return {key: rules for _, key, _, _ in _GRANTS if (rules := getattr(arguments, f"grant_{key}"))}
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the verb."""
     if arguments.verb == "status":
         if getattr(arguments, "space", ""):
             raise FlowError("The status applies only to this machine. Remove --space.")

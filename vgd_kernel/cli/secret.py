@@ -14,7 +14,6 @@ PERMISSION = {"list": "secrets:read", "set": "secrets:change", "rm": "secrets:ch
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     verbs.add_parser("list", help="list the nodes that have secrets, and the secret names")
     keep = verbs.add_parser(

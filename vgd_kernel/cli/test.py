@@ -22,7 +22,6 @@ PERMISSION = ""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "files", metavar="FILE", nargs="+", help="flow file, or - for standard input"
     )

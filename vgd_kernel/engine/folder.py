@@ -343,7 +343,6 @@ class RunFolder:
             patches.runs.apply(patches.import_finder, RunFinder)
 
     def path_to_open(self, name: str, mode: str) -> str:
-        """Return the path that `open` is to use for a name."""
         if self._directory != self._home:  # the code has changed its directory
             return name
         appends = "a" in mode or ("r" in mode and "+" in mode)
@@ -393,7 +392,6 @@ class RunFolder:
             loop.set_default_executor(_Executor(thread_name_prefix="asyncio"))
 
     def close(self) -> None:
-        """Release the run's modules and folders."""
         self._is_held = False
         while self._descriptors:
             os.close(self._descriptors.popitem()[1])
@@ -500,8 +498,6 @@ def outside(function: Callable[[], ResultT]) -> ResultT:
 
 
 class _Steps(Coroutine[Any, Any, ResultT]):
-    """A coroutine whose steps run in a folder."""
-
     def __init__(self, work: Coroutine[Any, Any, ResultT], folder: RunFolder) -> None:
         self._work = work
         self._folder = folder

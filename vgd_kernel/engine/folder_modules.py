@@ -70,7 +70,6 @@ class FolderModules:
                     self._publish(name)
 
     def loaded(self) -> list[str]:
-        """Return the names of the modules that were imported."""
         return sorted(self._modules)
 
     def has(self, name: str) -> bool:

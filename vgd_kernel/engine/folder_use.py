@@ -142,7 +142,6 @@ class FolderUse:
         return call
 
     def stepping(self, work: Coroutine[Any, Any, ResultT]) -> Coroutine[Any, Any, ResultT]:
-        """Return a coroutine that runs in the folder."""
         return work if self._entered is None else self._entered.stepping(work)
 
     def close(self) -> None:

@@ -234,7 +234,6 @@ class Run:
         world.custody = world.contexts.custody = custody
 
     def _make_observers(self, clock: Clock) -> None:
-        """Create the hooks, the debugger and the tracer."""
         reports, tracing = self._world.reports, self.options.services.get(Tracing)
         reports.handled = self._lineage.handled
         self.tracer = Tracer(self.options.name, tracing, self._nodes, clock, self._hooks_changed)
@@ -572,7 +571,6 @@ class Run:
 
     @property
     def unhandled(self) -> UnhandledErrors:
-        """The errors that fail the run."""
         return self._world.reports.unhandled
 
     def verdict(self, *, is_final: bool = False) -> Verdict:
@@ -622,7 +620,6 @@ class Run:
 
     @property
     def node_count(self) -> int:
-        """The number of running nodes."""
         return len(self._nodes)
 
     @property
@@ -642,7 +639,6 @@ class Run:
 
     @property
     def custody(self) -> Custody:
-        """Takes messages from sources that expect an acknowledgement."""
         return self._world.custody
 
     @property
@@ -675,7 +671,6 @@ class Run:
         return None if node is None else node.plan
 
     def counters(self) -> dict[str, NodeCounters]:
-        """Return the counts of all running nodes, by id."""
         received = {id: node.extra for id, node in self._nodes.items()}
         for node in self._nodes.values():
             for wires, port in zip(node.plan.wires, node.ports, strict=False):

@@ -39,6 +39,5 @@ class Canvas(CanvasBackend):
         self.widget.palette = await asyncio.to_thread(palette, self.flow.registry)
 
     def mimebundle(self) -> tuple[dict[str, Any], dict[str, Any]]:
-        """Return the widget's MIME bundle and metadata."""
         shown = self.widget._repr_mimebundle_()
         return shown if isinstance(shown, tuple) else (dict(shown or {}), {})

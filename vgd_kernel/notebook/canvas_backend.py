@@ -131,14 +131,12 @@ class CanvasBackend:
         after_each_cell(self._post_tables)
 
     def close(self) -> None:
-        """Detach from the flow."""
         self._unobserve()
         engine_loop().loop.call_soon_threadsafe(self.flow.inspection.retention.detach)
         if self.hosting is not None:
             self.hosting.close()
 
     def notify(self, level: str, message: str) -> None:
-        """Show a notification on the canvas."""
         self.post({"kind": "notice", "level": level, "message": message})
 
     def _post_charts(self) -> None:
@@ -152,7 +150,6 @@ class CanvasBackend:
             self.post({"kind": "tables", "tables": tables})
 
     async def _snapshots(self, nodes: Sequence[str]) -> dict[str, str]:
-        """Return the snapshots of some variable nodes, by id."""
         take = self.flow._variables.with_snapshots
         document = await asyncio.to_thread(take, required=True, only=nodes)
         return {id: document.entry(id).get("snapshot", "") for id in nodes if id in document}
@@ -161,7 +158,6 @@ class CanvasBackend:
         return self.hosting if self.hosting is not None and self.hosting.is_shown else None
 
     def started(self, run: LiveRun) -> None:
-        """Show a run on the canvas."""
         self._edited.reset()
         self._continuation.started(run)
         self.freshness.started(run.document, is_part=run.part is not None)
@@ -342,8 +338,6 @@ class CanvasBackend:
 
 
 def _revision_questions(flow: Flow) -> dict[str, Ask]:
-    """Return the request handlers for a flow's revisions."""
-
     async def listed() -> dict[str, Any]:
         return {"revisions": [asdict(each) for each in await asyncio.to_thread(flow.revisions)]}
 

@@ -128,8 +128,6 @@ def _scan(source: str) -> tuple[list[tuple[int, list[int]]], int | None]:
 
 
 class Completer:
-    """Computes completions from the variables of a notebook."""
-
     def __init__(self, names: Mapping[str, Any]) -> None:
         self._names = names
 

@@ -32,7 +32,6 @@ class Continuation:
         self._key = flow._cell.id if flow._cell else "", flow.name
 
     def started(self, run: LiveRun) -> None:
-        """Record a run, whoever has started it."""
         if run.part is not None or run is self._last:
             return
         memory = self._flow.inspection.steps

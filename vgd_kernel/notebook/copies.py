@@ -118,7 +118,6 @@ class Copies:
         after_each_cell(self._after_cell)
 
     def questions(self) -> dict[str, Ask]:
-        """Return the handlers of the ``copies.*`` requests."""
         return {
             "copies.list": lambda: asyncio.to_thread(self._list),
             "copies.compare": lambda kind, id: asyncio.to_thread(self._compare, kind, id),

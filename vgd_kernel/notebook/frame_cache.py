@@ -24,7 +24,6 @@ class FrameCache:
         self._latest: dict[str, Mapping[str, Any]] = {}
 
     def take(self, frame: Mapping[str, Any]) -> None:
-        """Record an outgoing frame."""
         if frame.get("kind") == "state":
             if frame.get("running") and not (self._state or {}).get("running"):
                 self._nodes.clear()

@@ -32,8 +32,6 @@ def voila_notebook_name() -> str:
 
 
 class MarimoCell:
-    """One execution of a marimo cell."""
-
     def __init__(self, marimo: Any) -> None:
         self._probe = marimo.Thread()  # never started: the only public sign of a cell's lifetime
         thread = threading.current_thread()  # `marimo run` has one for each visitor

@@ -86,8 +86,6 @@ class EngineLoop:
         return await asyncio.wrap_future(self._submit(work))
 
     def call(self, function: Callable[..., ResultT], *args: Any) -> ResultT:
-        """Call a function on the loop and return its result."""
-
         async def work() -> ResultT:
             return function(*args)
 

@@ -9,7 +9,6 @@ from vgd_kernel.notebook import completion
 
 
 def register(shell: Any) -> None:
-    """Register the magics with an IPython shell."""
     commands: list[Any] = []
 
     def vgd(line: str) -> Any:

@@ -43,7 +43,6 @@ class YFlow(YBaseDoc):  # type: ignore[misc]  # the base class comes without typ
 
     @property
     def version(self) -> str:
-        """Return the version of the structure."""
         return "1.0.0"
 
     def get(self) -> str:

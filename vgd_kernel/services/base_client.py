@@ -280,7 +280,6 @@ def url_path(*parts: object) -> str:
 
 
 def _refusal(url: str, answer: httpx.Response) -> ServerError:
-    """Return the error for an unsuccessful response from the server at ``url``."""
     status = answer.status_code
     try:
         data = answer.json()

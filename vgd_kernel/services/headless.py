@@ -169,7 +169,6 @@ class HeadlessServer:
 
     @property
     def has_ended(self) -> bool:
-        """Whether the server has exited."""
         return self._process.poll() is not None
 
     def wait(self) -> int:

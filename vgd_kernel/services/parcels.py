@@ -42,8 +42,6 @@ Borrow = Callable[[int, HttpRequest], HttpResponse]
 
 
 class Packer:
-    """Encodes messages as parcels."""
-
     def __init__(self, lend: Lend, max_bytes: int, *, arrow: bool = False) -> None:
         """``arrow`` says whether the reader has pyarrow."""
         import msgpack
@@ -178,8 +176,6 @@ class Incomplete(dict[str, Any]):
 
 
 class Unpacker:
-    """Decodes parcels into messages."""
-
     def __init__(self) -> None:
         import msgspec
 
@@ -278,7 +274,6 @@ def values_apart(parcels: Sequence[Parcel]) -> list[Any]:
 
 
 def size(parcels: Iterable[Parcel]) -> int:
-    """Return the bytes of some parcels."""
     return sum(map(len, chain.from_iterable(parcels)))
 
 

@@ -19,8 +19,6 @@ _recent: deque[str] = deque(maxlen=RECENT_WRITES)
 
 
 class _RedactingStream:
-    """A text stream wrapper that redacts secrets."""
-
     def __init__(self, plain: TextIO) -> None:
         self._plain = plain
 

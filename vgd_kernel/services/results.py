@@ -98,7 +98,6 @@ class ResultStore:
         return self._results.get(slot)
 
     def put(self, slot: tuple[str, int], result: _Result | None) -> None:
-        """Replace or remove the result in a slot."""
         with self._lock:
             results = self._results
             results.pop(slot, None)
@@ -176,7 +175,6 @@ class RunResults:
         return value
 
     def note(self, node: str, *, was_reused: bool) -> None:
-        """Record whether a node's latest result was reused."""
         if self._was_reused.get(node, False) != was_reused:
             self._was_reused[node] = was_reused
             self._on_change()

@@ -48,7 +48,6 @@ class HistoryFactory(Protocol):
 
 
 def write_record(folder: Path, record: dict[str, Any]) -> None:
-    """Write the record of a run."""
     text = json.dumps(record, indent=1, ensure_ascii=False, default=repr)
     (folder / RECORD).write_text(text + "\n", encoding="utf-8", newline="\n")
 

@@ -27,7 +27,6 @@ def base_file(folder: Path, group: str) -> Path:
 
 
 def is_shared(folder: Path) -> bool:
-    """Return whether several servers share a folder."""
     return any(folder.glob(f"{_PREFIX}*.json"))
 
 

@@ -35,7 +35,6 @@ class Snapshots:
         return False
 
     def read(self, name: str, snapshot: str = "") -> Any:
-        """Return the value of the snapshot."""
         if not snapshot.startswith(snapshot_prefix(name)):
             raise FlowError(self.why_missing(name))
         try:

@@ -248,7 +248,6 @@ class DurableLog:
                 os.fsync(file.fileno())
 
     def close(self, *, delete: bool = False) -> None:
-        """Unlock the log, and optionally delete it."""
         if self._lock is None:
             return
         if delete:

@@ -386,7 +386,6 @@ class Restarts:
         self._failures = 0
 
     def started(self) -> None:
-        """Record that the process is being started."""
         self._started_s = time.monotonic()
 
     def failed(self) -> float:

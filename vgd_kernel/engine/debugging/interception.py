@@ -59,12 +59,10 @@ class Interception:
         self._new_id = new_id
 
     def begin(self) -> None:
-        """Intercept all ports."""
         for node in self._nodes.values():
             self.connect(node)
 
     def connect(self, node: RunningNode) -> None:
-        """Intercept the ports of one node."""
         for number, port in enumerate(node.ports):
             route: Route | None = _NodeRoute(self, node, number) if self._hooks else None
             if (tracer := self._reports.tracer) is not None:
@@ -72,13 +70,11 @@ class Interception:
             port.intercept(route)
 
     def end(self) -> None:
-        """Stop intercepting all ports."""
         for node in self._nodes.values():
             for port in node.ports:
                 port.intercept(None)
 
     def send(self, node: RunningNode, number: int, msg: Message) -> None:
-        """Send over all wires of a port."""
         if not msg.get("_msgid"):
             msg["_msgid"] = self._new_id()
         ends = node.plan.wires[number]
@@ -132,7 +128,6 @@ class Interception:
         self._hooks.trigger("preRoute", event, find, failed)
 
     def receiving(self, node: RunningNode, target: Target) -> Target:
-        """Wrap a node's target in the receive hooks and the tracer."""
         if (tracer := self._reports.tracer) is not None:
             target = tracer.receiving(node, target)
         return self._hooked(node, target) if self._hooks else target
@@ -169,7 +164,6 @@ class Interception:
         return not (waits or heard or getattr(node.plan.config, "defers_done", False))
 
     def complete(self, node: RunningNode, msg: Message, error: str | BaseException | None) -> None:
-        """Notify the hooks that a node completed a message or failed on it."""
         event = CompleteEvent(msg, _facts(node), error)
         self._hooks.trigger("onComplete", event, _nothing, self._failed(node))
 

@@ -33,8 +33,6 @@ Moment = Callable[[], tuple[int, float]]
 
 
 class Recorder:
-    """Records until `stop`."""
-
     def __init__(
         self,
         hooks: Hooks,
@@ -60,13 +58,11 @@ class Recorder:
 
     @property
     def recording(self) -> Recording:
-        """The recording so far."""
         lost = self._arrived - len(self._deliveries)
         changes = self._contexts.changes(lost)
         return Recording(tuple(self._deliveries), self._started_s, lost, changes)
 
     def stop(self) -> Recording:
-        """Stop recording, if still active, and return the recording."""
         if self._running:
             self._running = False
             self._hooks.remove(f"*.{self._label}")
@@ -148,7 +144,6 @@ class ContextLog:
                 self._note(place, value)
 
     def stop(self) -> None:
-        """Stop recording, if still active."""
         if self._running:
             self._compare(self._known)
             self._running = False

@@ -43,7 +43,6 @@ class Delivery:
     msg: Message
 
     def to_json(self) -> dict[str, Any]:
-        """Return a JSON object with the attributes as keys."""
         return {**asdict(self), "msg": to_jsonable(self.msg, numbers="marked")}
 
 
@@ -143,7 +142,6 @@ class Recording(Sequence[Delivery]):
         return Moment(step, time_s, received, last, present)
 
     def of(self, node: str) -> tuple[Message, ...]:
-        """Return the messages that a node received."""
         return tuple(delivery.msg for delivery in self.deliveries if delivery.node == node)
 
     def path(self, msgid: str) -> tuple[str, ...]:

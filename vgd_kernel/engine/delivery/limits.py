@@ -286,7 +286,6 @@ class Limits:
             await self.of(container).room(in_flight=handling.get() is not None)
 
     def loads(self) -> dict[str, Load]:
-        """Return the loads of all tabs by id."""
         return {id: load for id, load in self._loads.items() if id}
 
     def _tab(self, id: str, entry: dict[str, Any]) -> Load:

@@ -70,7 +70,6 @@ class Links:
         return container is not None and container.parent is not None
 
     def register(self, caller: str, answer: Answer) -> None:
-        """Set the handler for messages that return to a caller."""
         self._answers[caller] = answer
 
     def give_back(self, caller: str, call: str, msg: Message) -> bool:

@@ -81,7 +81,6 @@ class RunningNode:
 
     @property
     def display_name(self) -> str:
-        """The node's name in logs and errors."""
         config = self.plan.config
         if config is not None and config.spec.step:  # the label names its notebook or job
             return node_label(self.plan.entry, type(config))
@@ -147,7 +146,6 @@ class RunningNode:
         self.inbox.target(item)
 
     def measured(self) -> Samples:
-        """Return the node's samples, creating them if necessary."""
         if self.samples is None:
             self.samples = Samples()
         return self.samples
@@ -165,7 +163,6 @@ class RunningNode:
         return {"id": self.id, "type": self.type, **named}
 
     def __str__(self) -> str:
-        """Return the node's description for error messages."""
         return f"node {name_and_type(self.display_name, self.type)}"
 
 

@@ -85,16 +85,13 @@ class GraphSteps:
         return shape
 
     def entry(self, step: str) -> Mapping[str, Any]:
-        """Return a step's entry in the flow."""
         return self._world.plan.flow.nodes[step]
 
     def describe(self, step: str) -> tuple[str, str]:
-        """Return the type and the name of a step."""
         entry = self.entry(step)
         return canonical_type(entry), str(entry.get("name") or "")
 
     def may_ask(self, step: str) -> bool:
-        """Return whether a step can ask users questions."""
         return step in self._world.commons.people
 
     async def take(self, step: str, msgs: Sequence[Message]) -> Outcome:

@@ -100,7 +100,6 @@ class Hosts:
         return await self._host.ask_admin(method, path, body, type)
 
     def admit(self, node: RunningNode, ctx: NodeContext) -> Receive | None:
-        """Start a node in the host."""
         if self._host is None:
             self._host = self._registry.guests.host(self)
         self._in_python.pop(node.id, None)
@@ -211,7 +210,6 @@ class Hosts:
             node.part_ids.resume(msg, counts)
 
     def deliver(self, sender: str, id: str, msg: Message) -> None:
-        """Queue a message for a node."""
         if (node := self._world.nodes.get(id)) is not None:
             node.inbox_for(sender).deliver(msg)
             self._world.limits.has_room(node.plan.container)  # makes it count what is queued
@@ -235,7 +233,6 @@ class Hosts:
     # the flow
 
     def entries(self) -> Mapping[str, Entry]:
-        """Return the nodes that run."""
         entries = {}
         for id, node in self._world.plan.nodes.items():
             config, entry = node.config, {**node.entry, "wires": [*map(list, node.wires)]}
@@ -256,12 +253,10 @@ class Hosts:
         return self._world.plan.document
 
     def folder(self) -> FlowFolder:
-        """Return the folder of the run."""
         folder: FlowFolder = self._world.services.get(FlowFolder, NO_FOLDER)
         return folder
 
     def services(self) -> Mapping[type, Any]:
-        """Return the services of the run."""
         return self._world.services
 
     def process_environment(self) -> Mapping[str, str]:
@@ -276,18 +271,15 @@ class Hosts:
         }
 
     def context(self, id: str) -> NodeContext | None:
-        """Return the context of a node."""
         node = self._world.nodes.get(id)
         return None if node is None else NodeContext(self._world, node)
 
     def lend_contexts(
         self, recall: Callable[..., None], remove: Callable[[str, str], None]
     ) -> Loans:
-        """Lend the contexts to a process of the host."""
         return Loans(self._world.contexts, recall, remove)
 
     def env(self, container: str, group: str, name: str) -> Any:
-        """Return an environment value of a container or a group."""
         return self._world.plan.environment.scope({"z": container, "g": group}).get(name)
 
     def report_loading(self, id: str, text: str) -> None:

@@ -93,7 +93,6 @@ class NodeContext(CooperationMixin):
         return self._emit
 
     def send_all(self, msgs: Iterable[Message]) -> None:
-        """Send messages to port 0, in order."""
         if self._node.ports:
             if self._node.part_ids is not None:
                 msgs = self._node.part_ids.numbering(msgs)
@@ -116,11 +115,9 @@ class NodeContext(CooperationMixin):
                 self.done(msg)
 
     def error(self, error: str | BaseException, msg: Message | None = None) -> None:
-        """Report an error, to the catch nodes when there is a message."""
         self._world.reports.error(self._node, error, msg)
 
     def log(self, text: str, *, level: LogLevel = "info", msg: Message | None = None) -> None:
-        """Write a line to the log of the run."""
         self._world.reports.log(self._node, level, text, msg)
 
     def status(
@@ -154,7 +151,6 @@ class NodeContext(CooperationMixin):
 
     @property
     def completion_heard(self) -> bool:
-        """Return whether a complete node listens to this node, or a hook to all."""
         reports = self._world.reports
         return reports.completed is not None or self.id in reports.routing.completes
 
@@ -182,11 +178,9 @@ class NodeContext(CooperationMixin):
 
     @property
     def wire_counts(self) -> tuple[int, ...]:
-        """Return the number of wires per output port."""
         return tuple([len(port.inboxes) for port in self._node.ports])
 
     def upstream(self) -> dict[str, UpstreamNode]:
-        """Return this node and all that lead to it."""
         return upstream_of(self._world, self.id)
 
     def is_working(self, nodes: Collection[str]) -> bool:
@@ -194,8 +188,6 @@ class NodeContext(CooperationMixin):
         return is_working(self._world, nodes)
 
     def on_any_error(self, call: Callable[[str, Message | None], None]) -> None:
-        """Subscribe to all errors of the run's nodes."""
-
         def hear(failed: str, author: str, error: object, msg: Message | None, _: bool) -> None:
             call(author, msg)
 
@@ -222,7 +214,6 @@ class NodeContext(CooperationMixin):
         self._node.ports[port].add(more)
 
     def behind(self, handler: Callable[[Message], Any]) -> int | None:
-        """Return the number of messages queued behind the current one."""
         return self._world.queue.behind()
 
     def following(self, handler: Callable[[Message], Any], most: int) -> list[Message]:
@@ -339,7 +330,6 @@ class NodeContext(CooperationMixin):
 
     @property
     def resources(self) -> Mapping[str, float]:
-        """The worker resources that this node requests."""
         placement = placement_of(self._node.plan.entry)
         return {} if placement is None else placement.resources
 
@@ -368,7 +358,6 @@ class NodeContext(CooperationMixin):
         return self._world.contexts.hold(self.id, held, mode)
 
     def context(self, scope: Scope) -> ContextStore:
-        """Return the context store of a scope."""
         return self._world.contexts.store(scope, self.id, self.flow_id)
 
     def config_node(self, id: str) -> Any:
@@ -386,7 +375,6 @@ class NodeContext(CooperationMixin):
         self._world.links.register(self.id, call)
 
     def link_return(self, caller: str, call: str, msg: Message) -> bool:
-        """Hand a message back to the node that called."""
         return self._world.links.give_back(caller, call, msg)
 
     def on_uncaught(self, call: Callable[[str, Message], None]) -> None:
@@ -406,16 +394,13 @@ class NodeContext(CooperationMixin):
         self.on_close(lambda: self._world.reports.caught.remove(on_caught))
 
     def receivers(self, node: str) -> list[tuple[str, Node | None]]:
-        """Return id and config of the nodes that a node is wired to."""
         plans = self._world.plan.nodes
         return [(id, plans[id].config) for wires in plans[node].wires for id in wires]
 
     def count(self, amounts: Mapping[str, float]) -> None:
-        """Add to the totals in the node's metrics."""
         self._world.reports.count(self._node, amounts)
 
     def service(self, protocol: type[ServiceT]) -> ServiceT:
-        """Return the service that implements a protocol."""
         if protocol is Guard:
             guard, config = guard_for(self._world.services, self.run_name), self._node.plan.config
             is_exempt = guard.is_active and config is not None and is_allowed(config, guard.policy)
@@ -431,13 +416,11 @@ class NodeContext(CooperationMixin):
         return service
 
     def graph_steps(self) -> GraphSteps:
-        """Return the step runner for the graph that this node starts."""
         return GraphSteps(self._world, self.id)
 
     # `vgd_kernel.model.runtime.platform_context.ObserverContext`
 
     def configs(self) -> Mapping[str, Node]:
-        """Return the config of each node that runs here."""
         plans = {id: node.plan.config for id, node in self._world.nodes.items()}
         return {id: config for id, config in plans.items() if config is not None}
 

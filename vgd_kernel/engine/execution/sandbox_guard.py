@@ -52,15 +52,12 @@ class SandboxSite:
 
 
 class PolicyGuard(Guard):
-    """A `Guard` that enforces a `Policy`."""
-
     def __init__(self, policy: Policy, service: Callable[[Any], Any], name: str = "") -> None:
         """``service`` looks up the run's services, and ``name`` is the run's name."""
         self.policy, self.is_active = policy, policy.confined
         self._service, self._name = service, name
 
     def under(self, policy: Policy) -> PolicyGuard:
-        """See `Guard`."""
         return PolicyGuard(policy, self._service, self._name)
 
     # paths
@@ -78,7 +75,6 @@ class PolicyGuard(Guard):
 
     @property
     def output_folder(self) -> str:
-        """See `Guard`."""
         output = self._output()
         return str(output) if self.is_active and self._is_granted(output, write=True) else ""
 
@@ -104,7 +100,6 @@ class PolicyGuard(Guard):
         return [root for root in roots if not self.refusal(root, write=write)]
 
     def allows_path(self, path: str | os.PathLike[str], *, write: bool = False) -> bool:
-        """See `Guard`."""
         return not self.refusal(path, write=write)
 
     def check_path(self, path: str | os.PathLike[str], *, write: bool = False) -> None:
@@ -182,7 +177,6 @@ class PolicyGuard(Guard):
     # hosts
 
     def check_host(self, host: str, port: int) -> None:
-        """See `Guard`."""
         check_host(self.policy, host, port)
 
 

@@ -329,7 +329,6 @@ class Parallel:
 
 
 def to_record(question: Question) -> dict[str, Any]:
-    """Return the fields of a question by name."""
     record = {each.name: getattr(question, each.name) for each in fields(Question)}
     if question.schema is None:
         del record["schema"]  # so that workers of earlier versions can read it
@@ -401,7 +400,6 @@ class OpenQuestions:
             await self.put(question)
 
     async def put(self, question: Question) -> None:
-        """Open an existing `Question`."""
         if len(self._open) >= MAX_OPEN:
             raise FlowError(
                 f"The limit of {MAX_OPEN:,} pending questions has been reached. Answer some, or "

@@ -329,7 +329,6 @@ class Deployer:
         }
 
     async def deploy(self, planned: PlannedDeployment) -> Deployed:
-        """Apply a planned deployment."""
         known = set(self._world.plan.problems)
         deployed = await deploy(self._world, planned.change, self._starter, self._scheduler)
         self._entries, self._references = planned.entries, planned.references

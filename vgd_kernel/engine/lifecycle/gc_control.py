@@ -88,7 +88,6 @@ class GcController:
         gc.set_threshold(MAX_YOUNG_OBJECTS, 10, 10)
 
     def end(self) -> None:
-        """Stop collecting periodically."""
         if self._timer is not None:
             self._timer.cancel()
 

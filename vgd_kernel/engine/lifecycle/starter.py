@@ -130,7 +130,6 @@ class Starter:
         self.installation, self._policy_basis = installation, None
 
     def owner(self, target: Target) -> RunningNode | None:
-        """Return the node that a target belongs to."""
         return target.node if isinstance(target, _LazyStart) else self._owners.get(id(target))
 
     def _always_returns(self, target: Target) -> bool:
@@ -138,7 +137,6 @@ class Starter:
         return node is not None and getattr(node.plan.config, "always_returns", False)
 
     def samples(self, target: Target) -> Samples | None:
-        """Return the samples of the node that owns a target."""
         node = self.owner(target)
         return None if node is None else node.measured()
 
@@ -215,7 +213,6 @@ class Starter:
             self._leave_out(node, (_not_started(node, error),))
 
     def connect(self, node: RunningNode) -> None:
-        """Compile the output ports of a node."""
         if self._world.custody.is_available:
             node.refuse = self._world.custody.refuse
         node.connect(self._world.nodes, self._scheduler)
@@ -241,7 +238,6 @@ class Starter:
                 port.share([id in readers for id in wires[1:]] + dead_ends)
 
     def _handler(self, node: RunningNode) -> Target:
-        """Start a node and return its message handler."""
         config = node.plan.config
         is_hosted = node.id in self.hosts.islands.hosted
         parts = config.makes_parts() if config is not None else ""
@@ -346,7 +342,6 @@ class Starter:
         return bound
 
     def fire(self, node: RunningNode) -> Inbox:
-        """Return the inbox for a node's due timers."""
         if node.fire is None:
             node.fire = self._scheduler.inbox()
             target = owned(run_timer)

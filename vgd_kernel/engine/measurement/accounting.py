@@ -55,7 +55,6 @@ class FlowAccount:
         return self.queued_bytes + self.context_bytes
 
     def to_json(self) -> dict[str, Any]:
-        """Return a JSON object with the attributes as keys."""
         return asdict(self)
 
 

@@ -98,7 +98,6 @@ class CounterTracker:
             self._handled.update((node.id, None) for node in owners if node is not None)
 
     def _index_wires(self) -> None:
-        """Index the wires of a new plan."""
         self._plan, nodes = self._world.plan, self._world.nodes
         self._sources = {id: [] for id in nodes}
         for node in nodes.values():

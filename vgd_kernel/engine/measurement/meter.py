@@ -26,8 +26,6 @@ _ZERO: _Mark = (0, 0, 0, Histogram(), {})
 
 
 class Meter:
-    """Reads the counters of one run."""
-
     def __init__(
         self, world: World, scheduler: Scheduler, count: Callable[[], Mapping[str, NodeCounters]]
     ) -> None:

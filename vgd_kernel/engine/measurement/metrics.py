@@ -74,7 +74,6 @@ class NodeMetrics:
     totals: Mapping[str, float] = field(default_factory=dict)
 
     def to_json(self) -> dict[str, Any]:
-        """Return a JSON object with the attributes as keys; each total is a key of its own."""
         attributes = asdict(self)
         totals = attributes.pop("totals")
         return attributes | {name: n for name, n in totals.items() if name not in attributes}
@@ -87,8 +86,6 @@ class _Reading:
 
 
 class Metrics:
-    """Computes the metrics of one run."""
-
     def __init__(
         self,
         nodes: Mapping[str, RunningNode],

@@ -189,7 +189,6 @@ class Environment:
         return self.scope(entry).get(name)
 
     def names(self, entry: Entry) -> Iterable[str]:
-        """Return the names that a node sees."""
         return {"NR_NODE_ID", "NR_NODE_NAME", "NR_NODE_PATH", *self.scope(entry).names()}
 
     def substituted(self, entry: Entry) -> Entry:

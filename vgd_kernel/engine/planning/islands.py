@@ -79,7 +79,6 @@ class Islands:
     hosted: frozenset[str] = frozenset()
 
     def engines(self, plan: Plan) -> dict[str, TabEngine]:
-        """Return the engine of each tab."""
         python = TabEngine("python", "Nothing on this tab needs Node-RED's runtime.")
         tabs = {id: python for id, each in plan.flow.containers.items() if each.parent is None}
         return tabs | {id: TabEngine("node-red", why) for id, why in self.reasons.items()}

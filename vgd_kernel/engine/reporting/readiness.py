@@ -81,13 +81,11 @@ class Readiness:
         self._notes.setdefault(node, _Note("starting", text, self._now()))
 
     def ready(self, node: str) -> None:
-        """Note that a node works."""
         self._reporting.add(node)
         self._has_worked.add(node)
         self._notes.pop(node, None)
 
     def fault(self, node: str, cause: str) -> None:
-        """Note that a node does not work."""
         self._reporting.add(node)
         kind: FaultKind = "interrupted" if node in self._has_worked else "not-started"
         self._notes[node] = _Note(kind, cause, self._now())
@@ -95,7 +93,6 @@ class Readiness:
     # Reported by the host of a community node, in addition to the node's inferred state
 
     def loading(self, node: str, text: str) -> None:
-        """Note that a host has yet to start a node."""
         self._hosted[node] = _Note("starting", text, self._now())
 
     def loaded(self, node: RunningNode, failure: str) -> None:
@@ -117,7 +114,6 @@ class Readiness:
     # Inference
 
     def observe_error(self, node: RunningNode, text: str, *, is_starting: bool) -> None:
-        """Record an error that is not about a message."""
         if is_starting or (_only_sends(node) and not self._has_sent(node)):
             self._infer(node, text)
 
@@ -143,7 +139,6 @@ class Readiness:
             self._infer(node, text)
 
     def observe_status(self, node: RunningNode, fill: str, shape: str, text: str) -> None:
-        """Infer readiness from a node's new status."""
         if node.id in self._reporting:
             return
         if fill not in ("red", "yellow") and "connecting" not in text.lower():
@@ -260,11 +255,9 @@ class MissingModules:
         self._notes[node.id] = module, kind, sum(node.sent), _is_installed(module)
 
     def forget(self, node: str) -> None:
-        """Drop the fault of a node that has stopped."""
         self._notes.pop(node, None)
 
     def faults(self, nodes: Mapping[str, RunningNode]) -> Iterator[Fault]:
-        """Yield the faults that still apply."""
         for id, (module, kind, sent, was_installed) in tuple(self._notes.items()):
             node = nodes.get(id)
             if node is None or sum(node.sent) > sent or _is_installed(module) > was_installed:

@@ -78,7 +78,6 @@ class Reports:
 
     @property
     def shows_debug(self) -> bool:
-        """Whether any observer wants the output of debug nodes."""
         return any(getattr(observer, "wants_debug", True) for observer in self._observers)
 
     def observe(self, observer: Observer) -> Callable[[], None]:
@@ -110,7 +109,6 @@ class Reports:
         *,
         is_partial: bool = False,
     ) -> None:
-        """Emit a log record."""
         id, name = (node.id, node.display_name) if node is not None else ("", "")
         msgid = str(msg.get("_msgid", "")) if msg is not None else ""
         origin = Origin.of(msg or (self.handled() if node is not None else None))
@@ -129,7 +127,6 @@ class Reports:
         msg: Message | None,
         is_caught: bool = False,
     ) -> None:
-        """Pass an error to the `on_error` callbacks."""
         for call in self.on_error:
             call(failed, author, error, msg, is_caught)
 
@@ -194,7 +191,6 @@ class Reports:
             self.routing.status(node, shown)
 
     def count(self, node: RunningNode, amounts: Mapping[str, float]) -> None:
-        """Add to a node's custom counters."""
         totals = node.measured().totals
         for name, amount in amounts.items():
             totals[name] = totals.get(name, 0) + amount

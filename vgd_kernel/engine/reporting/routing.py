@@ -81,12 +81,10 @@ class Routing:
 
     @property
     def has_catches(self) -> bool:
-        """Whether the run has a catch node."""
         return bool(self._catches)
 
     @property
     def has_statuses(self) -> bool:
-        """Whether the run has a status node."""
         return bool(self._statuses)
 
     def complete(self, node: RunningNode, msg: Message) -> None:
@@ -163,7 +161,6 @@ class Routing:
         listener.receive(msg)
 
     def status(self, node: RunningNode, status: Mapping[str, Any]) -> None:
-        """Notify the status nodes of a new status."""
         for chain in self._chains(node):
             for reporter, container in chain:
                 listeners = self._in_scope(self._statuses.get(container, []), reporter)

@@ -171,7 +171,6 @@ class Tracer:
         return span
 
     def finish(self, node: RunningNode, msg: Message) -> None:
-        """End the span of a message at a node, if there is one."""
         span, began_s, _ = self._open.pop((node.id, id(msg)), (None, 0.0, None))
         if span is not None:
             self._end(span, max(perf_counter() - began_s, self._clock.time() - span.start_s))
@@ -193,7 +192,6 @@ class Tracer:
         return self._recent.get((node.id, msgid)) if isinstance(msgid, str) else None
 
     def fail(self, node: RunningNode, text: str, msg: Message | None) -> None:
-        """Note an error of a node."""
         if (span := self._span_of(node, msg)) is not None:
             span.error = text
 

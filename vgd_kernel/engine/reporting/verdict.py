@@ -44,14 +44,12 @@ class Failure:
 
     @classmethod
     def of_fault(cls, fault: Fault) -> Failure:
-        """Return the failure for a node that was skipped or could not start."""
         name = display_name(fault.node, fault.name, fault.type)
         is_skipped = fault.kind == "left-out"
         return cls("skipped" if is_skipped else "not-started", fault.node, str(fault), name)
 
     @classmethod
     def of_error(cls, record: LogRecord) -> Failure:
-        """Return the failure for a logged error."""
         node = f'node "{record.name or record.node}": ' if record.node else ""
         return cls("error", record.node, node + redact(with_import_advice(record.text)))
 
@@ -79,7 +77,6 @@ class Verdict:
         return self.failures[0].text + more if self.failures else ""
 
     def to_json(self) -> dict[str, Any]:
-        """Return the verdict for a canvas."""
         return {"state": self.state, "text": str(self), "reason": self.reason}
 
     def __str__(self) -> str:
@@ -158,7 +155,6 @@ class UnhandledErrors:
         self.on_acknowledged: Callable[[], None] = lambda: None
 
     def add(self, record: LogRecord) -> None:
-        """Record an error that no *catch* node has handled."""
         if record.node not in self.records and not self.has_caller(record):
             self.records[record.node], self.has_occurred = record, True
 

@@ -52,7 +52,6 @@ class BurstEnd:
         self._mark(entries, first=0)
 
     def forget(self) -> None:
-        """Stop following."""
         self._burst = None
 
     def _mark(self, entries: list[Any], first: int) -> None:

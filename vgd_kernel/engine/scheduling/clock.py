@@ -15,8 +15,6 @@ MAX_CANCELED = 64
 
 
 class TimerHandle(Protocol):
-    """A scheduled call."""
-
     def cancel(self) -> None:
         """Cancel the call; does nothing if it has already run."""
 

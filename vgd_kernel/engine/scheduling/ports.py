@@ -164,7 +164,6 @@ class Port:
 
     @property
     def sent(self) -> int:
-        """The number of messages sent."""
         count: int = self._count.cell_contents
         return count
 
@@ -226,7 +225,6 @@ class Port:
         self._become(self._unrouted)
 
     def observe(self, observer: PortObserver, *, is_attached: bool = True) -> None:
-        """Attach or detach an observer, or apply its ``is_paused``."""
         others = tuple(each for each in self.observers if each is not observer)
         self.observers = (*others, observer) if is_attached else others
         self.is_observed = not all(each.is_paused for each in self.observers)

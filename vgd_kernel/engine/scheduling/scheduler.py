@@ -146,7 +146,6 @@ class Scheduler:
 
     @property
     def pending(self) -> int:
-        """Number of queued items."""
         return len(self._queue) // 2
 
     def behind(self) -> int:
@@ -185,7 +184,6 @@ class Scheduler:
         return list(islice(items, most))
 
     def queue_first(self, target: Target, item: Any) -> None:
-        """Put an item at the front of the queue."""
         position = self._next()
         if not position:
             self.queue(())  # wakes
@@ -233,7 +231,6 @@ class Scheduler:
         return self._handled
 
     def inbox(self) -> Inbox:
-        """Return a new input."""
         return Inbox(self._queue, self._extend)
 
     def deliver_all(self, inbox: Inbox, items: Sequence[Any]) -> None:
@@ -299,7 +296,6 @@ class Scheduler:
         self._listeners = (*self._listeners, listener)
 
     def forget(self, listener: Listener) -> None:
-        """Remove a listener, if it is registered."""
         self._listeners = tuple(each for each in self._listeners if each != listener)
 
     def look(self) -> None:
@@ -315,7 +311,6 @@ class Scheduler:
         self._drain(once=True)
 
     def resume(self) -> None:
-        """Resume a paused queue."""
         self.paused = False
         if self._queue and not self._awake and not self._closed:
             self._awake = True

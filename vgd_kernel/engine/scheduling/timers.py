@@ -91,7 +91,6 @@ class QueuedCall:
 
 
 def run_timer(timer: NodeTimer | IntervalTimer | QueuedCall) -> None:
-    """Make the call of a queued timer."""
     timer.waits = False
     if not timer.cancelled:
         timer.call(*timer.args)
@@ -116,7 +115,6 @@ class Timers:
         self.closed = False
 
     def after(self, inbox: Inbox, delay_s: float, call: Callable[..., Any], args: Any) -> NodeTimer:
-        """Fire once after a delay."""
         timer = NodeTimer(self, inbox, call, args)
         if not self.closed:
             self._live.add(timer)
@@ -182,7 +180,6 @@ class Timers:
         return any(isinstance(t, NodeTimer) and t.once and t.inbox in inboxes for t in self._live)
 
     def cancel_of(self, inboxes: Collection[Inbox]) -> None:
-        """Cancel the timers that deliver to the given inboxes."""
         for timer in tuple(self._live):
             if timer.inbox in inboxes:
                 timer.cancel()

@@ -102,11 +102,9 @@ class Watch:
             _watchdog.wake()
 
     def end(self) -> None:
-        """Record that no handler is running."""
         self.running.clear()
 
     def close(self) -> None:
-        """Stop watching."""
         _watchdog.remove(self)
 
     def look(self, now_s: float) -> None:

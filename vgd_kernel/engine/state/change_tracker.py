@@ -172,7 +172,6 @@ class ChangeTracker:
 
     @property
     def has_pending(self) -> bool:
-        """Whether pending messages are stored."""
         return PENDING in self._logs
 
     def in_flight(self) -> tuple[dict[Key, bytes | None], bool]:

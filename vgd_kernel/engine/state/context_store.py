@@ -168,7 +168,6 @@ class NamedStore:
         return None
 
     def keys(self, scope: ScopeId) -> list[str]:
-        """Return the top-level keys."""
         if self.borrower is not None:
             self.borrower.update(self, scope)
         if self._refresh is not None:
@@ -188,7 +187,6 @@ class NamedStore:
         return values
 
     def remove(self, scope: ScopeId) -> None:
-        """Remove a scope, if it exists."""
         if self.borrower is not None:
             self.borrower.removed(self, scope)
         if scope in self.mirrors:

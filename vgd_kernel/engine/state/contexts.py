@@ -109,7 +109,6 @@ class Contexts:
     # Used by nodes
 
     def state(self, id: str) -> MutableMapping[str, Any]:
-        """Return the state of a node."""
         return self.states.setdefault(id, {})
 
     def hold(self, id: str, held: Callable[[], Iterable[Any]], mode: str = "") -> list[Any]:
@@ -291,7 +290,6 @@ class Contexts:
         return make_snapshot(states, entries, memory)
 
     async def flush(self) -> None:
-        """Write what changed to the backends."""
         for store in self.stores.values():
             if store.backend is not None:
                 for scope in tuple(store.mirrors):

@@ -334,7 +334,6 @@ class Custody:
         self._backlogs[node] = backlog
 
     def is_stopping(self, node: str) -> bool:
-        """Return whether a node is being stopped."""
         return self._has_stopped or node in self._stopping
 
     def is_removed(self, node: str) -> bool:

@@ -37,8 +37,6 @@ logger = logging.getLogger(__name__)
 
 
 class AuditLog:
-    """The audit log of a state folder."""
-
     def __init__(self, folder: Path) -> None:
         self._file = folder / FILE
         self._lock = folder / "audit.lock"

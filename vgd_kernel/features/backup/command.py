@@ -18,14 +18,11 @@ COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", "backup", "--json"
 
 
 class BackupCommand:
-    """Implements `Backups` for a folder or a hub."""
-
     def __init__(self, folder: Path, environment: Mapping[str, str]) -> None:
         self._folder = folder
         self._environment = environment
 
     async def make(self, order: BackupOrder) -> dict[str, Any]:
-        """See `Backups.make`."""
         process = await start(
             [*COMMAND, *order.arguments(), self._folder],
             stdout=PIPE,

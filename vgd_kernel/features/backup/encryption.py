@@ -67,7 +67,6 @@ class Encryptor(io.RawIOBase):
         return len(data)
 
     def finish(self) -> None:
-        """Write the last chunk."""
         self._seal(is_last=True)
 
     def _seal(self, *, is_last: bool) -> None:

@@ -28,8 +28,6 @@ _DERIVED_IF_IT_HAS = frozenset({"CACHEDIR.TAG", "conda-meta", "pyvenv.cfg"})
 
 
 class FileWalk:
-    """Traverses the parts of one backup."""
-
     def __init__(
         self,
         sources: Sequence[Source],

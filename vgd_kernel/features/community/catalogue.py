@@ -126,11 +126,9 @@ class Catalogue:
         return self._unread | self._broken
 
     def versions(self) -> Mapping[str, str]:
-        """Return the version of each package."""
         return {name: package.version for name, package in self.packages().items()}
 
     def can_run(self) -> bool:
-        """Return whether there is a Node.js."""
         try:
             self.installation.nodejs()
         except PlatformError:

@@ -36,7 +36,6 @@ class ContextBridge:
         self._is_closed = False
 
     def handlers(self) -> Handlers:
-        """Return the handlers by the names that the script calls."""
         return {**self._lent.handlers(), "context.recalled": self._on_recalled}
 
     def close(self) -> None:

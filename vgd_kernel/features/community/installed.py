@@ -66,7 +66,6 @@ def community_types(
 def palette_manager(
     settings: Settings, catalogue: Catalogue | None = None, *, installs_in_user_folder: bool = False
 ) -> PaletteManager:
-    """Return the `PaletteManager` for the user or space."""
     from vgd_kernel.features.community.palette.manager import PaletteManager
     from vgd_kernel.features.community.palette.npm import find_npm
 

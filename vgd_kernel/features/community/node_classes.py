@@ -121,7 +121,6 @@ def _spec(
 
 
 def _color(css: str) -> str:
-    """Convert a CSS color to ``#RRGGBB``."""
     css = css.strip().upper()
     if match := re.fullmatch(r"#([0-9A-F]{3})[0-9A-F]?", css):
         return "#" + "".join(digit * 2 for digit in match[1])

@@ -76,7 +76,6 @@ def packages_below(modules: Path) -> Iterator[Package]:
 
 
 def packages_in(folder: Path) -> Iterator[Package]:
-    """Yield the packages for Node-RED in a folder's ``node_modules``."""
     return packages_below(folder / "node_modules")
 
 

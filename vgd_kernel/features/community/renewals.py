@@ -55,7 +55,6 @@ class Renewals:
         self._file: CredentialsFile | None = None
 
     def handlers(self) -> Mapping[str, Callable[..., Any]]:
-        """Return the handlers by the names that the script calls."""
         return {
             "credentials.current": lambda text: json.dumps(self.current(json.loads(text))),
             "credentials.renew": lambda id, text: self.renew(id, json.loads(text)),
@@ -82,7 +81,6 @@ class Renewals:
         return {id: self._current[id] for id in deployed}
 
     def renew(self, id: str, values: Values) -> None:
-        """Store the new credentials of a node."""
         if not isinstance(values, dict) or self._current.get(id) == values:
             return
         is_running = id in self._deployed

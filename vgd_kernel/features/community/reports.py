@@ -47,7 +47,6 @@ class Reports:
         self._view, self._context, self._notify = view, context, notify
 
     def handlers(self) -> Handlers:
-        """Return the handlers by the names that the scripts call."""
         return {
             "error": self._error,
             "done": self._done,
@@ -72,7 +71,6 @@ class Reports:
             self._view.count(*each)
 
     def send(self, id: str, port: int, msg: Message) -> None:
-        """Send a message from an output of a hosted node."""
         ctx = self._context(id)
         if ctx is not None and port < len(ctx.outputs) and isinstance(msg, dict):
             ctx.outputs[port](self._message(msg))

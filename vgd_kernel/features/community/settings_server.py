@@ -141,7 +141,6 @@ class SettingsServer:
             process = self._spawn(launch, asyncio.Future())
 
     async def close(self) -> None:
-        """End the process."""
         await cancel_and_wait(self._supervisor)
         self._relay.close()
         if self._process is not None:

@@ -148,7 +148,6 @@ class NodeRedSidecar:
             answer.set_result(is_idle)
 
     async def close(self) -> None:
-        """Let the nodes close, and end the process."""
         self._is_closed = True
         if self._process is not None:
             await self._leave(self._process)

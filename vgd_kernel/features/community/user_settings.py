@@ -40,7 +40,6 @@ class PackageRules:
 
     @classmethod
     def of(cls, settings: Mapping[str, Any]) -> Self:
-        """Return the rules in the values of a ``settings.js``."""
         palette = (settings.get("externalModules") or {}).get("palette") or {}
         theme = (settings.get("editorTheme") or {}).get("palette") or {}
         return cls(

@@ -79,7 +79,6 @@ class Relay:
             self._idle.pop()[1].close()
 
     async def __call__(self, scope: Any, receive: Receive, send: Send) -> None:
-        """Serve one request or one WebSocket."""
         if scope["type"] == "http":
             is_package = NEXT in scope  # an http in node asks for no permission
             user = await self.identify(scope) if self.identify and is_package else {}

@@ -93,7 +93,6 @@ class WebRoutes:
         return lambda: routes.extensions.remove(layer)
 
     def close(self) -> None:
-        """Release all routes."""
         self._next_start.set()
         while self._releases:
             self._releases.popitem()[1]()

@@ -68,7 +68,6 @@ class Handover:
         return True
 
     def close(self) -> None:
-        """Close the channel."""
         ends, self._ends = self._ends, ()
         for end in ends:
             end.close()

@@ -84,7 +84,6 @@ class Activity:
         self._memory[offset : offset + len(text)] = text
 
     def close(self) -> None:
-        """Remove the record."""
         self._detach()
         if self.descriptor is not None:
             os.close(self.descriptor)

@@ -61,7 +61,6 @@ def canary_partition(revision: int, partition: str) -> str:
 
 
 def is_canary_partition(partition: str) -> bool:
-    """Return whether a partition belongs to a canary."""
     return _CANARY.match(partition) is not None
 
 

@@ -94,7 +94,6 @@ class BatchingChannel(Channel):
         self._batch = bytearray()
 
     def write_framed(self, data: bytes) -> None:
-        """Add a frame to the batch."""
         self._batch += framed(data)
 
     def write(self, data: dict[str, Any]) -> None:

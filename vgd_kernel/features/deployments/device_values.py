@@ -41,7 +41,6 @@ class DeviceValues:
         return frozenset().union(*self.environment.values(), *self.secrets.values())
 
     def of(self, device: str) -> dict[str, str]:
-        """Return all variables of one device."""
         own = {**self.environment.get(device, {}), **self.secrets.get(device, {})}
         return {**own, DEVICE_NAME: device}
 
@@ -61,7 +60,6 @@ class DeviceValues:
         return after
 
     def mapped(self, change: Callable[[Mapping[str, str]], Mapping[str, str]]) -> DeviceValues:
-        """Return the result of applying a function to the values of each device."""
         kinds = self.environment, self.secrets
         return DeviceValues(*({name: change(own) for name, own in kind.items()} for kind in kinds))
 
@@ -82,7 +80,6 @@ class DeviceValues:
             )
 
     def to_text(self) -> str:
-        """Return the JSON for the store."""
         return json.dumps({"environment": self.environment, "secrets": self.secrets})
 
 

@@ -17,7 +17,6 @@ NAMED_DEVICES = 3
 
 
 def instance_state(copy: Copy) -> tuple[State, str]:
-    """Return an instance's state and the reason for it."""
     if copy.phase == "stopped":  # it has a reason only until its device gets the order
         return "offline" if copy.reason else "stopped", copy.reason
     if copy.phase in ("missing", "settling"):

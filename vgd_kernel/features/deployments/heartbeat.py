@@ -58,14 +58,12 @@ class Heartbeat:
 
     @property
     def port(self) -> int:
-        """The port of the heartbeat listener."""
         return int(self._listener.getsockname()[1])
 
     def start(self) -> None:
         self._thread.start()
 
     def stop(self) -> None:
-        """Stop the thread and close all connections."""
         self._stopped.set()
         self._thread.join()
         self._listener.close()

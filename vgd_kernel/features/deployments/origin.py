@@ -78,13 +78,11 @@ class Origin:
         return (self.folder, self.former) == (other.folder, other.former)
 
     def to_json(self) -> dict[str, Any]:
-        """Return the fields that are set."""
         fields = {name: getattr(self, name) for name in self.__dataclass_fields__}
         return {name: value for name, value in fields.items() if value}
 
     @classmethod
     def from_json(cls, data: Mapping[str, Any]) -> Self:
-        """Read what `to_json` wrote."""
         return cls(
             data.get("source", ""),
             data.get("folder", ""),

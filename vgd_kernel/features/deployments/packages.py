@@ -52,7 +52,6 @@ class NpmPackages:
         self._installing: dict[tuple[str, str], asyncio.Future[None]] = {}
 
     def versions(self) -> Mapping[str, str]:
-        """Return the version of each package."""
         return self._guests().versions()
 
     def modules(self) -> list[str]:

@@ -297,7 +297,6 @@ class _Capacity:
         return set().union(*(self._apart.get(own, ()) for own in bundle.partitions))
 
     def take(self, bundle: _Bundle, id: str) -> None:
-        """Note that a bundle runs on a worker."""
         free = self._free[id]
         for key, amount in bundle.resources.items():
             free[key] -= amount
@@ -341,7 +340,6 @@ class _Capacity:
         return best or second
 
     def why_not(self, bundle: _Bundle) -> str:
-        """Explain why a bundle could not be placed."""
         if bundle.conflict:
             return (
                 f"parts that must share a worker require {bundle.conflict}, which is impossible. "

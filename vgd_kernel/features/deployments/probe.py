@@ -47,8 +47,6 @@ def seconds_of(bucket: float) -> float:
 
 
 class Probe:
-    """The latency taps of one run."""
-
     def __init__(self, run: Run) -> None:
         self.run = run
         self._taps: dict[tuple[int, str], Callable[[], None]] = {}
@@ -82,7 +80,6 @@ class Probe:
         return dict(counts)
 
     def close(self) -> None:
-        """Remove the taps."""
         while self._taps:
             self._taps.popitem()[1]()
         self._stamps, self._older_stamps, self._counts = {}, {}, Counter()

@@ -73,18 +73,15 @@ def machine_of(card: WorkerCard) -> str:
 
 
 def copy_id(deployment: str, partition: str, replica: int) -> str:
-    """Return the ID of a replica."""
     number = f"#{replica}" if replica else ""
     return f"{deployment}{number}" + (f"/{partition}" if partition != MAIN else "")
 
 
 def deployment_of(copy: str) -> str:
-    """Return the deployment of a replica."""
     return re.split("[#/]", copy, maxsplit=1)[0]
 
 
 def partition_of(copy: str) -> str:
-    """Return the partition name in a replica's ID."""
     return copy.partition("/")[2] or MAIN
 
 
@@ -94,7 +91,6 @@ def is_canary(copy: str) -> bool:
 
 
 def replica_of(copy: str) -> int:
-    """Return the replica number in a replica's ID."""
     return int(copy.partition("/")[0].partition("#")[2] or 0)
 
 
@@ -271,7 +267,6 @@ class ReplicaSet:
         return (copy for copy in self.copies.values() if copy.part is not None)
 
     def revision_of(self, copy: Copy) -> int:
-        """Return the revision that a replica is to run."""
         if copy.part is not None and (staging := copy.part.staging) is not None:
             had_base = self.devices[copy.device].card.matches(copy.part.base_labels)
             if had_base and copy.device not in staging.released:
@@ -301,7 +296,6 @@ class ReplicaSet:
 
     @property
     def phase(self) -> Phase:
-        """The deployment's overall phase."""
         return self.worst().phase
 
     @property
@@ -331,5 +325,4 @@ class ReplicaSet:
 
 
 def copy_labels(copy: str, revision: int) -> dict[str, str]:
-    """Return the labels of the counters of a replica."""
     return {"flow": deployment_of(copy), "copy": copy, "revision": str(revision)}

@@ -26,7 +26,6 @@ class DeploymentSandboxes:
         self._store, self.access = store, access
 
     def choice(self, name: str) -> SandboxChoice:
-        """Return the owner's sandbox choice for a deployment."""
         return self._store[SandboxTable].get(f"deployment:{name}")
 
     def choose(self, name: str, choice: SandboxChoice) -> bool:
@@ -40,7 +39,6 @@ class DeploymentSandboxes:
         return Subject("deployments", name, origin.folder, revision.flow, choice, origin.by_guest)
 
     def describe(self, revision: Revision) -> dict[str, Any]:
-        """Return the access of a revision."""
         return self.access.describe(self.subject(revision))
 
     def types_of(self, revision: Revision, root: Path) -> Registry:

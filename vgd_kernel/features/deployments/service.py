@@ -687,7 +687,6 @@ class Deployments:
     # -- queries and messages ------------------------------------------------------------------
 
     def all(self) -> list[dict[str, Any]]:
-        """Return every deployment as JSON, by name."""
         return [self.describe(name) for name in self._catalog]
 
     def is_wanted(self) -> bool:
@@ -720,7 +719,6 @@ class Deployments:
         return with_stopped_waves(described)
 
     def workers(self) -> dict[str, Any]:
-        """Return the workers and any discovery problem, as JSON."""
         self.ensure_cluster()
         machine = self.controller.machine
         cards = sorted(machine.workers.values(), key=lambda card: card.name)

@@ -41,7 +41,6 @@ Push = Callable[[dict[str, Any]], Awaitable[None]]
 
 
 def to_rows(values: Mapping[StateKey, bytes | None]) -> list[list[str | None]]:
-    """Return values as JSON."""
     return [
         [*key, None if data is None else base64.b64encode(data).decode("ascii")]
         for key, data in values.items()
@@ -121,7 +120,6 @@ class HostedState:
         await self.persister.begin_anew(needs_full_state)
 
     def leave(self, key: object) -> None:
-        """Forget a follower."""
         self._followers.pop(key, None)
 
     def confirm(self, version: int) -> None:

@@ -86,7 +86,6 @@ class DeviceRecord:
         return overrides
 
     def admit(self, card: WorkerCard, source: str, now_s: float) -> None:
-        """Record that the device has connected."""
         if not self.original or not shares_identity(card, self.card):
             self.original, self.clones = card.fingerprint, {}
         if card.fingerprint in ("", self.original):
@@ -97,7 +96,6 @@ class DeviceRecord:
         self.see(now_s)
 
     def see(self, now_s: float) -> None:
-        """Record a heartbeat."""
         self.last_seen = now_s
         if self.moved is not None and now_s - self.moved > REPLACED_AFTER_S:
             self.original, self.moved = self.card.fingerprint, None
@@ -135,7 +133,6 @@ class DeviceRecord:
         return ""
 
     def to_text(self) -> str:
-        """Return it as JSON."""
         return json.dumps(asdict(self))
 
     @classmethod

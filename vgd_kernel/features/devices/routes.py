@@ -36,18 +36,15 @@ class DevicesHandler(_Handler):
 class DeviceHandler(_Handler):
     @allowed("workers:read")
     async def get(self, name: str) -> None:
-        """Return a device."""
         self.answer((await self.devices()).describe(name))
 
     @allowed("workers:change")
     async def patch(self, name: str) -> None:
-        """Change its labels."""
         body = self.body(LabelsBody)
         self.answer(await (await self.devices()).set_labels(name, body.labels, body.reset))
 
     @allowed("servers:change")  # like every revocation
     async def delete(self, name: str) -> None:
-        """Remove it."""
         force = self.get_query_argument("force", "") in ("true", "1")
         self.answer(await (await self.devices()).remove(name, force=force))
 
@@ -63,14 +60,12 @@ class LogHandler(_Handler):
 class RestartHandler(_Handler):
     @allowed("workers:change")
     async def post(self, name: str) -> None:
-        """Restart its worker."""
         self.answer(await (await self.devices()).restart(name), 202)
 
 
 class ClonesHandler(_Handler):
     @allowed("servers:change")  # it lets a refused machine have the device's secrets
     async def delete(self, name: str) -> None:
-        """Forget its clones."""
         self.answer(await (await self.devices()).forget_clones(name))
 
 

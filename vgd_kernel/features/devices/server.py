@@ -14,7 +14,6 @@ from vgd_kernel.services.telemetry.snapshot import Sample
 
 
 def setup(platform: Platform) -> Hooks:
-    """Provide `Devices`."""
     devices = Devices(platform.store[DeviceTable], platform[Deployments])
     platform.provide(devices=devices)
     platform[Collector].add_source(lambda: device_samples(devices.all()))
@@ -23,7 +22,6 @@ def setup(platform: Platform) -> Hooks:
 
 
 def device_samples(devices: Iterable[Mapping[str, Any]]) -> Iterator[Sample]:
-    """Convert the result of `Devices.all` to metric samples."""
     for device in devices:
         labels = {"device": device["name"]}
         about = {key: device[key] for key in ("version", "connection")}

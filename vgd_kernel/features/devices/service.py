@@ -51,7 +51,6 @@ class DeviceTable:
         self._database = database
 
     def all(self) -> dict[str, DeviceRecord]:
-        """Return the devices by name."""
         rows = self._database.read("SELECT name, body FROM device")
         return {name: DeviceRecord.from_text(body) for name, body in rows}
 
@@ -91,7 +90,6 @@ class Devices:
             self._authority.known_names = lambda: tuple(self._records)
 
     async def load(self) -> None:
-        """Read the stored devices."""
         self._records = await asyncio.to_thread(self._table.all)
         for name, record in self._records.items():
             if record.is_online:
@@ -114,12 +112,10 @@ class Devices:
     # -- the list ------------------------------------------------------------------------------
 
     def all(self) -> list[Json]:
-        """Return all devices as JSON, by name."""
         self._refresh()
         return [self._describe(self._records[name]) for name in sorted(self._records)]
 
     def describe(self, name: str) -> Json:
-        """Return a device as JSON."""
         self._refresh()
         return self._describe(self._record(name))
 

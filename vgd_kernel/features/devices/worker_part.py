@@ -24,7 +24,6 @@ logger = logging.getLogger(__name__)
 def attach(
     endpoint: Endpoint, host: FlowHost, options: WorkerOptions
 ) -> Coroutine[Any, Any, None] | None:
-    """Add the requests of this feature to a worker."""
     home, card = options.home, replace(endpoint.card, hostname=socket.gethostname())
     if options.identity is not None and (home or options.restart):
         number = card.home.partition("+")[2]  # of a second process with the same identity

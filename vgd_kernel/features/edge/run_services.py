@@ -20,7 +20,6 @@ if TYPE_CHECKING:
 
 
 def services(settings: Settings) -> dict[type, object]:
-    """Return the implementation of each protocol."""
     return {
         EdgeTables: LazyProxy(partial(_edge_tables, settings)),
         EdgeFiles: LazyProxy(partial(_edge_files, settings)),

@@ -9,8 +9,6 @@ from vgd_kernel.features.edge.tables.relay import serve_relay
 
 
 def attach(endpoint: Any, host: Any, options: Any) -> None:
-    """Register the ``tables`` operation."""
-
     async def relay(request: dict[str, Any]) -> dict[str, Any]:
         return await asyncio.to_thread(serve_relay, options.tables, request)
 

@@ -47,7 +47,6 @@ class Assessment:
             findings.symptoms[symptom.key] = replace(symptom, steps=tuple(own))
 
     async def facts(self, flow: str, step: Step) -> Facts:
-        """Return the facts of a step for a deployment."""
         ids = list(RISKS[step.remedy].scope(step, flow, self._seen))
         for id in set(ids) - self._inventories.keys():
             self._inventories[id] = asyncio.ensure_future(self._inventory(id))

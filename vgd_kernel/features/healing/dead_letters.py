@@ -53,7 +53,6 @@ class DeadLetterQueues:
         deployments.controller.backlogs.dead_letters = self.add
 
     async def count(self) -> None:
-        """Reload `counts` from the store."""
         self.counts = await asyncio.to_thread(self._tables.counts)
 
     async def collect(self, flow: str, *, is_periodic: bool = False) -> None:

@@ -46,7 +46,6 @@ class Tally:
 
     @property
     def share(self) -> float:
-        """The failure rate."""
         return min(1.0, self.failures / self.messages) if self.messages else 0.0
 
     @property
@@ -73,8 +72,6 @@ class Failing:
 
 
 class ErrorRates:
-    """The records of the nodes of one deployment."""
-
     def __init__(self) -> None:
         self._records: dict[str, Tally] = {}
         self._earlier: dict[str, Tally] = {}

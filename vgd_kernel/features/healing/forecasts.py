@@ -99,7 +99,6 @@ class Forecast:
 
     @property
     def clause(self) -> str:
-        """The forecast in words."""
         earliest, likeliest, latest = self.trend.left_s(self.limit)
         what = "load" if self.resource == "cpu" else self.resource
         ending = f"{span(latest)} at the latest" if latest < math.inf else "possibly never"

@@ -135,7 +135,6 @@ class Action:
 
     @property
     def sentence(self) -> str:
-        """A description of the action and its reason."""
         verb, past = _VERBS[self.step.remedy]
         begin = {
             "proposed": f"Proposed to {verb}",
@@ -203,11 +202,9 @@ class Incident:
 
     @property
     def sentence(self) -> str:
-        """The symptom as a sentence."""
         return f"{self.clause[:1].upper()}{self.clause[1:]}."
 
     def to_json(self) -> Json:
-        """Return it as the REST API shows it."""
         return {
             "id": self.id,
             **self.key.subject._asdict(),
@@ -221,7 +218,6 @@ class Incident:
         }
 
     def to_row(self) -> Json:
-        """Return it as it is stored."""
         row = asdict(self)
         for action in row["actions"]:
             del action["steady_s"]
@@ -229,7 +225,6 @@ class Incident:
 
     @classmethod
     def from_row(cls, row: Mapping[str, Any]) -> Self:
-        """Read what `to_row` wrote."""
         subject, kind, target = row["key"]
         actions = [
             Action(**{**a, "step": Step(**{**a["step"], "change": tuple(a["step"]["change"])})})
@@ -239,6 +234,5 @@ class Incident:
 
 
 def losses_text(losses: Sequence[str]) -> str:
-    """Return losses as part of a sentence."""
     more = len(losses) - LOSSES_SHOWN
     return "; ".join(losses[:LOSSES_SHOWN]) + (f"; and {more:,} more items" if more > 0 else "")

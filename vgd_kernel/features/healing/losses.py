@@ -148,5 +148,4 @@ def losses_of(step: Step, facts: Facts, *, is_undo: bool = False) -> tuple[str, 
 
 
 def assessed(step: Step, facts: Facts) -> Step:
-    """Return a step with its losses."""
     return replace(step, losses=losses_of(step, facts))

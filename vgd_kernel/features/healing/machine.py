@@ -161,7 +161,6 @@ class Healer:
                     self._history.append((incident, action))
 
     def find(self, id: str) -> tuple[Incident, Action] | None:
-        """Return an action with its incident."""
         number = id.partition(".")[0]
         is_number = number.isdecimal() and len(number) < 19
         incident = self.incidents.get(int(number)) if is_number else None

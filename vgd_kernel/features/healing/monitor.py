@@ -62,8 +62,6 @@ async def ask_replica(deployments: Deployments, id: str, question: str, **args: 
 
 
 class Monitor:
-    """Reads the deployments of a server."""
-
     def __init__(
         self, deployments: Deployments, *, max_workers: int, clock: Callable[[], float] = time.time
     ) -> None:

@@ -32,7 +32,6 @@ class RunRepairs:
             run.observe_errors(self._failures.record)
 
     def questions(self) -> Mapping[str, Ask]:
-        """Return the request handlers by name."""
         run = self._run
         return {
             "heal.report": self._report,
@@ -85,7 +84,6 @@ class RunRepairs:
 
 
 def attach(inspection: Inspection) -> None:
-    """Register the ``heal.*`` requests."""
     repairs = RunRepairs(inspection.running)
     inspection.on_prepare(repairs.prepare)
     inspection.questions.add(repairs.questions())

@@ -73,7 +73,6 @@ class ActionsHandler(_RemedyHandler):
 class ApplyHandler(_RemedyHandler):
     @allowed("deployments:change")
     async def post(self, action: str) -> None:
-        """Apply a pending action."""
         healing = (await self.platform())[Healing]
         await self.check(healing.remedy_of(action))
         self.answer(await healing.apply(action, by=self.user))
@@ -82,7 +81,6 @@ class ApplyHandler(_RemedyHandler):
 class UndoHandler(_RemedyHandler):
     @allowed("deployments:change")
     async def post(self, action: str) -> None:
-        """Undo an action."""
         healing = (await self.platform())[Healing]
         await self.check(healing.remedy_of(action))
         self.answer(await healing.undo(action, by=self.user))
@@ -91,7 +89,6 @@ class UndoHandler(_RemedyHandler):
 class RulesHandler(_RemedyHandler):
     @allowed("deployments:change")
     async def put(self) -> None:
-        """Set or remove a rule."""
         body = self.body(RuleBody)
         await self.check(body.remedy)
         healing = (await self.platform())[Healing]
@@ -102,7 +99,6 @@ class RulesHandler(_RemedyHandler):
 class DeadLettersHandler(VGDHandler):
     @allowed("deployments:read")
     async def get(self, name: str) -> None:
-        """Return the dead-letter queue."""
         self.answer({"messages": await (await self.platform())[Healing].quarantine.messages(name)})
 
 
@@ -116,7 +112,6 @@ class DeadLetterHandler(VGDHandler):
 
     @allowed("deployments:run")
     async def delete(self, name: str, message: str) -> None:
-        """Drop a message."""
         id = self.path_number("message", message)
         await (await self.platform())[Healing].quarantine.drop(name, id)
         self.set_status(204)

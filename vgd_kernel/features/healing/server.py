@@ -14,7 +14,6 @@ from vgd_kernel.features.monitoring.series.store import SeriesStore
 
 
 def setup(platform: Platform) -> Hooks:
-    """Provide `Healing`."""
     healing = Healing(
         platform[Deployments],
         platform.store[HealingTables],

@@ -151,7 +151,6 @@ def restart_worker(worker: WorkerReading, *, delay_s: float = 0.0) -> Step | Non
 
 
 def applicable(*steps: Step | None) -> tuple[Step, ...]:
-    """Return the steps that are not None."""
     return tuple(step for step in steps if step is not None)
 
 

@@ -50,7 +50,6 @@ class HealingTables:
                 )
 
     def counts(self) -> dict[str, int]:
-        """Return the number of dead letters by deployment."""
         return dict(self._database.read("SELECT deployment, count(*) FROM set_aside GROUP BY 1"))
 
     def messages(self, deployment: str, id: int | None = None) -> list[Json]:

@@ -29,8 +29,6 @@ LATEST = "latest"
 
 
 class JobHistories:
-    """The stored flows of all jobs' runs."""
-
     def __init__(self, schedule: Schedule, root: Path) -> None:
         self._schedule, self._root = schedule, root
         self._cached: dict[tuple[Path, int], StoredRun] = {}

@@ -35,8 +35,6 @@ _PARTIAL = (
 
 
 class MessageHistory:
-    """The stored messages of all deployments."""
-
     def __init__(self, deployments: Deployments, table: MessageHistoryTable) -> None:
         self._deployments, self._table = deployments, table
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)

@@ -82,7 +82,6 @@ class _ViewHandler(VGDHandler):
 class RunHistoryHandler(VGDHandler):
     @allowed("jobs:read", share="job")
     async def get(self, id: str, run: str) -> None:
-        """Return the flows that a run has stored."""
         self.answer(await (await self.platform())[JobHistories].entries(id, run))
 
 

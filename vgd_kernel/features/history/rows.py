@@ -11,7 +11,6 @@ Json = dict[str, Any]
 
 
 def node_row(node: Mapping[str, Any]) -> Json:
-    """Return the row for a node."""
     errors = [error["text"] for error in node["errors"] if not error["is_caught"]]
     return {
         **{key: node[key] for key in ("name", "type", "state", "received")},

@@ -123,7 +123,6 @@ class KubernetesApi:
         await self._http.aclose()
 
     async def get(self, kind: str, name: str) -> Json | None:
-        """Return an object, None when there is none."""
         return await self._unless_absent("GET", self.path(kind, name))
 
     async def delete(self, kind: str, name: str, **options: str | int) -> None:
@@ -131,17 +130,14 @@ class KubernetesApi:
         await self._unless_absent("DELETE", self.path(kind, name), options or None)
 
     async def items(self, kind: str, selector: str) -> list[Json]:
-        """Return the objects of a kind that match a label selector."""
         query = httpx.QueryParams(labelSelector=selector)
         return list((await self._request("GET", f"{self.path(kind)}?{query}"))["items"])
 
     async def names(self, kind: str) -> list[str]:
-        """Return the names of all objects of a kind."""
         listing = await self._request("GET", self.path(kind))
         return [item["metadata"]["name"] for item in listing["items"]]
 
     async def create(self, manifest: Json) -> Json:
-        """Create an object and return it."""
         return await self._request("POST", self.path(manifest["kind"]), manifest)
 
     async def apply(self, manifest: Json) -> Json:
@@ -215,6 +211,5 @@ def _retry_after_s(answer: httpx.Response) -> float:
 
 
 def manifest(kind: str, name: str, labels: Mapping[str, str], **fields: Any) -> Json:
-    """Return an object as it is sent to the API server."""
     metadata = {"name": name, "labels": dict(labels)}
     return {"apiVersion": KINDS[kind][0], "kind": kind, "metadata": metadata, **fields}

@@ -108,7 +108,5 @@ class Peer(Protocol):
 
 
 class Libp2p(Protocol):
-    """Starts peers."""
-
     def open(self, options: PeerOptions) -> Peer:
         """Return a peer, which starts in the background."""

@@ -80,7 +80,6 @@ class RunningPeer:
         return route
 
     def notify(self, *call: Any) -> None:
-        """Send a call to the process, if it is running."""
         if self._process is not None:
             self._process.notify(*call)
 

@@ -17,12 +17,10 @@ if TYPE_CHECKING:
 
 
 def services(settings: Settings) -> dict[type, object]:
-    """Return the implementation of each protocol."""
     return {Libp2p: LazyProxy(partial(js_libp2p, settings))}
 
 
 def js_libp2p(settings: Settings) -> JsLibp2p:
-    """Return the service that installs and runs js-libp2p."""
     from vgd_kernel.features.community.installed import installation
     from vgd_kernel.features.libp2p.service import JsLibp2p
 

@@ -34,7 +34,6 @@ class JsLibp2p:
     secrets: Path
 
     def open(self, options: PeerOptions) -> RunningPeer:
-        """Return a peer, which starts in the background."""
         return RunningPeer(options, self._prepare)
 
     @property

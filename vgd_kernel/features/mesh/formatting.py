@@ -66,7 +66,6 @@ def summary(snapshot: MeshSnapshot) -> str:
 
 
 def machine_row(machine: Machine) -> dict[str, str]:
-    """Return the cells for `MACHINE_COLUMNS`."""
     texts = (
         machine.name,
         "leader" if machine.leads else machine.role,
@@ -79,7 +78,6 @@ def machine_row(machine: Machine) -> dict[str, str]:
 
 
 def link_row(link: Connection) -> dict[str, str]:
-    """Return the cells for `LINK_COLUMNS`."""
     texts = (
         link.source.partition("/")[2],
         link.target.partition("/")[2],

@@ -8,7 +8,6 @@ from vgd_kernel.features.mesh.survey import Survey
 
 
 def setup(platform: Platform) -> Hooks:
-    """Provide `Survey`."""
     # `platform.servers` is replaced after the setup when there are several servers
     survey = Survey(
         platform[Deployments], platform.store.folder, servers=lambda: platform.servers()

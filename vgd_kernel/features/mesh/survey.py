@@ -85,7 +85,6 @@ class Survey:
             await self.now()
 
     async def now(self) -> MeshSnapshot:
-        """Return a current snapshot."""
         async with self._taking:
             if time.monotonic() - self._taken_s >= FRESH_S:
                 await self._take()

@@ -166,7 +166,6 @@ class Alerts:
         }
 
     def rules(self) -> list[Json]:
-        """Return the alerting rules that are evaluated."""
         return [rule.to_json() for rule in self._state.rules if not rule.is_recording]
 
     async def acknowledge(self, id: str, *, by: str) -> Json:

@@ -125,7 +125,6 @@ class ClusterSamples:
         self._answer_limit_s = answer_limit_s
 
     async def __call__(self) -> list[Sample]:
-        """Return the current samples, with one request to each worker."""
         links = tuple(self._deployments.controller.links.values())
         batches = await asyncio.gather(*map(self._of_worker, links))
         return [*self._of_deployments(), *(sample for batch in batches for sample in batch)]

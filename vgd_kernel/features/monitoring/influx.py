@@ -95,7 +95,6 @@ class Influx:
     timeout_s: float = 10.0
 
     def write(self, lines: bytes) -> HttpCall:
-        """Return the request that writes lines."""
         match self.version:
             case "1.x" | "victoria":
                 path, query = "write", {"db": self.database, "rp": self.policy}

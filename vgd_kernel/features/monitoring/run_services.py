@@ -16,5 +16,4 @@ if TYPE_CHECKING:
 
 
 def services(settings: Settings) -> dict[type, object]:
-    """Return the implementation of each protocol."""
     return {Tracing: make_tracing(settings.telemetry, whole_environment())}

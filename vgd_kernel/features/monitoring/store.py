@@ -20,6 +20,5 @@ class AlertTable:
         return dict(json.loads(rows[0][0])) if rows else None
 
     def write(self, document: dict[str, Any]) -> None:
-        """Replace the document."""
         with self._database.transaction() as connection:
             connection.execute("REPLACE INTO alerting VALUES (1, ?)", (json.dumps(document),))

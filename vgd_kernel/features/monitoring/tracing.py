@@ -59,7 +59,6 @@ class Exporter:
         self._closed = threading.Event()
 
     def __call__(self, span: Span) -> None:
-        """Queue a finished span."""
         self._waiting.append(span)
         if self._thread is None:
             with self._starting:

@@ -176,7 +176,6 @@ def get_below(prefix: str, **options: Any) -> Json:
 
 
 def put(key: str, value: bytes | str, **options: Any) -> Json:
-    """Return the step that writes a key."""
     return {"request_put": {"key": _text(key), "value": _text(value), **options}}
 
 

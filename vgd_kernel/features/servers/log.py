@@ -60,8 +60,6 @@ def encode(statements: Sequence[Statement]) -> bytes:
 
 
 def decode(entry: bytes) -> list[Statement]:
-    """Return the statements of an entry."""
-
     def value(item: Any) -> Any:
         return b64decode(item[0]) if isinstance(item, list) else item
 

@@ -112,7 +112,6 @@ class Replica:
             self._connection.execute("PRAGMA wal_checkpoint(TRUNCATE)")  # the old pages go, too
 
     def close(self) -> None:
-        """Close the connection."""
         with self._lock:
             self._connection.close()
 

@@ -38,7 +38,6 @@ class Status:
     join_address: str = ""
 
     def to_text(self) -> str:
-        """Return it as JSON."""
         return json.dumps(asdict(self))
 
     @classmethod

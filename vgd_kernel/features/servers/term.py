@@ -70,12 +70,10 @@ class Term:
             self._changed.notify_all()
 
     def fail(self, reason: str) -> None:
-        """See `Sequencer`."""
         self.is_unfit = True
         self.end(reason)
 
     def admit(self) -> None:
-        """See `Sequencer`."""
         with self._changed:
             if not self._changed.wait_for(
                 lambda: self.ending or self.is_held, TIMEOUT_LEASES * self._lease_s
@@ -84,7 +82,6 @@ class Term:
         self._require_open()
 
     def append(self, index: int, statements: Sequence[Statement]) -> None:
-        """See `Sequencer`."""
         self._require_open()
         entry = log.encode(statements)
         try:

@@ -32,5 +32,4 @@ class LocalPublishing:
             yield Path(file.name)
 
     def to_pdf(self, html: str) -> bytes:
-        """See `Publishing.to_pdf`."""
         return to_pdf(html)

@@ -14,7 +14,6 @@ from vgd_kernel.system.address_space import limit_reservations
 
 
 def services(settings: Settings) -> dict[type, object]:
-    """Return the implementation of each protocol."""
     limit_reservations(whole_environment())  # before the run starts threads and loads pandas
     return {Publishing: LazyProxy(_publishing), Planner: LazyProxy(lambda: _planner(settings))}
 

@@ -45,7 +45,6 @@ class Driver:
         self._locks: dict[str, Lock] = {}  # most devices have the same needs
 
     def look(self, passed_s: float = 0.0) -> dict[str, Link]:
-        """Update the progress, and return the links by worker name."""
         links = {link.card.name: link for link in self._controller.links.values()}
         self.upgrade.step({name: link.card for name, link in links.items()}, passed_s)
         return links

@@ -74,7 +74,6 @@ class Upgrade(BaseModel):
         return self.state == "running" or bool(self.named("lost", *UNDER_WAY))
 
     def named(self, *states: str) -> list[str]:
-        """Return the devices that are in one of some states."""
         return [name for name, device in self.devices.items() if device.state in states]
 
     def step(self, online: Mapping[str, WorkerCard], passed_s: float) -> None:
@@ -140,7 +139,6 @@ class Upgrade(BaseModel):
         return "; ".join(filter(None, clauses))
 
     def to_json(self) -> dict[str, Any]:
-        """Return it as the API shows it."""
         shown = {"state", "reason", "version", "wave"}
         return {
             **self.model_dump(include={"id", "owner", "created", "state"}),

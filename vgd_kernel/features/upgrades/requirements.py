@@ -17,8 +17,6 @@ from vgd_kernel.small_install.wheel import FULL, omitted_names, small_requiremen
 
 
 class Metadata(NamedTuple):
-    """A package's version and declared requirements."""
-
     version: str
     requires: Sequence[str] = ()
     extras: Sequence[str] = ()

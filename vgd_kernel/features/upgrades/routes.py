@@ -19,12 +19,10 @@ class UpgradeBody(UpgradeRequest, Body):
 class UpgradesHandler(VGDHandler):
     @allowed("workers:read")
     async def get(self) -> None:
-        """Return the latest upgrades."""
         self.answer({"upgrades": (await self.platform())[Upgrades].all()})
 
     @allowed("servers:change")
     async def post(self) -> None:
-        """Start an upgrade."""
         body = self.body(UpgradeBody)
         upgrade = await (await self.platform())[Upgrades].start(body, self.user)
         after = {key: upgrade[key] for key in ("version", "sha256")}
@@ -38,14 +36,12 @@ class UpgradesHandler(VGDHandler):
 class UpgradeHandler(VGDHandler):
     @allowed("workers:read")
     async def get(self, id: str) -> None:
-        """Return an upgrade with its devices."""
         self.answer((await self.platform())[Upgrades].get(id))
 
 
 class CancelHandler(VGDHandler):
     @allowed("servers:change")
     async def post(self, id: str) -> None:
-        """Cancel an upgrade."""
         upgrade = await (await self.platform())[Upgrades].cancel(id)
         note_change(self, {"kind": "upgrade", "name": upgrade["id"]})
         self.answer(upgrade)

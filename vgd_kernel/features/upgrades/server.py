@@ -11,7 +11,6 @@ from vgd_kernel.features.upgrades.store import UpgradeTable
 
 
 def setup(platform: Platform) -> Hooks:
-    """Provide `Upgrades`."""
     table, cache = platform.store[UpgradeTable], Cache.of(platform.settings)
     upgrades = Upgrades(platform[Deployments], platform[Devices], table, cache)
     platform.provide(upgrades=upgrades)

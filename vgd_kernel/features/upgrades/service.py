@@ -85,7 +85,6 @@ class Upgrades:
         await self._tasks.close()
 
     def is_running(self) -> bool:
-        """Return whether an upgrade is running."""
         return any(driver.upgrade.state == "running" for driver in self._drivers)
 
     def all(self) -> list[Json]:

@@ -77,7 +77,6 @@ class Upgrader:
         return Report(number, is_connected, self._is_canceled, flows, self._expected or {})
 
     async def answer(self, request: Json) -> Any:
-        """Carry out one step."""
         id, step = msgspec.convert(request["upgrade"], UpgradeId), request["step"]
         async with self._lock:
             if step == "status":

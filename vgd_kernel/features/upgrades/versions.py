@@ -36,12 +36,10 @@ class Base(msgspec.Struct, frozen=True):
 
     @classmethod
     def of_process(cls) -> Self:
-        """Return the installation of this process."""
         sites = [path for path in sys.path if Path(path).name in ("site-packages", "dist-packages")]
         return cls(sys.executable, sys.prefix, sites)
 
     def find(self, name: str) -> Distribution | None:
-        """Return one of its packages."""
         return next(iter(distributions(name=name, path=self.sites)), None)
 
     def version_of(self, name: str) -> str:
@@ -106,7 +104,6 @@ class Versions:
         write_private(self._state_file, msgspec.json.encode(state))
 
     def python(self, id: str) -> Path:
-        """Return the interpreter of an installation."""
         return venv_python(self.folder / id)
 
     def running(self, state: State) -> Installation | None:
@@ -117,7 +114,6 @@ class Versions:
         return None
 
     def remove(self, id: str) -> None:
-        """Delete an installation."""
         shutil.rmtree(self.folder / id, ignore_errors=True)
 
     def prune(self) -> None:

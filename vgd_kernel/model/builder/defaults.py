@@ -15,7 +15,6 @@ Entries = Iterable[Mapping[str, Any]]
 
 
 def free_id(text: str, is_taken: Callable[[str], bool]) -> str:
-    """Return an unused ID derived from a name."""
     slug = re.sub(r"\W+", "-", text.lower()).strip("-") or "node"
     numbered = (f"{slug}-{number}" for number in count(2))
     return slug if not is_taken(slug) else next(id for id in numbered if not is_taken(id))
@@ -28,7 +27,6 @@ def new_tab(label: str, is_taken: Callable[[str], bool]) -> Entry:
 
 
 def first_tab(entries: Entries) -> str | None:
-    """Return the id of the first tab."""
     return next((str(entry["id"]) for entry in entries if entry["type"] == "tab"), None)
 
 

@@ -152,7 +152,6 @@ def text_number(text: Any) -> Any:
 
 
 def seconds(value: Any) -> Any:
-    """Return a `timedelta` as seconds; other values as they are."""
     return as_number(value.total_seconds()) if isinstance(value, datetime.timedelta) else value
 
 

@@ -524,5 +524,4 @@ def _sugar() -> dict[str, Sugar]:
 
 @lru_cache(maxsize=1024)
 def signature_of(cls: type[Node]) -> Signature:
-    """Return the signature of the method that adds nodes of a type."""
     return Signature(cls, _sugar().get(builtin_type(cls), Sugar()))

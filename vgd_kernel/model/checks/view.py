@@ -38,7 +38,6 @@ class View:
         return is_node and not entry.get("d") and entry.get("z") not in self._disabled
 
     def running(self) -> Iterator[Entry]:
-        """Yield the enabled nodes."""
         return (entry for entry in self.document if self.runs(entry))
 
     def of_type(self, type_name: str) -> Iterator[Entry]:
@@ -66,7 +65,6 @@ def make_problem(
     code: ProblemCode,
     severity: Severity = "warning",
 ) -> Problem:
-    """Return a `Problem` about one field of an entry."""
     return Problem(
         severity=severity,
         node=str(entry["id"]),

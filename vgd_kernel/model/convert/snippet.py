@@ -23,7 +23,6 @@ LARGEST_BYTES = 50_000_000
 
 
 def to_snippet(entries: Iterable[Mapping[str, Any]]) -> str:
-    """Return entries as a snippet."""
     text = json.dumps(list(entries), separators=(",", ":"), ensure_ascii=False).encode()
     packer = zlib.compressobj(9, zlib.DEFLATED, -zlib.MAX_WBITS)
     packed = packer.compress(text) + packer.flush()

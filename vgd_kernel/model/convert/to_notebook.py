@@ -41,7 +41,6 @@ def notebook_of(document: FlowDocument, name: str) -> dict[str, Any]:
 
 
 def new_notebook(cells: list[dict[str, Any]]) -> dict[str, Any]:
-    """Return a notebook of these cells, which get IDs."""
     for number, cell in enumerate(cells):
         cell["id"] = f"cell-{number}"
     return {"cells": cells, "metadata": {"kernelspec": KERNEL}, "nbformat": 4, "nbformat_minor": 5}

@@ -115,7 +115,6 @@ def placement_of(entry: Mapping[str, Any]) -> Placement | None:
 
 
 def check_placements(entries: Iterable[Mapping[str, Any]]) -> tuple[Problem, ...]:
-    """Return the problems of a flow's placements."""
     known = {str(entry["id"]): entry for entry in entries}
     return tuple(problem for entry in known.values() for problem in _check(entry, known))
 

@@ -55,8 +55,6 @@ class ShiftOut(Protocol):
 
 @runtime_checkable
 class Wires(Protocol):
-    """The wires of one run to other processes."""
-
     def wire(self, id: str, error: OnError) -> WireOut:
         """Return a wire.
 

@@ -117,8 +117,6 @@ def _link_wires(entries: Iterable[Mapping[str, Any]]) -> dict[str, list[str]]:
 
 
 class _Expansion:
-    """The state of one call to `expand`."""
-
     def __init__(self, entries: list[Entry]) -> None:
         self.definitions = {e["id"]: e for e in entries if e["type"] == "subflow"}
         self.children: dict[str, list[Entry]] = {id: [] for id in self.definitions}

@@ -19,7 +19,6 @@ PICTURE_X, PICTURE_Y = 262, 200
 
 
 def is_placed(entry: Mapping[str, Any]) -> bool:
-    """Return whether an entry has a position on the canvas."""
     return all(
         isinstance(entry.get(key), (int, float)) and not isinstance(entry.get(key), bool)
         for key in ("x", "y")

@@ -40,7 +40,6 @@ def part_of(document: FlowDocument, node: str, part: Part) -> FlowDocument:
 
 
 def nodes_of(document: FlowDocument, node: str, part: Part) -> set[str]:
-    """Return the ids of the nodes of a part."""
     if part == "this":
         return {node}
     onward = _onward(document)

@@ -124,7 +124,6 @@ def is_per_call(key: str, value: Any) -> bool:
 
 
 def pins_of(entry: Mapping[str, Any]) -> Pin | None:
-    """Return the stored pin of an entry, or None if it has none."""
     own = entry.get("vgd")
     pin = own.get("pin") if isinstance(own, Mapping) else None
     if isinstance(pin, Mapping) and "format" in pin:
@@ -136,7 +135,6 @@ def pins_of(entry: Mapping[str, Any]) -> Pin | None:
 
 
 def without_pin(entry: Mapping[str, Any]) -> Entry:
-    """Return an entry without its pin."""
     if pins_of(entry) is None:
         return dict(entry)
     own = {key: value for key, value in entry["vgd"].items() if key != "pin"}

@@ -56,7 +56,6 @@ def queue_limit(entry: Mapping[str, Any], default: QueueLimit) -> QueueLimit:
 
 
 def check_limits(entries: Iterable[Mapping[str, Any]]) -> tuple[Problem, ...]:
-    """Return the problems of the tabs' queue limits."""
     problems: list[Problem] = []
     for entry in entries:
         if entry.get("type") == "tab":

@@ -53,7 +53,6 @@ def outdated(before: Definitions, now: Definitions) -> set[str]:
 
 
 def has_results(entry: Mapping[str, Any]) -> bool:
-    """Return whether an entry is a node that is drawn and runs."""
     return "wires" in entry and entry["type"] not in _NOT_RUN and not entry.get("d")
 
 

@@ -51,7 +51,6 @@ class _Reader:
         return self.next
 
     def stop(self, reason: str) -> None:
-        """Stop with a reason and the position."""
         before = self.text[: self.position]
         line = len(re.findall(r"\r\n|\n|\r", before)) + 1
         column = len(re.split(r"\r\n|\n|\r", before)[-1]) + 1

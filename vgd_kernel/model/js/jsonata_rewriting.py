@@ -261,7 +261,6 @@ def _with_optional_argument(
 
 
 def register_functions(expression: Any) -> None:
-    """Register the functions that `rewritten` expressions call."""
     for name, function in FUNCTIONS.items():
         expression.register(f"_{name}", _with_optional_argument(function))
     expression.register("clone", lambda value, *_: _clone(value))  # for use as a value

@@ -31,7 +31,6 @@ class Piece(NamedTuple):
 
     @property
     def is_last(self) -> bool:
-        """Whether the stream ends with it."""
         return self.kind in (END, ERROR)
 
 
@@ -81,7 +80,6 @@ class Pieces:
         return self._send is not None or bool(self._followers())
 
     def add(self, payload: Any, kind: str = TEXT) -> None:
-        """Send the next chunk."""
         mark = self._next(payload, kind)
         if self._send is not None:
             self._send(clone({**self._msg, "payload": payload, "piece": mark}))

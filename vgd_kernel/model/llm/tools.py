@@ -292,7 +292,6 @@ def with_supplied(
 
 
 def missing_property(name: str) -> CallError:
-    """Return the error for a call that lacks a property."""
     return CallError(f"The tool requires msg.{name}. Set it before the agent node.")
 
 

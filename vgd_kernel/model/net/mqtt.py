@@ -100,8 +100,6 @@ class MqttOptions:
 
 
 class MqttListener(Protocol):
-    """Receives the events of an MQTT client."""
-
     def connecting(self) -> None:
         """Another connection attempt has started."""
 
@@ -157,8 +155,6 @@ class MqttClient(Protocol):
 
 @runtime_checkable
 class MqttConnector(Protocol):
-    """Makes MQTT clients."""
-
     def acknowledging(self, handle: Handle) -> MqttConnector:
         """Return a connector whose clients acknowledge messages only once they are handled.
 

@@ -83,7 +83,6 @@ def _opens_to_read(call: ast.Call) -> bool:
 
 
 def command_paths(line: str) -> Iterator[tuple[str, Access]]:
-    """Yield the words of a command line that may be paths."""
     for redirection, *forms in _WORD.findall(line):
         if _PATH.fullmatch(word := "".join(forms)):
             yield word, "append" if ">>" in redirection else "write" if redirection else "read"

@@ -44,8 +44,6 @@ UNDECLARED = Installation()
 
 
 class PythonEnvironments(Protocol):
-    """Provides the environments that flows declare."""
-
     async def open(self, entries: Entries, note: Callable[[str], None]) -> Installation:
         """Return the environment of a flow, or raise a `VgdError`; ``note`` gets the progress."""
 

@@ -14,8 +14,6 @@ Entries = Mapping[str, Mapping[str, Any]]
 
 
 class Wire(NamedTuple):
-    """A wire from an output of one node to another node."""
-
     source: str
     port: int
     target: str
@@ -26,7 +24,6 @@ class Wire(NamedTuple):
 
 
 def wires_in(entries: Iterable[Mapping[str, Any]]) -> set[Wire]:
-    """Return all wires of some entries."""
     return {Wire(entry["id"], *wire) for entry in entries for wire in wires_of(entry)}
 
 

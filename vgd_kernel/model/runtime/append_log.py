@@ -81,7 +81,6 @@ class AppendLog:
         return log
 
     def add(self, write: Write) -> None:
-        """Record a write of this attempt."""
         self.writes.append(write)
         self.parts.add((write.file, write.part))
         if not write.rows:
@@ -110,7 +109,6 @@ class AppendLog:
 
 
 def add_warning(folder: Path, text: str) -> None:
-    """Add a line to the warnings in a run's folder."""
     with (folder / WARNINGS).open("ab") as file:
         file.write(f"{text}\n".encode())
 

@@ -182,7 +182,6 @@ class Circuits:
             breaker.settle(permit, self._now(), is_alive=attempt.is_alive)
 
     def _list(self) -> list[dict[str, Any]]:
-        """Return the state of each circuit of this node."""
         return [
             {
                 "target": target,
@@ -195,7 +194,6 @@ class Circuits:
         ]
 
     def _switch(self, target: str, is_open: bool) -> None:
-        """Open or close the circuit to a target."""
         breaker = self._breakers.get(target)
         if breaker is None:
             known = ", ".join(list(self._breakers)[-8:]) or "none yet"

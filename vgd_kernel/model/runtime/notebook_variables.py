@@ -42,7 +42,6 @@ def snapshot_prefix(name: str) -> str:
 
 
 def without_snapshots(entries: Iterable[Mapping[str, Any]]) -> list[Entry]:
-    """Return entries without the snapshots of their variables."""
     return [
         {**entry, "snapshot": ""} if has_type(entry, VARIABLE_TYPE) else dict(entry)
         for entry in entries

@@ -30,7 +30,6 @@ class Pipeline:
         raise NotImplementedError
 
     def flush(self) -> None:
-        """Send the submitted messages."""
         raise NotImplementedError
 
     def expect(self) -> None:

@@ -276,8 +276,6 @@ class ConfinedPlace(Protocol):
 
 @runtime_checkable
 class Sandboxes(Protocol):
-    """Runs Python in confined workers."""
-
     def handler(self, ctx: Context, policy: Policy, code: NodeCode) -> Receive:
         """Return the handler of a node whose code runs confined; to be called in ``start``."""
 

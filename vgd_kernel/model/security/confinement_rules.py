@@ -71,7 +71,6 @@ def _has_own_rule(cls: type[Node]) -> bool:
 
 
 def is_declared(cls: type[Node]) -> bool:
-    """Return whether a type declares what it accesses."""
     return _has_own_rule(cls) or (_is_builtin(cls) and bool(cls.spec.reaches))
 
 

@@ -82,7 +82,6 @@ def is_literal(value: Any) -> bool:
 
 
 def password_fields(kind: type[Node] | None) -> list[str]:
-    """Return the names of the credentials that a node type declares as passwords."""
     known = kind.credential_fields if kind and issubclass(kind, NodeWithCredentials) else {}
     return [name for name, shape in known.items() if shape == "password"]
 
@@ -132,7 +131,6 @@ def conceal_literals(entry: Mapping[str, Any]) -> None:
 
 
 def reference_to(name: str) -> str:
-    """Return the reference to a stored secret."""
     return f"${{secret:{name}}}"
 
 

@@ -103,5 +103,4 @@ def secret_values(text: str) -> list[str]:
 
 
 def is_secret(name: str, value: object = "") -> bool:
-    """Return whether a name or its value suggests a secret."""
     return is_named_secret(name, str(value)) or any(secrets_by_value(str(value), name))

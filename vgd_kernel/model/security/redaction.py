@@ -47,7 +47,6 @@ def conceal(text: str) -> None:
 
 
 def redact(text: str) -> str:
-    """Return a string with all registered secrets replaced."""
     if len(text) >= SHORTEST:
         for form in _forms:
             if form in text:

@@ -44,7 +44,6 @@ class Origin:
         return cls(str(msg["_msgid"]), TraceContext.of(msg).trace_id)
 
     def to_json(self) -> dict[str, str]:
-        """Return the keys that an event adds."""
         return {"cause": self.cause, "trace": self.trace} if self.cause else {}
 
 
@@ -71,7 +70,6 @@ class StatusChanged:
     origin: Origin = field(default=Origin(), compare=False)
 
     def to_json(self) -> dict[str, Any]:
-        """Return a JSON object with ``kind: status``."""
         return {
             "kind": "status",
             "node": self.node,
@@ -159,7 +157,6 @@ class LogRecord:
     is_partial: bool = field(default=False, compare=False, repr=False)
 
     def to_json(self) -> dict[str, Any]:
-        """Return a JSON object with ``kind: log``."""
         return {
             "kind": "log",
             "level": self.level,
@@ -187,7 +184,6 @@ class Displayed:
     time_s: float = 0.0
 
     def to_json(self) -> dict[str, Any]:
-        """Return a JSON object with ``kind: display``."""
         return {
             "kind": "display",
             "node": self.node,
@@ -217,7 +213,6 @@ class BreakpointHit:
     time_s: float
 
     def to_json(self) -> dict[str, Any]:
-        """Return a JSON object with ``kind: breakpoint``."""
         return {
             "kind": "breakpoint",
             "node": self.node,

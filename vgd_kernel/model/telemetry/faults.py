@@ -46,7 +46,6 @@ class Fault:
 
     @classmethod
     def of_problem(cls, problem: Problem, kind: FaultKind = "left-out") -> Self:
-        """Return the fault of the node that a problem is about."""
         error = problem.seen.removeprefix("Failed to start: ")
         finding = problem.finding if error == problem.seen else error
         cause = f'field "{problem.field}": {finding}' if problem.field else finding

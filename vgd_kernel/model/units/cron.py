@@ -135,7 +135,6 @@ class Days:
     last_weekday: bool = False
 
     def of(self, year: int, month: int) -> set[int]:
-        """Return the matching days of a month."""
         before, length = monthrange(year, month)  # weekday of the first, Monday is 0
         days = {day for day in self.days if day <= length}
         days |= {_nearest(min(day, length), before, length) for day in self.nearest}

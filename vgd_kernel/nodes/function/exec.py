@@ -328,7 +328,6 @@ async def gather(process: Process) -> tuple[bytes, bytes]:
 
 
 async def chunks(stream: asyncio.StreamReader) -> AsyncIterator[bytes]:
-    """Yield what comes from a stream until it is closed."""
     while data := await stream.read(CHUNK_BYTES):
         yield data
 
@@ -340,8 +339,6 @@ def text_or_bytes(data: bytes) -> str | bytes:
 
 
 class Processes:
-    """A node's running processes, by PID."""
-
     def __init__(self) -> None:
         self._running: dict[int, Process] = {}
 

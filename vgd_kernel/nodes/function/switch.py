@@ -337,7 +337,6 @@ class Switch(Node):
 
 
 def has_parts(msg: Message) -> bool:
-    """Return whether a message is part of a sequence."""
     parts = msg.get("parts")
     return isinstance(parts, Mapping) and "id" in parts and "index" in parts
 

@@ -172,7 +172,6 @@ class Template(Node):
         return receive
 
     def _reader(self, ctx: Context) -> Callable[[Any], Any]:
-        """Return the parser for the rendered text."""
         parse = {"json": parse_json, "yaml": yaml_reader(ctx)}.get(self.output)
         return plain_errors(parse) if parse else lambda text: text
 

@@ -185,7 +185,6 @@ def _attributes(options: Mapping[str, Any]) -> str:
 
 
 def set_cookies(answer: ResponseBuilder, cookies: Any) -> None:
-    """Set or clear the cookies that ``msg.cookies`` names."""
     if not isinstance(cookies, dict):
         return
     for name, value in cookies.items():

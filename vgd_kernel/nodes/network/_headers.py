@@ -49,7 +49,6 @@ def _read(type: str, value: str, ctx: Context, msg: Message) -> Any:
 
 
 def mark_of(headers: MutableMapping[str, Any]) -> str:
-    """Return the checksum of headers."""
     ordered = {name: headers[name] for name in sorted(headers)}
     return hashlib.sha256(to_json_text(ordered).encode()).hexdigest()[:8]
 

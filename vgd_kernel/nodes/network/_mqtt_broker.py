@@ -387,7 +387,6 @@ class Broker:
             self._note_topic(topic, is_subscribed=False)
 
     def received(self, message: MqttMessage) -> None:
-        """Dispatch a message to the subscribed nodes."""
         self.delivery_id = ""
         if message.qos and self._deliveries is not None and self.is_durable:
             self.delivery_id = self._ids.of(message)
@@ -466,7 +465,6 @@ def is_persistent(values: Mapping[str, Any]) -> bool:
 
 
 def version_of(values: Mapping[str, Any]) -> Version:
-    """Return the MQTT protocol version in a broker's settings."""
     level = to_number(values.get("protocolVersion") or 4)
     if _is_true(values.get("compatmode")) or level == 3:
         return 3

@@ -34,7 +34,6 @@ QOS_LABELS = {"0": "0: at most once", "1": "1: at least once", "2": "2: exactly 
 
 
 def can_publish(topic: Any) -> bool:
-    """Return whether a topic may be published to."""
     return isinstance(topic, str) and topic != "" and not _NOT_PUBLISHABLE.search(topic)
 
 

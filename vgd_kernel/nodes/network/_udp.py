@@ -91,7 +91,6 @@ _sockets: WeakKeyDictionary[ContextStore, dict[int, UdpSocket]] = WeakKeyDiction
 
 
 def sockets_of(ctx: Context) -> dict[int, UdpSocket]:
-    """Return the sockets of a run, by port."""
     return _sockets.setdefault(ctx.context("global"), {})
 
 

@@ -199,8 +199,6 @@ class HttpRequestNode(NodeWithCredentials):
 
 
 class Requester:
-    """Makes the requests of one node."""
-
     def __init__(
         self,
         config: HttpRequestNode,

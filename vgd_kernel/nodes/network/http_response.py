@@ -157,8 +157,6 @@ def _first_called(msg: Message, *, own: bool) -> str:
 
 
 class EventStreams:
-    """The open streams of one http response node."""
-
     def __init__(self, ctx: Context) -> None:
         self._ctx = ctx
         self._open: set[StreamedBody] = set()

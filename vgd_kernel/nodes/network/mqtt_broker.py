@@ -149,12 +149,10 @@ class MqttBroker(NodeWithCredentials):
 
     @property
     def connection(self) -> Broker:
-        """The shared connection of a running broker node."""
         assert self._connection is not None, "a broker node starts before its users"
         return self._connection
 
     def reach(self) -> Reach:
-        """Return its broker."""
         url = self.broker if "://" in self.broker else f"//{self.broker}:{self.port}"
         return Reach(hosts=hosts_named(url))
 

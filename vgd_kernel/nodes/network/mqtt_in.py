@@ -209,8 +209,6 @@ def refusal_of(ctx: Context, msg: Message | None = None) -> Refused:
 
 
 class Subscriptions:
-    """The dynamic subscriptions of an mqtt in node."""
-
     def __init__(
         self,
         ctx: Context,

@@ -102,7 +102,6 @@ class TcpIn(Node):
         return Reach(hosts=hosts_named(f"//{self.host}:{self.port}"))
 
     def start(self, ctx: Context) -> None:
-        """Listen or connect."""
         if self.server == "server":
             self._serve(ctx)
         else:

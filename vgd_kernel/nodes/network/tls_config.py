@@ -100,7 +100,6 @@ class TlsConfig(NodeWithCredentials):
     _material: Material = PrivateAttr(default_factory=Material)
 
     def input_files(self) -> Iterable[Input]:
-        """Return its certificates and key."""
         files = () if self.certType == "env" else (self.cert, self.key, self.ca)
         return inputs_named(self.p12) if self.certType == "pfx" else inputs_named(*files)
 

@@ -64,12 +64,10 @@ class WebsocketClient(Node):
 
     @property
     def sockets(self) -> Sockets:
-        """The shared socket of a running client."""
         assert self._sockets is not None, "a client starts before its users"
         return self._sockets
 
     def reach(self) -> Reach:
-        """Return its host."""
         return Reach(hosts=hosts_named(self.path))
 
     def start(self, ctx: Context) -> None:

@@ -45,7 +45,6 @@ class WebsocketListener(Node):
 
     @property
     def sockets(self) -> Sockets:
-        """The shared sockets of a running listener."""
         assert self._sockets is not None, "a listener starts before its users"
         return self._sockets
 

@@ -41,7 +41,6 @@ class WebsocketOut(Node):
     client: Text = config_field("websocket-client", title="Client")
 
     def start(self, ctx: Context) -> Receive | None:
-        """Join the listener or the client."""
         config = ctx.config_node(self.client or self.server)
         if config is None:
             ctx.error("Missing server configuration")

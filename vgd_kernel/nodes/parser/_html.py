@@ -102,7 +102,6 @@ def attributes(element: Any) -> dict[str, str]:
 
 
 def inner_html(element: Any) -> str:
-    """Return the content of an element as HTML."""
     return (element.inner_html or "").strip()
 
 

@@ -170,7 +170,6 @@ def _equal_items(items: list[Any], schema: Any) -> tuple[int, int]:
 
 
 def pointer(path: Any) -> str:
-    """Return a JSON pointer."""
     return "".join("/" + to_text(key).replace("~", "~0").replace("/", "~1") for key in path)
 
 

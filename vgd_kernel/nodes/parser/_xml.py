@@ -104,7 +104,6 @@ class _Builder:
         self.finished = False
 
     def open(self, name: str, attributes: dict[str, str]) -> None:
-        """Begin an element."""
         element: dict[str, Any] = {self._characters: ""}
         if attributes and not self._options["ignoreAttrs"]:
             if self._options["mergeAttrs"]:
@@ -116,7 +115,6 @@ class _Builder:
         self._stack.append(element)
 
     def text(self, text: str) -> None:
-        """Add text to the innermost element."""
         if not self._stack:
             return
         element = self._stack[-1]

@@ -487,7 +487,6 @@ class Group:
 
     @classmethod
     def from_record(cls, record: Mapping[str, Any]) -> Self:
-        """Restore a group from the result of `to_record`."""
         items: list[Any] = [UNDEFINED] * record["places"]
         for index, item in record["items"]:
             items[index] = item

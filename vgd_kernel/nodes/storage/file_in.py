@@ -113,7 +113,6 @@ class FileIn(Node):
         return self
 
     def input_files(self) -> Iterable[Input]:
-        """Return its file."""
         return inputs_named(self.filename) if self.filenameType == "str" else ()
 
     def makes_parts(self) -> Literal["stream"]:

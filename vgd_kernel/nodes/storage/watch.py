@@ -61,7 +61,6 @@ class Watch(Node):
     recursive: Flag = Field(default=False, title="Watch folders recursively")
 
     def input_files(self) -> Iterable[Input]:
-        """Return what it watches."""
         return inputs_named(*self.files.split(","))
 
     def start(self, ctx: Context) -> Receive | None:

@@ -47,12 +47,10 @@ class CanvasFile:
 
 
 def file_stem(flow: str) -> str:
-    """Return the name of a flow as the beginning of a file name."""
     return re.sub(r'[\x00-\x1f<>:"/\\|?*]+', "-", flow).strip(". ")[:_LONGEST_NAME] or "flow"
 
 
 def canvas_files(folder: Path, flow: str) -> list[CanvasFile]:
-    """Return the files of a folder that belong to flows of this name."""
     pattern = re.compile(rf"{re.escape(file_stem(flow))}(-\d+)?{re.escape(_SUFFIX)}")
     paths = sorted(path for path in folder.glob(f"*{_SUFFIX}") if pattern.fullmatch(path.name))
     return [file for path in paths if (file := _read(path, flow)).sheet.flow == flow]

@@ -154,7 +154,6 @@ def placed(edit: Edit | None, code: Mapping[str, Any] | None, x: float, y: float
 
 
 def rebased(edit: Edit, field: str, code: Mapping[str, Any]) -> Edit | None:
-    """Return an edit rebased on the code's current value of a field."""
     if edit.canvas is None:
         return Edit(dict(code), None)
     base = {key: value for key, value in (edit.code or {}).items() if key != field}
@@ -162,7 +161,6 @@ def rebased(edit: Edit, field: str, code: Mapping[str, Any]) -> Edit | None:
 
 
 def without(edit: Edit, field: str, _code: Mapping[str, Any]) -> Edit | None:
-    """Return an edit without its change to a field."""
     if edit.canvas is None:
         return None
     code, canvas = ({k: v for k, v in (side or {}).items() if k != field}

@@ -41,7 +41,6 @@ class Fingerprint(NamedTuple):
 
 
 def fingerprint(entry: Mapping[str, Any]) -> Fingerprint:
-    """Return the fingerprint of an entry."""
     own = {k: v for k, v in entry.items() if k not in _PLACES and k not in _REFERENCES}
     text = json.dumps(own, sort_keys=True, default=repr)
     digest = hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:8]

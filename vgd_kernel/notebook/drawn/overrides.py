@@ -136,7 +136,6 @@ def _setting(field: str, value: Any) -> str:
 
 
 def _words(value: Any) -> str:
-    """Return a value on one line."""
     if value is MISSING or value is None or value in ("", [], {}):
         return "not set"
     if isinstance(value, list):

@@ -120,7 +120,6 @@ class Record:
             ) from None
 
     def to_json(self) -> dict[str, Any]:
-        """Return the record as JSON data."""
         head = {"format": FORMAT, "key": self.key, "revision": self.revision}
         anchor = self.anchor
         place = {"cell": anchor.cell, "source": anchor.source, "index": anchor.index}

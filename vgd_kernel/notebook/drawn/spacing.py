@@ -33,7 +33,6 @@ class Spacing:
         self._drawn, self._moved = drawn & nodes.keys(), rewired & nodes.keys()
 
     def moves(self) -> dict[str, tuple[float, float]]:
-        """Return the new positions by ID."""
         for source, target in self._wires:
             self._push(source, target, {source["id"]})
         for _ in self._nodes:

@@ -319,7 +319,6 @@ class EditStore:
         _trackers.discard(self._tracker)
 
     def schedule_save(self) -> None:
-        """Schedule a save after a canvas change."""
         self._changed = True
         self._save_timer.set()
 
@@ -465,7 +464,6 @@ class Debouncer:
         self._first = self._last = 0.0
 
     def set(self) -> None:
-        """Schedule or postpone the call."""
         with self._lock:
             self._last = time.monotonic()
             if self._timer is None:
@@ -473,7 +471,6 @@ class Debouncer:
                 self._wait(self.quiet_s)
 
     def clear(self) -> None:
-        """Cancel the pending call."""
         with self._lock:
             if self._timer is not None:
                 self._timer.cancel()

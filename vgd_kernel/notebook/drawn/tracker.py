@@ -519,7 +519,6 @@ class EditTracker:
         self.store.post_status(again=True)
 
     def show_conflicts(self) -> None:
-        """Show the conflicts on the canvas."""
         if self.flow._canvas is not None:
             sync = self.flow._canvas.widget.sync
             sync.show_conflicts([conflict.to_json() for conflict in self.conflicts])

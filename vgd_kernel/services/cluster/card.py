@@ -129,7 +129,6 @@ class WorkerCard:
         return {**asdict(self), "labels": dict(self.labels), "resources": dict(self.resources)}
 
     def to_text(self) -> str:
-        """Return the card as a JSON string, for the store."""
         return json.dumps(self.to_json())
 
     @classmethod
@@ -156,7 +155,6 @@ class WorkerCard:
 
 
 def describe_labels(labels: Mapping[str, str]) -> str:
-    """Format labels as ``key=value`` pairs, for messages."""
     return ", ".join(f"{key}={value}" for key, value in sorted(labels.items()))
 
 

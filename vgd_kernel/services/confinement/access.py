@@ -159,7 +159,6 @@ class Access:
         return services
 
     def describe(self, subject: Subject) -> Json:
-        """Return the access that a flow has."""
         guard = self.guard(subject)
         policy, notes = guard.policy, []
         classes = _classes(subject.entries) if policy.confined else ()

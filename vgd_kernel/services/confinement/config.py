@@ -97,7 +97,6 @@ class SandboxSettings(BaseModel):
         return value
 
     def policy(self, place: Place) -> Policy:
-        """Return the policy of the runs in a place."""
         return self._policy() if {place, "all"} & set(listed(self.confine)) else TRUSTED
 
     def voluntary_policy(self) -> Policy:

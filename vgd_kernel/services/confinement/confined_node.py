@@ -89,11 +89,9 @@ class ConfinedNode(Supervisor, Pipeline):
             self._load()
 
     def submit(self, msg: Message, ticket: Ticket) -> None:
-        """See `Pipeline`."""
         self._add(MESSAGE, msg, ticket)
 
     def expect(self) -> None:
-        """See `Pipeline`."""
         if self._is_open and len(self._jobs) == 1:
             self._inlet.expect()
 

@@ -24,8 +24,6 @@ READ_BYTES = 1 << 16
 
 
 class SocketWriter:
-    """A buffered, non-blocking socket writer."""
-
     def __init__(self, end: socket.socket) -> None:
         end.setblocking(False)
         self._end = end

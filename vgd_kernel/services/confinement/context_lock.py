@@ -30,7 +30,6 @@ class ContextLock:
         return turn
 
     def end(self, node: object) -> None:
-        """End the turn of a node, or its wait."""
         self._waiting.pop(node, None)
         if self._holder is not node:
             return

@@ -29,7 +29,6 @@ _RIGHTS = {1: 13, 2: 14, 3: 15, 4: 15}
 
 @cache
 def c_library() -> ctypes.CDLL:
-    """Return the C library of this process."""
     return ctypes.CDLL(None, use_errno=True)
 
 

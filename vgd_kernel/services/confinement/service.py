@@ -74,7 +74,6 @@ class ForkedSandboxes:
         self._turns: WeakValueDictionary[str, ContextLock] = WeakValueDictionary()
 
     def handler(self, ctx: Context, policy: Policy, code: NodeCode) -> Receive:
-        """See `Sandboxes`."""
         has_tables = any(name in code.source or name in code.on_start for name in TABLES)
         visible = policy.visible(self._variables)
         hidden = {name: value for name, value in self._variables.items() if name not in visible}
@@ -106,7 +105,6 @@ class ForkedSandboxes:
         readable: Sequence[Any] = (),
         writable: Sequence[Any] = (),
     ) -> ServiceWorker:
-        """See `Sandboxes`."""
         view = View(tuple(modules), _absolute(readable), _absolute(writable))
         return ServiceWorker(
             self._zygote(policy, view), replace(policy, confined=True), make, arguments

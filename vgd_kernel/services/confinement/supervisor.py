@@ -51,7 +51,6 @@ class Promise:
             self.future.set_result(outcome)
 
     async def result(self) -> Any:
-        """Return the job's result, or raise its error."""
         outcome = await self.future
         if isinstance(outcome, Exception):
             raise outcome

@@ -67,12 +67,10 @@ class Fork:
     zygote: Zygote
 
     def kill(self) -> None:
-        """Kill it; this does not block."""
         with suppress(psutil.Error):
             self.process.kill()
 
     def send_signal(self, number: int) -> None:
-        """Send it a signal, unless it has ended."""
         with suppress(psutil.Error):
             self.process.send_signal(number)
 
@@ -134,7 +132,6 @@ class Zygote:
         return None
 
     def close(self) -> None:
-        """End the process and its workers."""
         if self._running is not None:
             (process, control, folder), self._running = self._running, None
             self._workers.clear()
@@ -219,6 +216,5 @@ def zygote_of(view: View, variables: Mapping[str, str]) -> Zygote:
 
 @atexit.register
 def close_zygotes() -> None:
-    """End all zygotes of this process."""
     for zygote in tuple(_zygotes.values()):
         zygote.close()

@@ -153,7 +153,6 @@ def _file_name(id: str) -> str:
 
 
 def _scopes(folder: Path) -> Iterator[ScopeId]:
-    """Yield the scopes that have a file."""
     for inside in sorted(folder.iterdir()):
         if inside.name.startswith(".") or not inside.is_dir():
             continue

@@ -50,7 +50,6 @@ class ValueFile:
         self._database = Database(path, _MIGRATIONS)
 
     def load(self) -> dict[Key, bytes]:
-        """Return all values."""
         rows = self._database.read("SELECT store, scope, key, value FROM value")
         return {(_text(row[0]), _text(row[1]), _text(row[2])): row[3] for row in rows}
 
@@ -143,6 +142,5 @@ class SqliteStore:
         return await self._writer.flush()
 
     async def close(self) -> None:
-        """Write what changed and close the file."""
         await self._writer.close()
         self._file.close()

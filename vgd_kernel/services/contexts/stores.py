@@ -38,7 +38,6 @@ class ContextStores:
         return await asyncio.to_thread(_open, settings, folder)
 
     async def close(self) -> None:
-        """Write what changed, and close."""
         async with contextlib.AsyncExitStack() as stack:
             for backend in self.backends.values():
                 if backend is not None:

@@ -67,7 +67,6 @@ class WriteBehind(Generic[KeyT]):
             self._arm(self._interval_s)
 
     def dirty(self, key: KeyT) -> bool:
-        """Return whether a key has an unwritten change."""
         return key in self._marked or key in self._writing
 
     def _arm(self, delay_s: float) -> None:

@@ -21,7 +21,6 @@ from vgd_kernel.system.signals import INTERRUPT, handle_signal
 
 
 def main() -> None:
-    """Handle requests one at a time."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl+C is for the process that started it
     handle_signal(INTERRUPT, signal.default_int_handler)
     requests, answers = os.fdopen(os.dup(0), "rb"), os.fdopen(os.dup(1), "wb")

@@ -49,7 +49,6 @@ class Heavy:
         take: Callable[[Message], Any],
         send: Callable[[Message, Any], None],
     ) -> Receive:
-        """See `HeavyWork`."""
         return _in_order(self._call(ctx, run_in, work), take, send)
 
     def _call(self, ctx: Context, run_in: RunIn, work: Work) -> Call:

@@ -69,7 +69,6 @@ class WorkProcess:
         self._process.kill()
 
     def close(self) -> None:
-        """Kill the process and close its pipes."""
         self.kill()
         self._process.wait()
         self._answers.close()

@@ -46,7 +46,6 @@ class OwnThread:
         self._thread = ThreadPoolExecutor(1, thread_name_prefix=name)
 
     async def call(self, function: Callable[..., Any], /, *arguments: Any) -> Any:
-        """See `Workplace`."""
         call = function, arguments
         return await asyncio.wrap_future(self._thread.submit(self._perform, call))
 
@@ -106,7 +105,6 @@ class OwnPlaces:
         *,
         run_in: Literal["thread", "process"] = "thread",
     ) -> OwnThread:
-        """See `Workplaces`."""
         kind = OwnProcess if run_in == "process" else OwnThread
         place = kind(f"vgd-{ctx.node_type}", make, folder_of(ctx.service))
         ctx.on_close(place.close)

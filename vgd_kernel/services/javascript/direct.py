@@ -200,7 +200,6 @@ class DirectV8:
                 native.isolate_exit(isolate)
 
     def _run_tasks(self) -> None:
-        """Run V8's deferred tasks."""
         while self._native.run_task(self._platform, self._isolate, 0):
             pass
 

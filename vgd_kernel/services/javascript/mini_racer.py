@@ -258,7 +258,6 @@ class MiniRacerFactory:
             return load_library(_libraries(), name)
 
     def release(self, key: str, engine: _Engine) -> None:
-        """Release a handle."""
         with self._lock:
             engine.holders -= 1
             if engine.holders > 0:

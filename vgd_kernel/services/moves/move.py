@@ -34,7 +34,6 @@ class Move:
         return self.new / path.relative_to(self.old) if path.is_relative_to(self.old) else path
 
     def reversed(self) -> Move:
-        """Return the move that undoes this one."""
         return Move(self.new, self.old)
 
     def apply_below(self, root: Path, path: str) -> str:

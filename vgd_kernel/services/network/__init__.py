@@ -17,7 +17,6 @@ from vgd_kernel.services.network.port_holders import PortHolders
 def network_services(
     settings: NetworkSettings, holders: PortHolders | None = None
 ) -> Mapping[type, Any]:
-    """Return the network services, keyed by the protocol that each implements."""
     return {
         HttpServer: FlowHttpServer(settings, holders),
         HttpClient: AiohttpClient(settings.http_user_agent),

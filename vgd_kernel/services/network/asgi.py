@@ -139,7 +139,6 @@ class Routes:
 
     @property
     def empty(self) -> bool:
-        """Whether there is nothing to serve."""
         return not (self._routes or self._sockets or self.apps) and self._mount is None
 
     def claims(self) -> list[Claim]:
@@ -482,7 +481,6 @@ class Apps:
         return bool(self._apps)
 
     def __iter__(self) -> Iterator[str]:
-        """Iterate over the prefixes."""
         return iter(self._apps)
 
     def add(self, prefix: str, app: AsgiApp) -> Callable[[], None]:

@@ -85,7 +85,6 @@ class CorsSettings(BaseModel):
         return bool(origin) and ("*" in self.origin or self.names(origin))
 
     def preflight(self, request: Mapping[str, Any]) -> Answer:
-        """Return the response to a preflight request."""
         headers = self.headers(request)
         headers.append(("Access-Control-Allow-Methods", ",".join(self.methods)))
         allowed = ",".join(self.allowed_headers)
@@ -129,7 +128,6 @@ def _matches(allowed: str, origin: str) -> bool:
 
 
 def _one_vary(headers: Sequence[Header]) -> list[Header]:
-    """Merge all ``Vary`` headers into one."""
     names = [value for name, value in headers if name == "Vary"]
     rest = [pair for pair in headers if pair[0] != "Vary"]
     return [*rest, ("Vary", ", ".join(names))] if names else rest

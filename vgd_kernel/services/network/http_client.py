@@ -205,7 +205,6 @@ class AiohttpSession:
         return ClientSocket(client, opened)
 
     async def close(self) -> None:
-        """Close all connections."""
         connector, self._connector = self._connector, None
         if connector is not None:
             await connector.close()

@@ -140,7 +140,6 @@ class FlowHttpServer:
         return root_of(self._settings)
 
     def add_route(self, route: HttpRoute) -> Callable[[], None]:
-        """Serve an HTTP route."""
         if self.routes.is_taken(route):
             route.warn(
                 f"Another running flow already serves {route.method.upper()} {route.url}, so this "
@@ -151,11 +150,9 @@ class FlowHttpServer:
     def add_socket(
         self, path: str, handle: Callable[[MessageSocket], Awaitable[None]]
     ) -> Callable[[], None]:
-        """Accept WebSockets on a path."""
         return self._listening(self.routes.add_socket(path, handle))
 
     def add_app(self, prefix: str, app: AsgiApp) -> Callable[[], None]:
-        """Serve an ASGI application below a prefix."""
         return self._listening(self.routes.apps.add(prefix, app))
 
     def mount(self, mount: Mount) -> Callable[[], None]:
@@ -219,12 +216,9 @@ class FlowHttpServer:
 
 
 class Listener:
-    """Listens on one socket."""
-
     def __init__(
         self, bound: socket.socket, routes: Routes, tls: ssl.SSLContext | None = None
     ) -> None:
-        """Start accepting connections."""
         import uvicorn  # only flows with HTTP need it
         from uvicorn.server import ServerState
 

@@ -66,7 +66,6 @@ class Outbox:
         self.limits = BrokerLimits()
 
     def __contains__(self, number: int) -> bool:
-        """Return whether a packet ID is in use."""
         return number in self._sent
 
     @property

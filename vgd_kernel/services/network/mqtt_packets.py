@@ -45,8 +45,6 @@ class Packet:
 
 
 class PacketReader:
-    """Cuts a stream of bytes into packets."""
-
     def __init__(self) -> None:
         self._buffer = bytearray()
 
@@ -90,7 +88,6 @@ def frame(first: int, *parts: bytes) -> bytes:
 
 
 def connect_packet(options: MqttOptions) -> bytes:
-    """Return CONNECT."""
     magic, level = _MAGIC[options.version]
     flags = 2 if options.clean else 0
     tail = [pack_text(options.client_id)]
@@ -143,7 +140,6 @@ def read_publish(packet: Packet, version: int) -> tuple[int, MqttMessage]:
 
 
 def acknowledge(kind: int, number: int) -> bytes:
-    """Return PUBACK, PUBREC, PUBREL or PUBCOMP."""
     return bytes((kind << 4 | (2 if kind == PUBREL else 0), 2)) + _TWO.pack(number)
 
 
@@ -163,13 +159,11 @@ def read_subscribed(packet: Packet, version: int) -> tuple[int, int, dict[str, A
 
 
 def read_disconnect(packet: Packet) -> tuple[int, dict[str, Any]]:
-    """Return reason code and properties of a DISCONNECT."""
     body = packet.body
     return body[0] if body else 0, read_properties(body, 1)[0] if len(body) > 1 else {}
 
 
 def subscribe_packet(subscription: MqttSubscription, number: int, *, version: int) -> bytes:
-    """Return SUBSCRIBE for one filter."""
     options, properties = subscription.qos, b""
     if version == 5:
         options |= 4 if subscription.no_local else 0
@@ -183,11 +177,9 @@ def subscribe_packet(subscription: MqttSubscription, number: int, *, version: in
 
 
 def unsubscribe_packet(topic: str, number: int, *, version: int) -> bytes:
-    """Return UNSUBSCRIBE for one filter."""
     properties = pack_properties({}) if version == 5 else b""
     return frame(0xA2, _TWO.pack(number), properties, pack_text(topic))
 
 
 def disconnect_packet(version: int) -> bytes:
-    """Return DISCONNECT, an orderly one."""
     return b"\xe0\x02\x00\x00" if version == 5 else b"\xe0\x00"

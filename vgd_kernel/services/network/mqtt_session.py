@@ -45,7 +45,6 @@ class Session:
         self.outbox = Outbox(version, self.next_id)
 
     def next_id(self) -> int:
-        """Return a packet id that is not in use."""
         while True:
             self._number = self._number % MAX_ID + 1
             if self._number not in self.outbox and self._number not in self._subscribing:

@@ -51,7 +51,6 @@ class PortHolders:
         self._folder = folder
 
     def record(self, holder: Holder) -> None:
-        """Record that this process holds a port."""
         if self._folder is None:
             return
         with contextlib.suppress(OSError):

@@ -62,7 +62,6 @@ async def _send_parts(send: Send, body: StreamedBody, receive: Receive | None) -
 
 
 async def wait_for_disconnect(receive: Receive) -> None:
-    """Wait until the client disconnects."""
     while (await receive())["type"] != "http.disconnect":
         pass
 

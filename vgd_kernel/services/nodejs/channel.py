@@ -93,11 +93,9 @@ class Channel:
         return len(data) or None
 
     def frames(self) -> Iterator[bytearray]:
-        """Yield the complete frames."""
         return take_frames(self._incoming, "little")
 
     def close(self) -> None:
-        """Close both ends."""
         self._outgoing.clear()
         self.flush()
         self.socket.close()

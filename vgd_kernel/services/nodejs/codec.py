@@ -107,7 +107,6 @@ class Codec:
         return data
 
     def unpack(self, data: bytes | bytearray | memoryview) -> Any:
-        """Return the value of some bytes."""
         self._has_forms = False
         value = msgpack.unpackb(data, ext_hook=self._extension, strict_map_key=False)
         return self._revived(value, []) if self._has_forms else value

@@ -186,7 +186,6 @@ class RevisionStore:
                 self.move(str(path), str(after / path.relative_to(before)))
 
     def paths(self) -> tuple[str, ...]:
-        """Return the paths of all files that have revisions."""
         return tuple(
             path for (path,) in self._database.read("SELECT DISTINCT path FROM flow_revision")
         )

@@ -129,7 +129,6 @@ class Authority:
 
     @property
     def revoked(self) -> bytes:
-        """The revocation list, as PEM."""
         return (self._folder / REVOKED).read_bytes()
 
     @property

@@ -51,7 +51,6 @@ def to_z85(data: bytes) -> bytes:
 
 
 def from_z85(text: bytes) -> bytes:
-    """Return the 32 bytes of a key that is written as Z85 text."""
     from zmq.utils import z85
 
     return bytes(z85.decode(text))

@@ -92,17 +92,14 @@ class Identity:
 
     @property
     def name(self) -> str:
-        """Name in the certificate."""
         return self.peer.name
 
     @property
     def role(self) -> Role:
-        """Role in the certificate."""
         return self.peer.role
 
     @property
     def is_revoked(self) -> bool:
-        """Whether this certificate was revoked."""
         return self._is_revoked(self.certificate.serial_number)
 
     @property

@@ -129,7 +129,6 @@ class Ledger:
         return replace(self, invitations=tuple(e for e in self.invitations if e != invitation))
 
     def with_admitted(self, invitation: Invitation, key: str) -> Self:
-        """Return the ledger in which a token has admitted a key."""
         used = replace(invitation, keys=tuple(dict.fromkeys((*invitation.keys, key))))
         invitations = (used if entry == invitation else entry for entry in self.invitations)
         return replace(self, invitations=tuple(invitations))

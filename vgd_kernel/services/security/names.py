@@ -41,7 +41,6 @@ class Peer:
         return f"spiffe://{self.domain}/{self.role}/{self.name}"
 
     def __str__(self) -> str:
-        """Return role and name, for messages."""
         return f"{self.role} {self.name}"
 
     @classmethod

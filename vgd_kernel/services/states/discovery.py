@@ -77,7 +77,6 @@ class StateSummary:
         return StateMatch.NAMESAKE if is_namesake else StateMatch.FREE
 
     def resembles(self, folder: Path) -> bool:
-        """Return whether a folder has any of its job targets or runs."""
         return any((folder / mark).exists() for mark in (*self.targets, *self.runs))
 
     def is_used(self) -> bool:

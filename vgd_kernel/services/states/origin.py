@@ -41,7 +41,6 @@ class Origin:
     set_aside: bool = False
 
     def is_object(self, folder: Path) -> bool:
-        """Return whether a folder has the recorded device and inode."""
         status = folder.stat()
         return self.inode != 0 and (self.device, self.inode) == (status.st_dev, status.st_ino)
 
@@ -64,13 +63,11 @@ def read_origin(state: Path) -> Origin:
 
 
 def write_origin(state: Path, origin: Origin) -> None:
-    """Record a state folder's origin."""
     if origin != read_origin(state):
         write_private(state / FILE, json.dumps(asdict(origin), ensure_ascii=False).encode())
 
 
 def name_of_state(folder: Path) -> str:
-    """Return the name of the state folder of a folder, whose path is resolved."""
     digest = hashlib.sha256(str(folder).encode()).hexdigest()[:8]
     return f"{folder.name or 'root'}-{digest}"
 

@@ -89,7 +89,6 @@ class Store:
         self._database.sequence_by(sequencer)
 
     def close(self) -> None:
-        """Close the database and release the folder."""
         self._database.close()
         self._lock.close()
 

@@ -47,12 +47,10 @@ def about(line: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def fields_of(record: logging.LogRecord) -> Mapping[str, Any]:
-    """Return what `about` has added to a record."""
     return getattr(record, "vgd", {})
 
 
 def json_handler() -> logging.Handler:
-    """Return a handler that writes JSON lines to standard output."""
     handler = logging.StreamHandler(sys.stdout)
     handler.setFormatter(JsonLines())
     return handler
@@ -64,7 +62,6 @@ def log_deployments(*, on: bool) -> None:
 
 
 def log_deployment_line(flow: str, line: Mapping[str, Any]) -> None:
-    """Log a line from a deployment's journal."""
     if _logs_deployments.is_set():
         level = LEVELS.get(line["level"], logging.INFO)
         _deployments.log(level, "%s", line["text"], extra=about({**line, "flow": flow}))

@@ -18,15 +18,12 @@ REMEMBERED_S = 600.0
 
 
 class Sample(NamedTuple):
-    """The value of one series."""
-
     name: str
     labels: Mapping[str, str]
     value: float
 
     @property
     def key(self) -> SeriesKey:
-        """The unique identifier of its series."""
         return self.name, frozenset(self.labels.items())
 
 
@@ -55,7 +52,6 @@ class Snapshot:
         return _Index(self.increases)
 
     def select(self, name: str, /, **labels: str) -> list[Sample]:
-        """Return the samples of a name."""
         return self._samples.select(name, labels)
 
     def total(self, name: str, /, **labels: str) -> float | None:

@@ -39,7 +39,6 @@ _RESULTS = {401: "refused", 403: "refused", 404: "not found"}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.formatter_class = argparse.RawDescriptionHelpFormatter
     parser.epilog = EPILOG
     parser.add_argument("--since", default="", metavar="TIME", help="from the start of this period")

@@ -84,7 +84,6 @@ def show_progress(text: str, arguments: argparse.Namespace) -> Iterator[OnProgre
 
 
 def print_summary(summary: Summary, text: str, *, as_json: bool) -> None:
-    """Print the warnings and the result."""
     if as_json:
         print(json.dumps(summary.to_json()))
         return

@@ -28,7 +28,6 @@ _DESCRIPTION_LENGTH = 60
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     search = verbs.add_parser("search", help="find packages by keyword, node type or name")
     search.add_argument("words", nargs="+", metavar="WORD", help="search terms")

@@ -66,7 +66,6 @@ class Installer:
         self._npm = npm
 
     def path(self, name: str) -> Path:
-        """Return the folder of a package, whether it is installed or not."""
         return self.folder / "node_modules" / parse_spec(name).name
 
     def installed(self) -> list[Json]:

@@ -58,7 +58,6 @@ def install_scripts(package: Path) -> list[str]:
 
 
 def names_in(modules: Path) -> list[str]:
-    """Return the names of the packages in a folder ``node_modules``."""
     files = [*modules.glob("[!@.]*/package.json"), *modules.glob("@*/*/package.json")]
     return sorted(file.parent.relative_to(modules).as_posix() for file in files)
 

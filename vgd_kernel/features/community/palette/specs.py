@@ -80,7 +80,6 @@ def as_allowed(spec: PackageSpec, patterns: Sequence[str]) -> PackageSpec:
 
 
 def not_allowed(package: str, patterns: Sequence[str]) -> PackageError:
-    """Return the error of a package that is not on the list."""
     expected = f"{', '.join(patterns)}" if patterns else "none"
     return PackageError(
         f"{package} is not on the allowlist (allowed packages: {expected}). Ask the administrator "

@@ -24,7 +24,6 @@ HOUR_S = 3600.0
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parts = parser.add_subparsers(dest="part", required=True, metavar="PART")
     init = parts.add_parser(
         "init", help="create the certificate authority and this server's identity"
@@ -66,7 +65,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the subcommand."""
     from vgd_kernel.services.security.authority import Authority
     from vgd_kernel.settings import identity_folder, read_settings, security_folder
 

@@ -25,7 +25,6 @@ PERMISSION = "deployments:change"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("file", metavar="FILE", help="flow file; - reads standard input")
     parser.add_argument("--name", default="", help="deployment name (default: the file's name)")
     parser.add_argument(

@@ -24,7 +24,6 @@ PERMISSION = {
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     for verb, text in (
         ("list", "show each device's state, revision and variable names"),
@@ -47,7 +46,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the subcommand, and print the devices."""
     with server() as client:
         if arguments.verb == "forget":
             client.forget_group_device(arguments.name, arguments.device)

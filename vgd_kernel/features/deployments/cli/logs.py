@@ -23,7 +23,6 @@ FOLLOW_S = 20.0
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("name", metavar="NAME", help="deployment name")
     parser.add_argument("--follow", action="store_true", help="follow the log until Ctrl+C")
     parser.add_argument(

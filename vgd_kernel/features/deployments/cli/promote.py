@@ -19,7 +19,6 @@ PERMISSION = "deployments:promote"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("name", metavar="NAME", help="the deployment that was tested")
     parser.add_argument(
         "--to", default="production", metavar="STAGE",

@@ -16,12 +16,10 @@ PERMISSION = "deployments:read"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("--workers", action="store_true", help="list the workers instead")
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Print the list."""
     columns: tuple[str, ...]
     with server() as client:
         if arguments.workers:

@@ -34,7 +34,6 @@ PERMISSION = {
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     for verb, text in (
         ("status", "show the current or most recent rollout, and the deployment's health"),
@@ -58,7 +57,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def add_plan(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments of commands that begin a rollout."""
     parser.add_argument(
         "--rollout", choices=tuple(STRATEGIES),
         help="; ".join(map(": ".join, STRATEGIES.items()))
@@ -125,7 +123,6 @@ def plan_of(arguments: argparse.Namespace, is_group: Callable[[], bool] = lambda
 
 
 def runs_on_group(client: Client, name: str) -> bool:
-    """Return whether a deployment exists and runs on a group of devices."""
     return any(each["name"] == name and "devices" in each for each in client.deployments())
 
 

@@ -15,7 +15,6 @@ PERMISSION = "deployments:run"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("name", metavar="NAME", help="deployment name")
     parser.add_argument(
         "--wait", type=durations.seconds, default=10.0, metavar="S",

@@ -12,7 +12,6 @@ PERMISSION = "deployments:run"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("name", metavar="NAME", help="deployment name")
     parser.add_argument(
         "--remove",
@@ -22,7 +21,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Stop the deployment and print its status."""
     with server() as client:
         deployment = client.stop(arguments.name)
         if arguments.remove:

@@ -35,7 +35,6 @@ logger = logging.getLogger(__name__)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "verb", nargs="?", default="", metavar="install | uninstall | status | reset | ADDRESS",
         help=(

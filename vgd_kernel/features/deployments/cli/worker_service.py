@@ -63,7 +63,6 @@ def install(arguments: argparse.Namespace, find_cluster: Callable[[], bool]) -> 
 
 
 def uninstall(arguments: argparse.Namespace) -> int:
-    """Stop the service and remove its unit."""
     _require_systemd(arguments)
     path = _unit_path(arguments)
     systemd_unit.check_unit(path)

@@ -96,7 +96,6 @@ def _row(flow: Report, *, is_running: bool) -> dict[str, Any]:
 
 
 def _format_time(time_s: float) -> str:
-    """Format a timestamp in local time, with its distance from now."""
     span = format_duration(abs(time.time() - time_s))
     moment = local_time(time_s)
     return f"{moment} (in {span})" if time_s > time.time() else f"{moment} ({span} ago)"

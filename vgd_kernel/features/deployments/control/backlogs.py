@@ -361,7 +361,6 @@ class BacklogTracker:
         return [Fault("", "", "", "interrupted", cause) for cause in causes]
 
     def forget(self, name: str) -> None:
-        """Discard the backlogs of a removed deployment."""
         self._removed.add(name)
         self._losses.pop(name, None)
         self.lost.pop(name, None)

@@ -165,7 +165,6 @@ class Catalog:
         self.on_split: Callable[[str], None] = lambda name: None
 
     async def load(self) -> None:
-        """Load all deployments from the store."""
         for row in await asyncio.to_thread(self._store[DeploymentTable].all):
             await self.refresh(row.name)
 

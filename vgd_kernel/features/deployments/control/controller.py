@@ -275,7 +275,6 @@ class Controller:
         self.post(Expired(card.address, NEVER_SEEN))
 
     def see(self, cards: list[WorkerCard]) -> None:
-        """Open links to workers that have none."""
         for card in self._unreachable.see(cards, time.monotonic()):
             self.post(Rejected(card))
         for card in cards:

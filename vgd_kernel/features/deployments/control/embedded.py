@@ -323,7 +323,6 @@ class EmbeddedCluster:
         return child.returncode
 
     async def close(self) -> None:
-        """Stop the workers and the scheduler."""
         self._closing.set()
         self._may_spawn.set()
         self._signal(signal.SIGTERM)

@@ -60,7 +60,6 @@ class Journal:
         return self.cursor.sources.get(copy, (0, 0))
 
     def note(self, text: str, *, level: LogLevel = "info") -> None:
-        """Add a log line from the platform."""
         self._add([("log", "", LogRecord(level, "", text, "", time.time()).to_json())])
 
     def _add(self, items: list[tuple[str, str, dict[str, Any]]]) -> None:
@@ -109,8 +108,6 @@ class Journal:
 
 
 class Journals:
-    """The journals of all deployments."""
-
     def __init__(self, store: Store, *, size: int) -> None:
         """Keep ``size`` records of each."""
         self._store = store
@@ -144,7 +141,6 @@ class Journals:
             await self.write()
 
     async def write(self) -> None:
-        """Save the new records now."""
         self._changed.clear()
         for name, journal in tuple(self._journals.items()):
             records, cursor = journal.take_unwritten(), journal.cursor

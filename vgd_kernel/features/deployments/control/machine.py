@@ -140,7 +140,6 @@ class PlacementMachine:
         self._short_of_resources: set[str] = set()  # IDs of instances
 
     def copy(self, id: str) -> Copy | None:
-        """Return the replica with an ID, or None."""
         item = self.items.get(deployment_of(id))
         return item.copies.get(id) if item is not None else None
 
@@ -417,7 +416,6 @@ class PlacementMachine:
         ]
 
     def handle(self, event: ClusterEvent) -> list[Effect]:
-        """Apply an event, and return its effects in execution order."""
         return [self._with_terms(effect) for effect in self._handle(event)]
 
     def when_alone(self, copy: Copy) -> WhenAlone:

@@ -64,8 +64,6 @@ class Want:
 
 @dataclass(frozen=True, slots=True)
 class Forget:
-    """The user removed a deployment."""
-
     name: str
 
 
@@ -187,8 +185,6 @@ class Expired:
 
 @dataclass(frozen=True, slots=True)
 class Started:
-    """A worker has started a replica."""
-
     name: str
     epoch: int
     problems: tuple[Mapping[str, Any], ...] = ()
@@ -337,8 +333,6 @@ class FollowOn:
 
 @dataclass(frozen=True, slots=True)
 class StopOn:
-    """Stop a replica on a worker."""
-
     address: str
     name: str
     epoch: int
@@ -354,8 +348,6 @@ class Show:
 
 @dataclass(frozen=True, slots=True)
 class Remind:
-    """Post an event to the machine after a delay."""
-
     delay_s: float
     event: ClusterEvent
 

@@ -97,7 +97,6 @@ class Orders:
         self._stopping: dict[str, asyncio.Task[None]] = {}
 
     def send(self, order: StartOn | FollowOn | StopOn | PrepareOn) -> None:
-        """Send an order in the background."""
         match order:
             case StartOn():
                 self._tasks.spawn(self._start_on(order))

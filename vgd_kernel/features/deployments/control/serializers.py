@@ -137,7 +137,6 @@ def _partition(copy: Copy, machine: PlacementMachine, vitals: Mapping[str, Vital
 
 
 def describe_worker(card: WorkerCard, machine: PlacementMachine, vitals: Vitals) -> Json:
-    """Return a worker with its replicas."""
     return {
         "name": card.name,
         "address": card.address,

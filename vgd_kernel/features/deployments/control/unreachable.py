@@ -41,7 +41,6 @@ class UnreachableWorkers:
         return left
 
     def reach(self, card: WorkerCard) -> None:
-        """Note that a worker has had a link."""
         self._reached[card.name] = card.token
         self._reported.discard(card.token)
 

@@ -62,7 +62,6 @@ class DialedDevice:
     source: str
 
     def open(self) -> Streams:
-        """Open a stream to its endpoint."""
         return self.multiplexer.open(LINK)
 
     def report_refusal(self, reason: str) -> None:
@@ -232,7 +231,6 @@ class Uplinks:
         return not card.uplink and any(it.card.token == card.token for it in self.devices.values())
 
     async def close(self) -> None:
-        """Close all connections."""
         await self._tasks.close()
 
 

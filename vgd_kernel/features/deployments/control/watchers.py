@@ -29,11 +29,9 @@ class Watchers:
         self._queues: defaultdict[str, set[asyncio.Queue[Frame]]] = defaultdict(set)
 
     def watched(self, name: str) -> bool:
-        """Return whether a deployment has a watcher."""
         return bool(self._queues.get(name))
 
     def post(self, name: str, frame: Frame) -> None:
-        """Queue a frame for every watcher of a deployment."""
         for queue in self._queues.get(name, ()):
             _put(queue, frame)
 

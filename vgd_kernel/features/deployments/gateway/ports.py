@@ -127,7 +127,6 @@ class Ports:
         return holder
 
     async def load(self) -> None:
-        """Read the stored state."""
         with contextlib.suppress(FileNotFoundError):
             try:
                 stored = json.loads(await asyncio.to_thread(self._file.read_bytes))
@@ -172,7 +171,6 @@ class Ports:
             self._open_own(routes, may_move=False)
 
     def close(self) -> None:
-        """Release all ports."""
         self._close(self._main)
         self._close(self._own)
         self._main = self._own = None

@@ -76,7 +76,6 @@ def declared_routes(
 
 
 def serves_http(entry: Entry) -> bool:
-    """Return whether a node is of a type that can have a route."""
     return entry["type"] in _DASHBOARDS or has_type(entry, *_TYPES)
 
 

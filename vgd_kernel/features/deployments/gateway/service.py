@@ -141,7 +141,6 @@ class Gateway:
         self._tasks.spawn(every(CHECK_S, lambda: self._check(ports)))  # no event for a free port
 
     async def close(self) -> None:
-        """Stop listening."""
         ports, self._ports = self._ports, None
         await self._tasks.close()
         if ports is not None:

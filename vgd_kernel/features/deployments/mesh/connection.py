@@ -153,7 +153,6 @@ def _broken() -> PeerError:
 
 
 async def answer_requests(stream: MeshStream, answer: Callable[[str, Any], Awaitable[Any]]) -> None:
-    """Serve requests until the connection closes."""
     tasks, room = TaskSet("mesh connection"), asyncio.Semaphore(MAX_CONCURRENT)
 
     async def reply(number: int, topic: str, body: Any) -> None:

@@ -275,7 +275,6 @@ class Paths:
             caller.retire()
 
     def drop_idle(self, now_s: float) -> None:
-        """Close the idle connections."""
         for id, caller in tuple(self._callers.items()):
             if now_s - caller.used_s > IDLE_S:
                 self.drop(id)
@@ -321,5 +320,4 @@ class RelayDetour:
             self._failed.clear()
 
     def close(self) -> None:
-        """Close the port and its connections."""
         self._serving.cancel()

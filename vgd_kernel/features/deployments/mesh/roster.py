@@ -147,7 +147,6 @@ class Roster:
         self._rumor_times_s: dict[str, float] = {}
 
     def hear(self, rumor: Rumor, now_s: float) -> None:
-        """Record a rumor."""
         self.rumors[rumor.id] = rumor
         self._rumor_times_s[rumor.id] = now_s
 

@@ -443,7 +443,6 @@ class BaseDeployment(ExtendedRun):
 
 
 def _part_row(part: dict[str, Any]) -> tuple[str, ...]:
-    """Return the table row for one replica."""
     about = part["reason"] or f"{part['rate']:,.0f} messages/s"
     return part_name(part), part["state"], part["worker"] or "", about
 

@@ -190,7 +190,6 @@ class DeploymentView(RemoteRun):
         return own[0] if len(own) == 1 else flow.name
 
     async def _labels(self) -> list[tuple[str, str]]:
-        """Return the labels that workers have now."""
         client = await asyncio.to_thread(self._server if self.space else known_server)
         workers = [] if client is None else await asyncio.to_thread(client.workers)
         return [pair for worker in workers for pair in worker["labels"].items()]
@@ -227,7 +226,6 @@ class DeploymentView(RemoteRun):
             self.follow(self._name)  # a new stream starts with complete frames
 
     def follow(self, name: str) -> None:
-        """Start showing a deployment."""
         self._leave()
         if (before := _following.get((self.space, name))) is not None:
             before._leave()

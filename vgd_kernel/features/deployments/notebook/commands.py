@@ -21,7 +21,6 @@ class DeploymentCommands(Commands):
     WITH_SPACE = ("deploy",)
 
     def _deploy(self, arguments: argparse.Namespace) -> Any:
-        """Deploy a flow and return the deployment."""
         from vgd_kernel.cli.options import read_pair, read_pairs
         from vgd_kernel.cli.sandbox import grants_of
         from vgd_kernel.features.deployments.cli.group import read_device_values
@@ -69,7 +68,6 @@ class DeploymentCommands(Commands):
             print(line)  # noqa: T201 - as on the command line
 
     def _stop(self, arguments: argparse.Namespace) -> None:
-        """Stop a run in this kernel, else a deployment."""
         flow = self.flows().get(arguments.name)
         if flow is None or flow.live is None:
             self._call(["stop", arguments.name, *["--remove"] * arguments.remove])

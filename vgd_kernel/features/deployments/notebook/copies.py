@@ -25,7 +25,6 @@ Json = Mapping[str, Any]
 
 
 def deployments_of(flow: Flow, space: str) -> Iterator[Copy]:
-    """Yield the flow's deployments in a space."""
     client = connect(space=space) if space else known_server()
     if client is None:
         return

@@ -171,7 +171,6 @@ def _map(go: Any, partitions: Iterable[Mapping[str, Any]]) -> go.Scatter:
 
 
 def part_name(part: Mapping[str, Any]) -> str:
-    """Return a replica's display name."""
     if "device" in part:
         return f"{part['name']} on {part['device']}"
     return f"{part['name']} #{part['replica']}" if part["replica"] else str(part["name"])

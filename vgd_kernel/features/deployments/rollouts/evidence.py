@@ -54,7 +54,6 @@ class Tally(NamedTuple):
 
     @property
     def variance(self) -> float:
-        """The variance of the values."""
         if self.count <= 1:
             return 0.0
         return max(0.0, (self.squares - self.sum * self.mean) / (self.count - 1))

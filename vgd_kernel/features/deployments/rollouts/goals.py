@@ -52,7 +52,6 @@ class Goal:
 
     @property
     def unit(self) -> str:
-        """The display unit."""
         return _UNITS.get(self.measure, "")
 
     @property
@@ -98,7 +97,6 @@ class Goal:
         return tally.mean * (100 if self.counts_events else 1) if tally.count else None
 
     def show(self, mean: float) -> str:
-        """Format a mean with its unit."""
         figure = mean * 100 if self.counts_events else mean
         number = f"{figure:,.0f}" if abs(figure) >= 999.5 else f"{figure:.3g}"
         return f"{number} {self.unit}".rstrip()

@@ -54,7 +54,6 @@ class OutcomeHistory:
         return self._outcomes.get(name, [])
 
     def newest(self) -> list[Outcome]:
-        """Return the outcome of each deployment's newest revision."""
         return [outcomes[-1] for outcomes in self._outcomes.values()]
 
     def append(self, outcome: Outcome) -> None:

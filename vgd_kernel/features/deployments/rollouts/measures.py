@@ -70,7 +70,6 @@ class Rate(BaseModel):
     message_squares: float = 0.0
 
     def add(self, messages: float, events: float) -> None:
-        """Add a time slice."""
         self.messages += messages
         self.events += events
         self.slices += bool(messages or events)
@@ -123,14 +122,12 @@ class Times(BaseModel):
     untimed: float = 0.0
 
     def add(self, buckets: Mapping[int, float], untimed: float = 0.0) -> None:
-        """Add a time slice."""
         self.untimed += untimed
         for bucket, count in buckets.items():
             self.buckets[bucket] = self.buckets.get(bucket, 0.0) + count
 
     @property
     def count(self) -> float:
-        """Number of samples."""
         return sum(self.buckets.values())
 
     @property

@@ -43,7 +43,6 @@ def left_out(copy: Copy) -> dict[str, str]:
 def observe(
     item: ReplicaSet, rollout: RolloutState, reading: Reading, passed_s: float
 ) -> Observation:
-    """Return the current observation of a deployment."""
     copies, split = list(item.wanted()), split_of(rollout, item.revision)
     # on the way back only the canary matters: the other replicas are the ones that stay
     on_trial = [

@@ -79,7 +79,6 @@ class Outcome(BaseModel):
 
     @property
     def has_failed(self) -> bool:
-        """Whether it counts as a failed change."""
         return self.verdict in ("rolled back", "failed")
 
     @property
@@ -110,7 +109,6 @@ class Outcome(BaseModel):
         self.incidents = [*self.incidents[1 - MAX_INCIDENTS :], (now, seconds)]
 
     def to_json(self) -> dict[str, Any]:
-        """Return it as ``openapi.yaml`` describes it."""
         days, watched_s = self.days.values(), self.watched_s
         return {
             **self.model_dump(exclude={"days", "incidents", "course"}),

@@ -135,7 +135,6 @@ class Rollouts:
         return next(reversed(self._history.of(name)), None)
 
     def in_progress(self, name: str) -> bool:
-        """Return whether a deployment is in the middle of a rollout."""
         return any(outcome.course for outcome in self._history.of(name)[-2:])
 
     def rollout(self, name: str) -> dict[str, Any] | None:

@@ -161,7 +161,6 @@ class RolloutState(BaseModel):
         return sorted({id for end in self.behavior.ends for id in (end.old, end.new) if id})
 
     def step(self, look: Observation, goals: Sequence[Goal]) -> None:
-        """Advance by one observation."""
         self.phase_s += look.passed_s
         self.obstacle = "" if look.is_ready else look.obstacle
         if self.phase == "returning":
@@ -289,7 +288,6 @@ class RolloutState(BaseModel):
         self.phase, self.phase_s, self.calm_looks = phase, 0.0, 0
 
     def verdict_text(self, revision: int) -> str:
-        """Return the verdict as a sentence for the history."""
         messages = f"{self.trial.new_messages:,.0f} messages"
         after = f"after {span_text(self.judged_s)} and {messages}"
         match self.ruling:
@@ -306,7 +304,6 @@ class RolloutState(BaseModel):
                 return f"Revision {revision}: {self.reason} {after}."
 
     def text(self, revision: int) -> str:
-        """Return the rollout's current status as a sentence."""
         share = f"{self.share} % of messages" if self.sources else "all messages"
         match self.phase:
             case "starting":
@@ -342,7 +339,6 @@ class RolloutState(BaseModel):
         return f"{text} Waiting: {self.obstacle}" if self.obstacle else text
 
     def to_json(self, revision: int) -> dict[str, Any]:
-        """Return the rollout as ``openapi.yaml`` describes it."""
         return {
             "revision": revision,
             "base": self.base,

@@ -281,7 +281,6 @@ class WaveRollout(RolloutState):
         return f"{len(self.waves.released)} of {self.devices} devices"
 
     def verdict_text(self, revision: int) -> str:
-        """Return the verdict as a sentence for the history."""
         if self.ruling == "rolled back":
             return (
                 f"Revision {revision} was rolled back after reaching {self._reach}: {self.reason}."
@@ -303,7 +302,6 @@ class WaveRollout(RolloutState):
         return text + (" Offline devices get it when they reconnect." if self.offline else "")
 
     def text(self, revision: int) -> str:
-        """Return the rollout's current status as a sentence."""
         if self.phase == "over":
             return self.verdict_text(revision)
         if self.held_for:
@@ -323,7 +321,6 @@ class WaveRollout(RolloutState):
         return min(100, round(100 * len(self.waves.released) / max(1, self.devices)))
 
     def to_json(self, revision: int) -> dict[str, Any]:
-        """Return the rollout as ``openapi.yaml`` describes it."""
         return super().to_json(revision) | {"share": self.share, "wave": self.waves.number}
 
 

@@ -68,7 +68,6 @@ async def guard_stage(handler: VGDHandler, platform: Platform, name: str) -> Non
 class DeploymentsHandler(VGDHandler):
     @allowed("deployments:read", share="any")
     async def get(self) -> None:
-        """Return all deployments."""
         deployments = (await self.platform())[Deployments]
         rows = deployments.all()
         if deployments.overviews is not None:
@@ -80,7 +79,6 @@ class DeploymentsHandler(VGDHandler):
 class DeploymentHandler(VGDHandler):
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
-        """Return one deployment."""
         platform = await self.platform()
         self.answer(platform[Deployments].describe(name))
 
@@ -125,7 +123,6 @@ class DeploymentHandler(VGDHandler):
 
     @allowed("deployments:change")
     async def delete(self, name: str) -> None:
-        """Stop and delete a deployment."""
         platform = await self.platform()
         await guard_stage(self, platform, name)
         await platform[Deployments].remove(name)
@@ -136,7 +133,6 @@ class DeploymentHandler(VGDHandler):
 class NodesHandler(VGDHandler):
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
-        """Return the partitions that contain each node of a deployment."""
         platform = await self.platform()
         self.answer({"nodes": platform[Deployments].homes(name)})
 

@@ -57,7 +57,6 @@ class MessagesHandler(VGDHandler):
 
     @allowed("deployments:run", share="deployment")
     async def post(self, name: str) -> None:
-        """Send a message to a node."""
         body = self.body(MessageBody)
         deployments = (await self.platform())[Deployments]
         self.answer({"node": await deployments.send(name, body.node, body.msg, body.device)}, 202)

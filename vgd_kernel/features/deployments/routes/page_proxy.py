@@ -86,8 +86,6 @@ class Ticket:
 
 
 class Tickets:
-    """The in-memory tickets of one server."""
-
     def __init__(self) -> None:
         self._names: dict[Hashable, str] = {}
         self._tickets: dict[str, Ticket] = {}
@@ -111,7 +109,6 @@ class Tickets:
 
 
 def tickets_of(settings: dict[str, Any]) -> Tickets:
-    """Return the tickets of a web application."""
     tickets: Tickets = settings.setdefault("vgd_tickets", Tickets())
     return tickets
 
@@ -138,7 +135,6 @@ class PageProxy(websocket.WebSocketHandler):
 
     @allow_unauthenticated  # type: ignore[untyped-decorator]  # jupyter_server has no types here
     async def get(self, ticket: str, path: str) -> None:
-        """Proxy a request or a WebSocket."""
         forwarder: Forwarder = self.settings["vgd_forwarder"]
         try:
             upstream, url = await self._find(ticket)
@@ -157,7 +153,6 @@ class PageProxy(websocket.WebSocketHandler):
 
     @allow_unauthenticated  # type: ignore[untyped-decorator]  # jupyter_server has no types here
     def options(self, ticket: str, path: str) -> None:
-        """Answer a browser's preflight."""
         self.set_status(204)
 
     async def _find(self, name: str) -> tuple[Upstream, URL]:
@@ -197,7 +192,6 @@ class PageProxy(websocket.WebSocketHandler):
         return super().finish(chunk)
 
     def write_error(self, status_code: int, **kwargs: Any) -> None:
-        """Respond with a plain-text error."""
         error = (kwargs.get("exc_info") or (None, None))[1]
         text = error.get_message() if isinstance(error, web.HTTPError) else None
         self.set_header("Content-Type", "text/plain; charset=utf-8")

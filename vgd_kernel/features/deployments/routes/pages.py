@@ -122,7 +122,6 @@ async def _always(upstream: Upstream) -> Upstream:
 
 
 async def deployed_upstream(platform: Platform, body: PageBody) -> Upstream:
-    """Return the current upstream for a deployment's page."""
     deployments = platform[Deployments]
     listening = await deployments.ask(body.deployment, "run.http", {"node": body.node})
     host = listening["host"]

@@ -82,7 +82,6 @@ class DeploymentReachHandler(VGDHandler):
 class SandboxHandler(VGDHandler):
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
-        """Return the access of a deployment."""
         self.answer((await self.platform())[Deployments].describe(name)["sandbox"])
 
     @allowed("deployments:change")

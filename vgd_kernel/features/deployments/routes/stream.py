@@ -70,7 +70,6 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
             raise web.HTTPError(404, str(error)) from None
 
     def open(self, *arguments: str) -> None:
-        """Start sending frames."""
         super().open(*arguments)
         frames = self._send_frames() if self._elsewhere is None else relay(self._elsewhere, self)
         self._pump = asyncio.get_running_loop().create_task(frames)

@@ -28,7 +28,6 @@ class BundleTable:
                 connection.execute("INSERT OR REPLACE INTO bundle_file VALUES (?, ?, ?, ?)", row)
 
     def get(self, digest: str) -> bytes | None:
-        """Return a file, or None if there is none."""
         query = "SELECT data FROM bundle_file WHERE digest = ? AND deployment = ? ORDER BY start"
         for owner in self._owners(digest):
             return b"".join(data for (data,) in self._database.read(query, (digest, owner)))

@@ -146,11 +146,9 @@ class DeploymentTable:
             connection.execute("UPDATE revision SET secretless = 1 WHERE NOT secretless")
 
     def all(self) -> list[Deployment]:
-        """Return all deployments by name."""
         return [_deployment(row) for row in self._database.read(f"{_DEPLOYMENTS} ORDER BY name")]
 
     def get(self, name: str) -> Deployment | None:
-        """Return one deployment, None when there is none."""
         rows = self._database.read(f"{_DEPLOYMENTS} WHERE name = ?", (name,))
         return _deployment(rows[0]) if rows else None
 
@@ -203,7 +201,6 @@ class DeploymentTable:
         return stored
 
     def replace_device_values(self, name: str, by_revision: Mapping[int, DeviceValues]) -> None:
-        """Replace the devices' values in some revisions."""
         rows = [(self._as_references(name, v).to_text(), name, n) for n, v in by_revision.items()]
         with self._database.transaction() as connection:
             for row in rows:
@@ -267,7 +264,6 @@ class DeploymentTable:
         return [self._with_variables(_revision(row)) for row in rows]
 
     def revision(self, name: str, number: int) -> Revision | None:
-        """Return one revision, None when there is none."""
         rows = self._database.read(
             f"{_REVISIONS} WHERE deployment = ? AND number = ?",
             (name, number),
@@ -285,7 +281,6 @@ class DeploymentTable:
             )
 
     def set_replicas(self, name: str, replicas: Mapping[str, int], *, now: float) -> None:
-        """Store the replica counts, by partition."""
         with self._database.transaction() as connection:
             connection.execute(
                 "UPDATE deployment SET replicas = ?, updated = ? WHERE name = ?",
@@ -293,7 +288,6 @@ class DeploymentTable:
             )
 
     def remove(self, name: str) -> None:
-        """Delete a deployment with its revisions and its journal."""
         with self._database.transaction() as connection:
             connection.execute("DELETE FROM deployment WHERE name = ?", (name,))
             connection.execute("DELETE FROM bundle_file WHERE deployment = ?", (name,))

@@ -52,7 +52,6 @@ class StateTable:
         return {(_text(row[0]), _text(row[1]), _text(row[2])): row[3] for row in rows}
 
     def scopes(self, copy: str) -> list[tuple[str, str]]:
-        """Return each store and scope that has values."""
         rows = self._database.read(
             "SELECT DISTINCT store, scope FROM copy_state WHERE copy = ?", (copy,)
         )
@@ -66,7 +65,6 @@ class StateTable:
         return int(rows[0][0]) if rows else -1
 
     def read(self, copy: str, store: str) -> dict[StateKey, bytes]:
-        """Return the values of one store of a replica."""
         rows = self._database.read(
             "SELECT scope, key, value FROM copy_state WHERE copy = ? AND store = ?",
             (copy, _bytes(store)),

@@ -134,7 +134,6 @@ class Multiplexer:
         self.close(f"no heartbeat for {silent_s:g} s")
 
     def close(self, why: str) -> None:
-        """Close the connection and all streams."""
         self.why_closed = self.why_closed or why
         self._connection.abort()
         while self._streams:

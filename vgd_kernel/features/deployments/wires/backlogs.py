@@ -67,7 +67,6 @@ class Backlog:
         return batch
 
     def remove(self, upto: int) -> None:
-        """Delete the messages up to a number."""
         self.lane.dispatch(Ack(self.lane.number, upto))
 
     def press(self, lane: Lane, *, full: bool) -> None:

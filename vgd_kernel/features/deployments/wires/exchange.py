@@ -278,7 +278,6 @@ class Exchange:
 
     @property
     def links(self) -> Mapping[Peer, PeerLink]:
-        """The connections to other workers."""
         return self._links
 
     def use_detours(self, open_detour: OpenDetour | None) -> None:

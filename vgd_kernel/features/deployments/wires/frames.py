@@ -134,7 +134,6 @@ _encode = msgspec.msgpack.Encoder().encode
 
 
 def write(frame: ToReceiver | ToSender) -> bytes:
-    """Encode a frame."""
     return _encode(frame)
 
 

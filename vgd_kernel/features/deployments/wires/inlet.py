@@ -131,7 +131,6 @@ class Inlet:
         self._routes: dict[tuple[bytes, int], _Lane] = {}
 
     def handle(self, event: Event) -> list[Effect]:
-        """Apply an event, and return its effects in execution order."""
         match event:
             case Received():
                 return self._on_frame(event.route, event.frame)

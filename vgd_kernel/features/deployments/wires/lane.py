@@ -122,7 +122,6 @@ class Lane:
             self.call_soon(self.flush)
 
     def flush(self) -> None:
-        """Send the queued messages."""
         if self.pending:
             parcels, self.pending = self.pending, []
             self.taken += len(parcels)

@@ -154,7 +154,6 @@ class Outlet:
 
     @property
     def is_at_limit(self) -> bool:
-        """Whether the log has reached its size limit."""
         return self._log.size_bytes >= self._bounds.disk_bytes
 
     @property
@@ -170,7 +169,6 @@ class Outlet:
         return ""
 
     def handle(self, event: Event) -> list[Effect]:
-        """Apply an event, and return its effects in execution order."""
         effects: list[Effect] = []
         settled = self.settled
         match event:
@@ -243,7 +241,6 @@ class Outlet:
     # the queue
 
     def _take(self, parcels: list[Parcel], effects: list[Effect]) -> None:
-        """Append messages to the queue."""
         if self._is_overflowing():
             by_policy = self.policy in ("drop-newest", "drop-oldest")
             effects.append(Loss((), len(parcels), self.obstacle, wanted=by_policy))

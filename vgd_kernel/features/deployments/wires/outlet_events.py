@@ -47,7 +47,6 @@ class Batch:
 
     @property
     def count(self) -> int:
-        """The number of messages."""
         return self.last - self.first + 1
 
     def part(self, first: int, last: int) -> Batch:

@@ -71,7 +71,6 @@ class Receiver:
         self.on_unreadable: Callable[[Exception], None] | None = None
 
     def hear(self, route: bytes, frame: ToReceiver, more: Sequence[bytes]) -> None:
-        """Handle a frame from a sender."""
         self._dispatch(Received(route, frame), more)
 
     def _dispatch(self, event: Event, more: Sequence[bytes] = ()) -> None:

@@ -132,7 +132,6 @@ class DataDirectory:
             await flow.remove()
 
     def close(self) -> None:
-        """Close the files and release the lock."""
         for flow in self._flows.values():
             flow.close()
         self._lock.close()

@@ -114,7 +114,6 @@ class Endpoint:
         self._listener: asyncio.Server | None = None
 
     async def start(self) -> None:
-        """Listen on the port of the card."""
         context = None if self._identity is None else self._identity.server_context("server")
         self._listener = await asyncio.start_server(
             self._accept, self.card.host, self.card.port, ssl=context

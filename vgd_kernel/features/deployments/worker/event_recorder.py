@@ -51,11 +51,9 @@ class EventRecorder:
         self._followers[key] = push
 
     def leave(self, key: object) -> None:
-        """Forget a follower."""
         self._followers.pop(key, None)
 
     def observe(self, event: Event) -> None:
-        """Add an event to the next batch."""
         if isinstance(event, StatusChanged):
             return
         self._pending.append(event)

@@ -81,7 +81,6 @@ class FailingNodes:
         self._windows = {id: _Window(counts, counts) for id, counts in self._counts()}
 
     def faults(self) -> Iterator[Fault]:
-        """Yield a fault for each node that is failing now."""
         for id, counts in self._counts():
             window = self._windows.setdefault(id, _Window())
             window.extend(counts)

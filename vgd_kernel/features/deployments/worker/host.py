@@ -110,7 +110,6 @@ class FlowHost:
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
     def service(self, protocol: type) -> Any:
-        """Return the implementation of one of the services for runs."""
         return self._services[protocol]
 
     def hosted(self) -> list[dict[str, Any]]:
@@ -412,7 +411,6 @@ class FlowHost:
         self._unknown_timer = None
 
     def wire(self, name: str, wiring: Mapping[str, Any]) -> None:
-        """Apply a new wiring to a flow."""
         flow = self.get(name)
         before = flow.order.wiring
         flow.wire(wiring)
@@ -484,7 +482,6 @@ class FlowHost:
         await asyncio.gather(*map(stop, tuple(self._flows)))
 
     async def close(self) -> None:
-        """Stop everything."""
         if self._unknown_timer is not None:
             self._unknown_timer.cancel()
         await self.stop_all()

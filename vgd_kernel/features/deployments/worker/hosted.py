@@ -141,7 +141,6 @@ class HostedFlow:
             self.wires.wires.prepare(run)
 
     def wire(self, wiring: Mapping[str, Any]) -> None:
-        """Apply a new wiring."""
         if self.wires is not None:
             self.wires.lead(wiring)
             self.wires.take(wiring, self.run)
@@ -305,7 +304,6 @@ class HostedFlow:
                 self.unwatch(key)
 
     def warn(self, text: str) -> None:
-        """Write a line into the log of the deployment."""
         self.recording.observe(LogRecord("warn", "", text, "", time.time()))
 
     def _next_frame_later(self) -> None:

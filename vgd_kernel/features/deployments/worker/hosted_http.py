@@ -98,7 +98,6 @@ class WorkerHttp:
         return self._replicas[replica]
 
     def forget(self, replica: str) -> None:
-        """Drop a replica that has stopped."""
         self._replicas.pop(replica, None)
 
     def find(self, replica: str) -> AsgiApp | None:
@@ -131,7 +130,6 @@ class WorkerHttp:
             self._retry_later()
 
     def close(self) -> None:
-        """Release the port."""
         if self._retry is not None:
             self._retry.cancel()
         self._release()
@@ -227,7 +225,6 @@ class ReplicaHttp(FlowHttpServer):
 
     @property
     def scheme(self) -> str:
-        """The URL scheme of `port`."""
         return self._worker.settings.scheme
 
     @property

@@ -83,10 +83,8 @@ class HostedWires:
 
 
 def peers_of(rows: list[Any]) -> list[Peer | None]:
-    """Return the ``peers`` of a wiring."""
     return [row and Peer(row[0], row[1].encode(), *row[2:4]) for row in rows]
 
 
 def crossing_of(data: Json) -> Crossing:
-    """Return a crossing of a wiring."""
     return Crossing(**{**data, "targets": tuple(data["targets"])})

@@ -165,7 +165,6 @@ class SavedFlow:
             self.warn(self._refusal)
 
     async def remove(self) -> None:
-        """Delete the flow's files."""
         self.is_saving = False
         async with self._lock:
             self._unwritten, self._unwritten_order, self._keys = {}, None, set()

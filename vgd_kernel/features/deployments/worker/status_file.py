@@ -27,8 +27,6 @@ Json = dict[str, Any]
 
 
 class StatusFile:
-    """Writes the status file in one data directory."""
-
     def __init__(self, folder: Path) -> None:
         self._path = folder / FILE
         self._facts: Mapping[str, Any] = {}

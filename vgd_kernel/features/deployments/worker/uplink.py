@@ -339,5 +339,4 @@ class ServerDetour:
         self._due_s = time.monotonic() + backoff_s(self._failures, 0.05, longest_s)
 
     def close(self) -> None:
-        """Close the port and its connections."""
         self._submit(self._stop())

@@ -37,7 +37,6 @@ PERMISSION = {verb: permission for verb, (permission, _) in _VERBS.items()}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     subparsers = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     verbs = {verb: subparsers.add_parser(verb, help=text) for verb, (_, text) in _VERBS.items()}
     for verb, one in verbs.items():
@@ -65,7 +64,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Carry out a verb."""
     if arguments.verb in _ADDED:
         return int(_ADDED[arguments.verb].run(arguments))
     name, as_json = getattr(arguments, "name", ""), arguments.json

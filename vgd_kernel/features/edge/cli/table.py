@@ -23,7 +23,6 @@ PERMISSION = ""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     listing = verbs.add_parser("list", help="list the tables with their keys and columns")
     rows = verbs.add_parser("rows", help="print a table's rows, sorted by key")
@@ -37,7 +36,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Print what the verb asks for."""
     from vgd_kernel.features.edge.tables.table_file import TableFile
 
     with closing(TableFile(tables_file(read_settings(Path.cwd())))) as tables:

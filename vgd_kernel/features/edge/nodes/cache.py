@@ -81,7 +81,6 @@ class Cache(Node):
     file: Text = text_field("", title="File", description="Defaults to a file in the state folder.")
 
     def reach(self) -> Reach:
-        """Return its file."""
         return Reach(write=[self.file] if self.file else [])
 
     def start(self, ctx: Context) -> Receive:

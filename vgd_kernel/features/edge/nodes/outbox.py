@@ -119,7 +119,6 @@ class Outbox(Node):
     )
 
     def reach(self) -> Reach:
-        """Return its file."""
         return Reach(write=[self.file] if self.file else [])
 
     def start(self, ctx: Context) -> Receive:

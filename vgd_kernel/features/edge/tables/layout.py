@@ -66,7 +66,6 @@ def matching(columns: Iterable[str]) -> str:
 
 
 def schemas(connection: sqlite3.Connection) -> dict[str, Schema]:
-    """Return the tables of a file by name."""
     rows = connection.execute("SELECT name, columns, key FROM vgd_schema ORDER BY name")
     return {n: Schema(n, json.loads(columns), tuple(json.loads(key))) for n, columns, key in rows}
 

@@ -359,7 +359,6 @@ def _convert(kind: ColumnType, value: Any) -> Any:
 
 
 def from_column(kind: str, value: Any) -> Any:
-    """Convert an SQLite value to a message value."""
     if kind == "boolean" and value in (0, 1):
         return bool(value)
     if kind == "json" and isinstance(value, str):

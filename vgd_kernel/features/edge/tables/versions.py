@@ -96,13 +96,11 @@ class Version:
         return Version(cells, self.deleted, seen, self.conflicts) if changed else self
 
     def to_text(self) -> str:
-        """Return it as JSON."""
         parts = [self.cells, self.deleted, self.seen, self.conflicts]
         return json.dumps(parts, separators=(",", ":"), sort_keys=True, ensure_ascii=False)
 
     @classmethod
     def from_text(cls, text: str) -> Self:
-        """Read what `to_text` wrote."""
         cells, deleted, seen, conflicts = json.loads(text)
         return cls(
             {column: _cell(cell) for column, cell in cells.items()},

@@ -41,7 +41,6 @@ _OUTCOMES = {
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.set_defaults(name="", hours=24.0)
     verbs = parser.add_subparsers(dest="verb", metavar="VERB")
     listing = verbs.add_parser("list", help="show incidents and forecasts (default)")
@@ -93,7 +92,6 @@ def _about_deployment(verbs: Any, verb: str, text: str) -> argparse.ArgumentPars
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run a subcommand and print the result."""
     verb, name, as_json = arguments.verb or "list", arguments.name, arguments.json
     with server() as client:
         if verb == "list":

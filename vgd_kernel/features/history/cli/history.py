@@ -41,7 +41,6 @@ Json = dict[str, Any]
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     parsers = {verb: verbs.add_parser(verb, help=t, description=t) for verb, t in _VERBS.items()}
     for verb in ("show", "compare", "retry"):

@@ -20,7 +20,6 @@ SERVER_TIMEOUT_S = 60.0
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "--worker-pod", type=Path, required=True, metavar="FILE",
         help="worker pod template as JSON, from the chart's ConfigMap",

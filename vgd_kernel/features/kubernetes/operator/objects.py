@@ -37,11 +37,9 @@ class Objects:
         return True
 
     def forget(self) -> None:
-        """Clear the cache."""
         self._objects.clear()
 
     async def get(self, kind: str, name: str) -> Json | None:
-        """Return an object, None when there is none."""
         if (kind, name) in self._objects:
             return self._objects[kind, name]
         return await self._remember((kind, name), self._api.get(kind, name))
@@ -58,7 +56,6 @@ class Objects:
         await self._remember((kind, name), self._api.patch(kind, name, changes, part))
 
     async def delete(self, kind: str, name: str) -> None:
-        """Delete an object."""
         await self._remember((kind, name), self._api.delete(kind, name))
 
     async def _remember(self, key: Key, request: Awaitable[Json | None]) -> Json | None:

@@ -40,7 +40,6 @@ class Platform:
         return {} if _reason(answer) == "UnknownWorkerError" else _checked(answer)
 
     async def workers(self) -> list[Json]:
-        """Return all workers."""
         async with self._listing:
             if time.monotonic() - self._listed_s > FRESH_S:
                 self._workers = (await self.get("workers"))["workers"]
@@ -48,7 +47,6 @@ class Platform:
             return self._workers
 
     async def deployment(self, name: str) -> Json | None:
-        """Return a deployment, None when there is none."""
         answer = await self._send("GET", f"deployments/{name}")
         return None if _reason(answer) == "UnknownDeploymentError" else _checked(answer)
 
@@ -64,7 +62,6 @@ class Platform:
         return _checked(answer)
 
     async def remove(self, name: str) -> None:
-        """Stop and delete a deployment."""
         _checked(await self._send("DELETE", f"deployments/{name}"))
 
     async def _send(

@@ -95,7 +95,6 @@ class Reconciler:
         self._last_target = 0
 
     def notice(self, kind: str, metadata: Mapping[str, Any]) -> None:
-        """Handle a watch event."""
         if self._objects.notice(kind, metadata):
             self._woken.set()
 

@@ -48,7 +48,6 @@ class Sources:
         return _decoded(self._fetched)
 
     async def secret(self, reference: KeyRef) -> bytes:
-        """Return a value of a Secret."""
         return await self._value("Secret", reference)
 
     async def _fetch(self, source: FlowFrom, header: str) -> None:

@@ -16,7 +16,6 @@ PERMISSION = ""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     install = verbs.add_parser("install", help="install locked versions from the npm registry")
     install.add_argument("-y", "--yes", action="store_true", help="do not ask for confirmation")

@@ -47,7 +47,6 @@ class Libp2pIn(Node):
     datatype: Datatype = Field(default="auto-detect", title="Output")
 
     def start(self, ctx: Context) -> None:
-        """Serve the protocol."""
         if not (protocol := self.protocol.strip()):
             ctx.error("No protocol is set. Enter one such as /chat/1.0.0 in this node.")
             return

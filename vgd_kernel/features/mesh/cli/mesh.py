@@ -17,7 +17,6 @@ PERMISSION = "workers:read"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     when = parser.add_mutually_exclusive_group()
     when.add_argument(
         "--at",

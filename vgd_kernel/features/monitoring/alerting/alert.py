@@ -55,7 +55,6 @@ class Alert:
         return alert_id(self.labels)
 
     def to_json(self, *, silenced: bool = False) -> dict[str, Any]:
-        """Return it as the REST API shows it."""
         return {
             "id": self.id,
             "name": self.name,
@@ -74,7 +73,6 @@ class Alert:
 
 
 def alert_id(labels: Mapping[str, str]) -> str:
-    """Return the id of the alert with these labels."""
     return hashlib.blake2b(json.dumps(sorted(labels.items())).encode(), digest_size=5).hexdigest()
 
 
@@ -89,5 +87,4 @@ class Silence:
     comment: str = ""
 
     def covers(self, alert: Alert) -> bool:
-        """Return whether it matches an alert."""
         return all(alert.labels.get(name, "") == text for name, text in self.matchers.items())

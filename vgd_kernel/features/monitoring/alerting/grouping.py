@@ -124,6 +124,5 @@ class AlertGrouper:
         return [asdict(alert) for alert, _ in self._announced.values()]
 
     def restore(self, stored: list[dict[str, Any]]) -> None:
-        """Restore the state from `to_json`."""
         alerts = (Alert(**fields) for fields in stored)
         self._announced = {alert.id: (alert, 0.0) for alert in alerts}

@@ -37,7 +37,6 @@ class Rule:
     file: str
 
     def to_json(self) -> dict[str, Any]:
-        """Return it as the API lists it."""
         return {
             "name": self.name,
             "expr": self.text.strip(),

@@ -76,7 +76,6 @@ class AlertState:
         return self._history.now_s
 
     def use(self, rules: Sequence[Rule]) -> None:
-        """Evaluate these rules from now on."""
         self.rules = rules
         self._history.serve(each for rule in rules for each in selectors(rule.expression))
 
@@ -189,7 +188,6 @@ class AlertState:
         }
 
     def restore(self, stored: dict[str, Any]) -> None:
-        """Restore the state from `to_json`."""
         for alert in (Alert(**fields) for fields in stored["firing"]):
             self.alerts[alert.id] = alert
             self._expires_s[alert.id] = self.now_s + (NOTE_LIFE_S if alert.is_note else WARM_UP_S)

@@ -26,7 +26,6 @@ PERMISSION = {
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     verbs = parser.add_subparsers(dest="verb", metavar="VERB")
     parser.set_defaults(verb="list", resolved=False)
     listing = verbs.add_parser("list", help="list alerts and silences (default)")

@@ -15,7 +15,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Print the dashboard."""
     from vgd_kernel.features.monitoring.grafana import dashboard
 
     print(json.dumps(dashboard(), indent=None if arguments.json else 2))

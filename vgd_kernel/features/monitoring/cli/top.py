@@ -37,7 +37,6 @@ _HEAD = ("FLOW", "HEALTH", "REV", "IN/S", "ERRORS/S", "P99", "QUEUE", "CPU", "ME
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "--sort", choices=_SORTED_BY, default="health", help="column to sort by, worst first"
     )

@@ -83,7 +83,6 @@ class Influxdb(NodeWithCredentials):
         return entry | ({"usetls": True} if raw.get("protocol") == "https" else {})
 
     def reach(self) -> Reach:
-        """Return its server."""
         return Reach(hosts=hosts_named(self.server().url))
 
     def start(self, ctx: Context) -> None:

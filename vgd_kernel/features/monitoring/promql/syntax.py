@@ -45,7 +45,6 @@ class Selector:
     range_s: float = 0.0
 
     def matches(self, labels: Mapping[str, str]) -> bool:
-        """Return whether a series with its name and these labels is selected."""
         return all(
             (m.pattern.fullmatch(labels.get(m.label, "")) is None) == m.is_negated
             for m in self.matchers
@@ -54,8 +53,6 @@ class Selector:
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """A function with its arguments."""
-
     function: str
     arguments: tuple[Expression, ...]
     kind: Kind
@@ -108,7 +105,6 @@ def kind_of(expression: Expression) -> Kind:
 
 
 def selectors(expression: Expression) -> Iterator[Selector]:
-    """Yield every selector of an expression."""
     match expression:
         case Selector():
             yield expression

@@ -28,7 +28,6 @@ class AlertsHandler(VGDHandler):
 class AcknowledgeHandler(VGDHandler):
     @allowed("deployments:change")
     async def post(self, id: str) -> None:
-        """Acknowledge an alert."""
         platform = await self.platform()
         self.answer(await platform[Alerts].acknowledge(id, by=self.user))
 
@@ -36,7 +35,6 @@ class AcknowledgeHandler(VGDHandler):
 class RulesHandler(VGDHandler):
     @allowed("deployments:read")
     async def get(self) -> None:
-        """Return the rules that are evaluated."""
         platform = await self.platform()
         self.answer({"rules": platform[Alerts].rules()})
 
@@ -52,7 +50,6 @@ class SilenceBody(Body):
 class SilencesHandler(VGDHandler):
     @allowed("deployments:change")
     async def post(self) -> None:
-        """Begin a silence."""
         body = self.body(SilenceBody)
         alerts = (await self.platform())[Alerts]
         self.answer(
@@ -66,7 +63,6 @@ class SilencesHandler(VGDHandler):
 class SilenceHandler(VGDHandler):
     @allowed("deployments:change")
     async def delete(self, id: str) -> None:
-        """End a silence."""
         platform = await self.platform()
         await platform[Alerts].unsilence(id)
         self.set_status(204)

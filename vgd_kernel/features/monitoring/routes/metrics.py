@@ -23,7 +23,6 @@ class MetricsHandler(VGDHandler):
 
     @allowed("deployments:read")
     async def get(self) -> None:
-        """Return the newest snapshot."""
         platform = await self.platform()
         text = await asyncio.to_thread(expose, platform[Collector].latest.samples)
         self.finish(text, set_content_type=CONTENT_TYPE)

@@ -42,11 +42,9 @@ class Block:
         return cls(times, values, values, values)
 
     def column(self, statistic: Statistic) -> Sequence[float]:
-        """Return the values of a statistic."""
         return {"mean": self.means, "min": self.lows, "max": self.highs}[statistic]
 
     def between(self, start_s: float, end_s: float) -> Block:
-        """Return the part in ``[start_s, end_s)``."""
         part = slice(bisect_left(self.times, start_s), bisect_left(self.times, end_s))
         counts = None if self.counts is None else self.counts[part]
         return Block(self.times[part], self.means[part], self.lows[part], self.highs[part], counts)
@@ -71,7 +69,6 @@ def pack(block: Block, *, is_final: bool = True) -> bytes:
 
 
 def unpack(data: bytes) -> Block:
-    """Return the block that `pack` has made."""
     numbers = array("d", zlib.decompress(data[1:]))
     if sys.byteorder == "big":
         numbers.byteswap()

@@ -73,12 +73,10 @@ class Recorder:
             self._alerts.resolve(_ALERT)
 
     def start(self) -> None:
-        """Start the export, if there is one."""
         if self.export is not None:
             self._tasks.spawn(self.export.run())
 
     async def take(self, snapshot: Snapshot) -> None:
-        """Record a snapshot."""
         try:
             await asyncio.to_thread(self.store.append, snapshot.time_s, levels_of(snapshot))
             self._problem = ""

@@ -62,7 +62,6 @@ _WRITE = (
 
 
 def series_key(name: str, /, **labels: str) -> Key:
-    """Return the key of a series."""
     return name, tuple(sorted(labels.items()))
 
 
@@ -242,7 +241,6 @@ class SeriesStore:
         return True
 
     def size_bytes(self) -> int:
-        """Return the bytes in use in the file."""
         pages, free, size = (
             self._database.read(f"PRAGMA {name}")[0][0]
             for name in ("page_count", "freelist_count", "page_size")

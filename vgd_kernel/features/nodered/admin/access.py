@@ -209,7 +209,6 @@ class Access:
 
     @property
     def has_users(self) -> bool:
-        """Whether password login is available."""
         return bool(
             self._settings.admin_users or {"users", "authenticate"} & {*self._functions.names}
         )
@@ -256,7 +255,6 @@ class Access:
         return user if matches and hashed else None
 
     async def revoke(self, token: str) -> None:
-        """Delete a session, if it exists."""
         self._looked_up.pop(token, None)
         if self._sessions.pop(token, None) is not None:
             await self._save_sessions()

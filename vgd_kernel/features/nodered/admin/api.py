@@ -42,7 +42,6 @@ class AdminApi:
     scheme: str = "http"
 
     def node_sets(self) -> list[NodeSet]:
-        """Return the available node types, by set."""
         return node_sets(self.runtime.registry, NODE_RED_VERSION)
 
     def context_stores(self) -> dict[str, Any]:

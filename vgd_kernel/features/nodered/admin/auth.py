@@ -59,7 +59,6 @@ async def post_token(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 async def post_revoke(api: AdminApi, request: AdminRequest) -> Answer:
-    """Revoke a token."""
     if not api.access.is_guarded:
         raise NotFoundError("Login is not required because no users are configured.")
     await api.access.revoke(str(request.fields().get("token", "")))

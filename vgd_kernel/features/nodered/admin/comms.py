@@ -47,7 +47,6 @@ class Comms:
         runtime.events.observe_notices(self._notice)
 
     async def serve(self, socket: MessageSocket) -> None:
-        """Serve one client until it disconnects."""
         client = _Client(socket)
         if not self._access.is_guarded:
             self._clients.add(client)
@@ -66,7 +65,6 @@ class Comms:
             self._runtime.pool.set_debug_wanted(self._runtime.events.wants_debug)
 
     def publish(self, topic: str, data: Any, *, retain: bool = False) -> None:
-        """Send a message to all clients."""
         if retain:
             self._retained[topic] = data
         else:
@@ -166,8 +164,6 @@ class Comms:
 
 
 class _Client:
-    """One open WebSocket."""
-
     def __init__(self, socket: MessageSocket) -> None:
         self._socket = socket
         self._loop = asyncio.get_running_loop()

@@ -21,7 +21,6 @@ async def read(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 async def delete(api: AdminApi, request: AdminRequest) -> Answer:
-    """Delete one value."""
     query = _query(api, request)
     if query is not None:
         if not query.key:

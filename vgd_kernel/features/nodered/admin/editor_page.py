@@ -70,7 +70,6 @@ class EditorPage:
     async def stream(
         self, api: AdminApi, headers: Mapping[str, Any], socket: MessageSocket
     ) -> None:
-        """Serve the WebSocket of an editor."""
         await self._backend_of(api).feed.serve(socket, headers)
 
     async def _ask(self, api: AdminApi, request: AdminRequest) -> Answer:

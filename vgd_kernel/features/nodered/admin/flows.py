@@ -34,7 +34,6 @@ async def get_flows(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 async def post_flows(api: AdminApi, request: AdminRequest) -> Answer:
-    """Deploy flows."""
     collector.note_large()
     with without_collector():  # it would needlessly traverse very large flows
         return await _deploy(api, request)
@@ -57,12 +56,10 @@ async def _deploy(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 async def get_state(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return whether the flows are running."""
     return json_answer({"state": api.runtime.state})
 
 
 async def post_state(api: AdminApi, request: AdminRequest) -> Answer:
-    """Start or stop the flows."""
     state = request.fields().get("state") or ""
     match state:
         case "start" | "stop":
@@ -106,7 +103,6 @@ logger = logging.getLogger(__name__)
 
 
 async def get_flow(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return one flow."""
     return json_answer(read_flow(api.runtime.entries, request.params["id"]))
 
 
@@ -119,7 +115,6 @@ async def post_flow(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 async def put_flow(api: AdminApi, request: AdminRequest) -> Answer:
-    """Replace a flow."""
     flow, id = _flow(request), request.params["id"]
     label = (api.runtime.entry(id) or {}).get("label")
     await api.runtime.edit(lambda entries: change_flow(entries, id, flow))
@@ -128,7 +123,6 @@ async def put_flow(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 async def delete_flow(api: AdminApi, request: AdminRequest) -> Answer:
-    """Remove a flow."""
     id = request.params["id"]
     label = (api.runtime.entry(id) or {}).get("label")
     await api.runtime.edit(lambda entries: remove_flow(entries, id))

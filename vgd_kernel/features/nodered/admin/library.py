@@ -29,7 +29,6 @@ async def read(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 async def save(api: AdminApi, request: AdminRequest) -> Answer:
-    """Write a file."""
     return await asyncio.to_thread(_save, api, request)
 
 

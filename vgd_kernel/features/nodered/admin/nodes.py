@@ -31,7 +31,6 @@ async def get_all(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 async def get_module(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return a module with its sets."""
     return json_answer(_module(api, request.params["module"]))
 
 

@@ -40,7 +40,6 @@ class User:
     anonymous: bool = False
 
     def as_json(self) -> dict[str, Any]:
-        """Return the user as Node-RED describes one."""
         named = {"anonymous": True} if self.anonymous else {"username": self.name}
         permissions = self.permissions[0] if len(self.permissions) == 1 else list(self.permissions)
         return {**named, "permissions": permissions}

@@ -19,7 +19,6 @@ LOCAL_LIBRARY = {
 
 
 async def read(api: AdminApi, request: AdminRequest) -> Answer:
-    """Return the runtime's public settings."""
     shown: dict[str, Any] = {"httpNodeRoot": api.node_root, "version": NODE_RED_VERSION}
     if request.user is not None:
         shown["user"] = request.user.as_json()

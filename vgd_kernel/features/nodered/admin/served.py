@@ -78,7 +78,6 @@ class ServedRuntime:
 
     @property
     def url(self) -> str:
-        """The URL of the admin API."""
         return self._url(self._serve.admin_root)
 
     def _url(self, root: str) -> str:

@@ -61,7 +61,6 @@ Ctrl-C or SIGTERM stops the flows and exits.
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.formatter_class = argparse.RawDescriptionHelpFormatter
     parser.epilog = EPILOG
     parser.add_argument("file", nargs="?", metavar="FLOWS.json", help="run only this flows file")

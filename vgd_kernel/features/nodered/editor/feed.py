@@ -49,7 +49,6 @@ class Feed:
         self._is_outdated = True
 
     async def serve(self, socket: MessageSocket, headers: Mapping[str, Any]) -> None:
-        """Serve one editor until it leaves."""
         is_own = is_own_origin(headers.get("origin"), str(headers.get("host", "")))
         try:
             async for message in socket:

@@ -38,7 +38,6 @@ class Viewer(Inspection):
         )
 
     def follow(self, run: Run | None) -> None:
-        """Inspect this run from now on."""
         if run is self.run:
             return
         if self.run is not None:

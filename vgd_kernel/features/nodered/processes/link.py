@@ -78,7 +78,6 @@ class Link(asyncio.Protocol):
         self._transport = cast("asyncio.Transport", transport)
 
     def data_received(self, data: bytes) -> None:
-        """Dispatch all complete frames."""
         self._incoming += data
         for frame in take_frames(self._incoming, "little"):
             try:
@@ -88,7 +87,6 @@ class Link(asyncio.Protocol):
                 logger.exception("A call from another process failed")
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Fail all pending calls."""
         self._transport = None
         self._pending.fail_all(_ended)
         self.closed.set_result(None)

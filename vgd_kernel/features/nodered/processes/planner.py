@@ -48,7 +48,6 @@ class ProcessPlan:
         return sorted(set(self.homes.values()) - {MAIN})
 
     def tabs(self, number: int) -> list[str]:
-        """Return the ids of the tabs of a process."""
         return [tab for tab in self.needs if self.homes.get(tab) == number]
 
     def labels(self, number: int) -> str:

@@ -179,12 +179,10 @@ class SpreadRun:
 
     @property
     def main(self) -> Run:
-        """The run of the main process."""
         return self._main
 
     @property
     def problems(self) -> tuple[Problem, ...]:
-        """The problems of all processes."""
         far = (problem for child in self.children.values() for problem in child.problems)
         return tuple(dict.fromkeys((*self._whole.problems, *self._main.problems, *far)))
 

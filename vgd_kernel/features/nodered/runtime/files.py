@@ -136,7 +136,6 @@ class RuntimeFiles:
 
 
 def backup_of(path: Path) -> Path:
-    """Return the path of a file's previous version."""
     return path.with_name(f".{path.name}.backup")
 
 
@@ -204,7 +203,6 @@ class FlowsLock:
             file.close()  # the previous holder has just deleted it
 
     def announce(self, url: str) -> None:
-        """Write this server's URL to the lock file."""
         self._write(f"{url}, ")
 
     def _write(self, url: str) -> None:
@@ -214,7 +212,6 @@ class FlowsLock:
             self._file.flush()
 
     async def close(self) -> None:
-        """Release the lock, if it is held."""
         if self._file is not None:
             delete_locked(self._path, self._file)
             self._file = None

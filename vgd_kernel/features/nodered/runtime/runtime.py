@@ -132,7 +132,6 @@ class Runtime:
         self.events.notify("runtime-deploy", {"revision": self.revision})
 
     async def close(self) -> None:
-        """Stop the flows."""
         async with self._lock:
             if self.run is not None:
                 logger.info("Stopping flows")
@@ -152,7 +151,6 @@ class Runtime:
         return True
 
     def credentials_of(self, id: str) -> dict[str, Any]:
-        """Return the credentials that a node has now."""
         return dict(self._renewed.get(id, self.credentials.values.get(id, {})))
 
     async def _save_renewed(self) -> None:

@@ -94,7 +94,6 @@ class TablePreviews:
         self._inputs: _Inputs | None = None
 
     def questions(self) -> Mapping[str, Ask]:
-        """Return the request handlers by name."""
         return {"table.preview": self.preview, "table.files": self.files}
 
     async def files(self) -> list[str]:

@@ -55,7 +55,6 @@ class Candidates:
         self._seasons |= {name: each for name, each in CYCLES_S.items() if each > 1.1 * season_s}
 
     def add(self, time_s: float, value: float) -> None:
-        """Learn a value."""
         self._series.add(time_s, value)
         average = self._data.get("average", value)
         self._data.update(last=[time_s, value], average=average + _SMOOTHING * (value - average))

@@ -304,7 +304,6 @@ def _extreme(name: str) -> Write:
 
 
 def is_empty(scope: Scope, arguments: Sequence[Value]) -> Value:
-    """Return whether a value is missing or an empty string."""
     value = scope.series(arguments[0])
     if value.kind != "text":
         return Value(f"{value.within()}.isna()", "boolean")

@@ -28,7 +28,6 @@ DATE_TYPES = frozenset({"date", "datetime", "time"})
 
 
 def names(text: str) -> list[str]:
-    """Split a comma-separated list of column names."""
     return [name.strip() for name in text.split(",") if name.strip()]
 
 

@@ -66,12 +66,10 @@ class Series:
 
     @property
     def latest_s(self) -> float | None:
-        """The time of the last value."""
         return self._data.get("latest_s")
 
     @property
     def count(self) -> int:
-        """The number of values in the window."""
         return len(self._residuals)
 
     def reset(self) -> None:
@@ -86,7 +84,6 @@ class Series:
         return data
 
     def add(self, time_s: float, value: float) -> None:
-        """Learn a value."""
         self._data["latest_s"], self._line = time_s, None
         if (usual := self._usual(time_s)) is not None:
             self._times.append(time_s)

@@ -70,7 +70,6 @@ class Table:
         return f"{self.name}[{literal(name)}]"
 
     def kind(self, name: str) -> Kind:
-        """Return a column's type."""
         return "unknown" if self.frame is None else kind_of(self.frame[name])
 
     def assign(self, codes: Mapping[str, str]) -> str:
@@ -143,7 +142,6 @@ def literal(value: Any) -> str:
 
 
 def one_or_list(names: Sequence[Any]) -> str:
-    """Return the literal of a single name, or of a list of several."""
     return literal(names[0] if len(names) == 1 else list(names))
 
 
@@ -169,7 +167,6 @@ def quoted(names: Iterable[Any]) -> str:
 
 
 def kind_of(column: pd.Series[Any]) -> Kind:
-    """Return a column's type."""
     import pandas as pd
 
     if isinstance(column.dtype, pd.CategoricalDtype):

@@ -65,7 +65,6 @@ class TableFileNode(NodeWithCredentials):
     )
 
     def reach(self) -> Reach:
-        """Return its file or host."""
         path = str(getattr(self, "path", ""))
         return replace(super().reach(), hosts=hosts_named(path))
 

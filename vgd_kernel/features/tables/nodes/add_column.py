@@ -99,7 +99,6 @@ class AddColumn(TableStep):
     expression: ExpressionText = text_field("", title="Expression")
 
     def write(self, table: Table) -> Iterator[str]:
-        """Yield the table with the column."""
         if self.mode == "calculate":
             value, divides = self._calculated(table), self.operator == "/"
         elif self.expression.strip():

@@ -40,11 +40,9 @@ class AppendTables(TableStep):
     takes_many: ClassVar[bool] = True
 
     def write_with(self, table: Table, others: Sequence[Table]) -> Iterator[str]:
-        """Yield all rows."""
         yield appended(table, *others)
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
-        """Return the rows of all tables that arrive."""
         payloads = [arrival.msg.get("payload") for arrival in arrivals]
         frame, warnings = self.apply(*_tables(payloads or [None]))
         return Preview(table=frame, notes=warnings)
@@ -126,11 +124,9 @@ class Rounds:
         return [each for _, _, each in taken]
 
     def holds(self, msg: Message) -> bool:
-        """Return whether a message is still waiting."""
         return any(each is msg for _, _, each in self._waiting)
 
     def drop(self, msg: Message) -> None:
-        """Forget a waiting message."""
         self._waiting = [each for each in self._waiting if each[2] is not msg]
 
     def _complete(self, wires: Sequence[str], twin: Message | None) -> list[int]:

@@ -195,7 +195,6 @@ class CleanTable(TableStep):
     rules: list[Cleaning] = Field(default=[Cleaning()], title="Rules")
 
     def write(self, table: Table) -> Iterator[str]:
-        """Yield the table after each rule."""
         for at, rule in enumerate(self.rules):
             if rule.needs_numbers():
                 field = f"rules.{at}.columns"

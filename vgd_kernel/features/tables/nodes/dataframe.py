@@ -113,7 +113,6 @@ class DataFrame(Node):
         return value
 
     def to_pandas(self, tables: Sequence[Table], result: str) -> PandasCode:
-        """Return the code that shapes one table."""
         if self.mode != "table" or self.property not in ("", "payload"):
             raise ExpressionError('only the mode "One table per message" is supported.')
         return shape_code(tables[0], result, names(self.columns), self.types, self.index.strip())

@@ -162,7 +162,6 @@ class DatesAndTexts(TableStep):
     to: Text = text_field("", title="New column", description="Leave empty to replace the column.")
 
     def write(self, table: Table) -> Iterator[str]:
-        """Yield the table with the changed or new column."""
         if not self.column:
             return
         table.need([self.column], "column")

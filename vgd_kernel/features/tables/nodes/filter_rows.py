@@ -180,7 +180,6 @@ class FilterRows(TableStep):
     expression: ExpressionText = text_field("", title="Expression")
 
     def write(self, table: Table) -> Iterator[str]:
-        """Yield the table indexed by the conditions."""
         scope = Scope(table, "expression")
         if self.mode == "rules":
             claims = [rule.write(table, f"rules.{at}") for at, rule in enumerate(self.rules)]

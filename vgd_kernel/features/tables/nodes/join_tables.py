@@ -162,7 +162,6 @@ class JoinTables(TableStep):
     )
 
     def write_with(self, table: Table, others: Sequence[Table]) -> Iterator[str]:
-        """Yield the joined table."""
         (second,) = others
         if self.how == "append":
             yield appended(table, second)
@@ -184,7 +183,6 @@ class JoinTables(TableStep):
         return dict(sorted(tables.items()))  # the first table first
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
-        """Return the join of the two tables that arrive."""
         tables = self.input_tables(arrivals)
         if len(tables) < 2:
             raise FieldError(_NO_SECOND_TABLE, field="right")
@@ -541,11 +539,9 @@ class Pairing:
         self._matches_by_id = False
 
     def holds(self, msg: Message) -> bool:
-        """Return whether a message is still waiting."""
         return any(each is msg for side in self.waiting for each in side)
 
     def drop(self, msg: Message) -> None:
-        """Forget a waiting message."""
         for side, times in zip(self.waiting, self._since_s, strict=True):
             for at in [at for at, each in enumerate(side) if each is msg]:
                 del side[at], times[at : at + 1]  # a lookup table has no time

@@ -91,7 +91,6 @@ class PivotTable(TableStep):
     valuesTo: Text = text_field("value", title="Value column")  # noqa: N815 - likewise
 
     def write(self, table: Table) -> Iterator[str]:
-        """Yield the reshaped table."""
         rows = table.need(self.rows, "rows")
         if self.action == "pivot" and self.column:
             yield from self._pivot(table, [name for name in rows if name != self.column])

@@ -233,7 +233,6 @@ class ReadTable(TableFileNode):
         return pandas_code(name_of(self.path, {}), options_of(self), result)
 
     def input_files(self) -> Iterable[Input]:
-        """Return its file."""
         return inputs_named(name_of(self.path, {}))
 
     def start(self, ctx: Context) -> Receive:

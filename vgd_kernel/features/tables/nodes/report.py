@@ -120,7 +120,6 @@ class Report(Node):
 
     @property
     def heading(self) -> str:
-        """The page's title."""
         return self.title or self.name or "Report"
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:

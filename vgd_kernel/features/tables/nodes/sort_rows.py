@@ -58,7 +58,6 @@ class SortRows(TableStep):
     limit: int = Field(default=0, ge=0, title="Keep the first", description="Rows; 0: all.")
 
     def write(self, table: Table) -> Iterator[str]:
-        """Yield the sorted table."""
         keys = [
             (key.column, key.order == "ascending", f"by.{at}.column")
             for at, key in enumerate(self.by)

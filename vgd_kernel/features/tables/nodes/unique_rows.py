@@ -76,7 +76,6 @@ class UniqueRows(TableStep):
     )
 
     def write(self, table: Table) -> Iterator[str]:
-        """Yield the remaining rows."""
         match self.action:
             case "first" | "last":
                 yield f"{table}.{'head' if self.action == 'first' else 'tail'}({self.count})"

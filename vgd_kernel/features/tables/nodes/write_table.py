@@ -140,7 +140,6 @@ class WriteTable(TableFileNode):
         )
 
     def writes_workbook(self) -> bool:
-        """Return whether its file is an Excel workbook."""
         return bool(self.path) and self.file_style().of(self.path).format == "excel"
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:

@@ -16,7 +16,6 @@ from queue import SimpleQueue
 
 
 def main() -> None:
-    """Run requests one at a time."""
     with contextlib.suppress(OSError):  # if Linux has to kill a process, let it be this one
         Path("/proc/self/oom_score_adj").write_text("1000", "ascii", newline="\n")
     sys.path[:] = json.loads(sys.argv[1])

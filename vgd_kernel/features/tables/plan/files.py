@@ -37,16 +37,13 @@ class File:
 
     @classmethod
     def of(cls, path: Path) -> File:
-        """Return a file as it is now."""
         return cls(path.name, path.resolve(), _stamp(path))
 
     @property
     def size_bytes(self) -> int:
-        """Its size in this state."""
         return self.stamp[2]
 
     def has_grown(self) -> bool:
-        """Return whether the file is larger now."""
         try:
             return self.path.stat().st_size > self.size_bytes
         except OSError:

@@ -46,7 +46,6 @@ class LazyPlanner:
         self._scanning: list[str] = []
 
     def scan(self, ctx: Context, name: str, options: Options) -> Reading | str:
-        """See `Planner.scan`."""
         from vgd_kernel.features.tables.nodes._formats.sources import local_files
 
         try:
@@ -88,21 +87,18 @@ class LazyPlanner:
     async def step(
         self, ctx: Context, step: TableStep, msg: Message, values: Sequence[Any]
     ) -> Message | None:
-        """See `Planner.step`."""
         from vgd_kernel.features.tables.plan.chain import Link
 
         link = Link(ctx, step, self._settings)
         return await link.handle(msg, link.step(step, msg, values))
 
     async def write(self, ctx: Context, node: Any, msg: Message, write: Write) -> Message | None:
-        """See `Planner.write`."""
         from vgd_kernel.features.tables.plan.chain import Link
 
         link = Link(ctx, node, self._settings)
         return await link.handle(msg, link.write(node, msg, write))
 
     async def hold(self, ctx: Context, step: TableStep, msg: Message, waiting: Waiting) -> None:
-        """See `Planner.hold`."""
         from vgd_kernel.features.tables.plan.chain import Link
 
         since_s = time.monotonic()
@@ -116,7 +112,6 @@ class LazyPlanner:
             await asyncio.sleep(0.02)
 
     async def before_write(self, ctx: Context, name: str) -> None:
-        """See `Planner.before_write`."""
         if self._has_scanned and "://" not in name:
             from vgd_kernel.features.tables.plan.chain import load_sources
 

@@ -137,7 +137,6 @@ def _take_idle() -> _QueryProcess | None:
 
 @atexit.register
 def close_idle() -> None:
-    """Stop the idle query processes."""
     while process := _take_idle():
         process.close()
 

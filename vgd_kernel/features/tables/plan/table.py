@@ -255,7 +255,6 @@ class LazyTable(Deferred):
         return frame
 
     def count(self, rows: int) -> None:
-        """Note the number of rows."""
         self._rows = rows
 
     def verify(self, work: Work) -> int:
@@ -272,35 +271,28 @@ class LazyTable(Deferred):
 
     @property
     def known_rows(self) -> int | None:
-        """See `Deferred.known_rows`."""
         return self._rows
 
     @property
     def has_run(self) -> bool:
-        """See `Deferred.has_run`."""
         return not self.inputs or bool(self.origin.has_reported)
 
     def measure(self) -> tuple[int, int]:
-        """See `Deferred.measure`."""
         return self.verify(Work(self.settings)), self.query.sample.shape[1]
 
     def compute(self) -> pd.DataFrame:
-        """See `Deferred.compute`."""
         return self.evaluate(Work(self.settings))
 
     def slice(self, start: int, count: int) -> pd.DataFrame:
-        """See `Deferred.slice`."""
         rows = self._queried(Work(self.settings), lambda frame: frame.slice(start, count))
         return self.compute().iloc[start : start + count].copy() if rows is None else rows
 
     def column(self, position: int) -> pd.DataFrame:
-        """See `Deferred.column`."""
         name = self.query.sample.columns[position]
         column = self._queried(Work(self.settings), lambda frame: frame.select(name))
         return self.compute()[[name]] if column is None else column
 
     def glimpse(self) -> pd.DataFrame:
-        """See `Deferred.glimpse`."""
         return self.first_rows.head(_GLIMPSE_ROWS)
 
     def __repr__(self) -> str:
@@ -330,13 +322,11 @@ class SourceTable(LazyTable):
 
     @property
     def key(self) -> tuple[Any, ...]:
-        """See `LazyTable.key`."""
         options = options_key(self._options)
         return options, [(file.name, str(file.path), file.stamp) for file in self.files]
 
     @property
     def first_rows(self) -> pd.DataFrame:
-        """See `LazyTable.first_rows`."""
         return self.scan.reading.frame.head(self.scan.first_rows)
 
     @property
@@ -345,7 +335,6 @@ class SourceTable(LazyTable):
         return self._options.guard.is_active
 
     def has_file(self, path: Path) -> bool:
-        """Return whether it reads a file."""
         return path.expanduser().resolve() in {file.path for file in self.files}
 
     def load(self, work: Work) -> None:
@@ -424,7 +413,6 @@ class StepTable(LazyTable):
 
     @property
     def key(self) -> tuple[Any, ...]:
-        """See `LazyTable.key`."""
         inputs = [each.key if isinstance(each, LazyTable) else each for each in self.inputs]
         return self.step.spec.type, self.step.model_dump_json(exclude={"name"}), inputs
 
@@ -441,14 +429,12 @@ class StepTable(LazyTable):
 
     @cached_property
     def first_rows(self) -> pd.DataFrame:
-        """See `LazyTable.first_rows`."""
         if self._is_row_wise and len(self.inputs) == 1:
             with contextlib.suppress(FlowError):
                 return self.step.apply(self.inputs[0].first_rows)[0]
         return self.query.sample.head(0)
 
     def count(self, rows: int) -> None:
-        """See `LazyTable.count`."""
         super().count(rows)
         self.outcome = self.outcome and replace(self.outcome, rows=rows)
 

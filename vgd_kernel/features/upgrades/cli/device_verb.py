@@ -21,7 +21,6 @@ PERMISSION = "servers:change"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     action = parser.add_mutually_exclusive_group(required=True)
     action.add_argument(
         "--to", metavar="VERSION|WHEEL",

@@ -55,8 +55,6 @@ class _PrivateSidecar(SharedSidecar):
 
 
 class ConfinedFunction(SidecarFunction):
-    """One function node in its confined process."""
-
     _max_batch = 1  # the limits are those of one message
 
     def __init__(self, config: Function, ctx: Context, policy: Policy) -> None:

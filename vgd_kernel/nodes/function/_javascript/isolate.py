@@ -92,8 +92,6 @@ class _Work:
 
 
 class JavaScriptFunction:
-    """One function node in the isolate of its flow."""
-
     _max_batch = MAX_BATCH
     _asks_for_contexts = False
 

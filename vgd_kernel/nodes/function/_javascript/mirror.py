@@ -66,7 +66,6 @@ class ScopeMirror:
     # what the store calls
 
     def get(self, table: dict[Any, Any], path: paths.Path) -> Any:
-        """Return the current value at a path, or UNDEFINED."""
         key = path[0]
         if key not in self.shared:
             return table.get(key, UNDEFINED) if len(path) == 1 else paths.get(table, path)
@@ -135,7 +134,6 @@ class ScopeMirror:
         self.is_exposed = True
 
     def clear(self) -> None:
-        """Discard all values."""
         for key in tuple(self.shared):
             self.invalidate(key)
         for replica in self.replicas:

@@ -242,7 +242,6 @@ def put_back(holder: dict[str, Any], name: str, value: Any) -> None:
 
 
 def restore(holder: dict[str, Any], before: dict[str, Any]) -> None:
-    """Undo a property deletion."""
     holder.clear()
     holder.update(before)
 

@@ -426,7 +426,6 @@ class NodeContexts:
             self._engine.queue(0, node, "seed", self._engine.text_of(self._seed))
 
     def close(self) -> None:
-        """Close the replicas of the node's own scope."""
         while self._uses:
             self._engine.release(self._uses.pop()[0])
 

@@ -103,8 +103,6 @@ class SharedSidecar:
 
 
 class SidecarFunction(JavaScriptFunction):
-    """A function node that runs in the Node.js sidecar."""
-
     _max_batch = MAX_BATCH
     _asks_for_contexts = True
 

@@ -405,7 +405,6 @@ class _Translator:
         return token.text
 
     def _follows(self, *signs: str) -> bool:
-        """Return whether the next token is one of these punctuators."""
         token = self._tokens[self._at]
         return token.kind == "sign" and token.text in signs
 

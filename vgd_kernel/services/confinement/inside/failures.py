@@ -80,7 +80,6 @@ def _is_native(error: OSError) -> bool:
 
 
 def is_out_of_memory(error: BaseException) -> bool:
-    """Return whether the memory limit caused an error."""
     return any(
         isinstance(cause, MemoryError) or getattr(cause, "errno", None) == errno.ENOMEM
         for cause in islice(_causes(error), 20)

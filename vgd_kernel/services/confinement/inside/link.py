@@ -69,7 +69,6 @@ class Link:
             self._unsent.append(self.codec.write(kind, current_job.get(), value))
 
     def write(self, frame: bytes) -> None:
-        """Send a frame now."""
         with self._writing:
             self._unsent.append(frame)
             data = memoryview(b"".join(self._unsent))
@@ -78,12 +77,10 @@ class Link:
                 data = data[os.write(self.descriptor, data) :]
 
     def send(self, kind: int, value: dict[str, Any]) -> None:
-        """Send an object now."""
         with self._writing:
             self.write(self.codec.write(kind, current_job.get(), value))
 
     def notify(self, call: str, /, **arguments: Any) -> None:
-        """Send a one-way call to the platform."""
         self.send(EFFECT, {"call": call, **arguments})
 
     def ask(self, call: str, /, **arguments: Any) -> Any:

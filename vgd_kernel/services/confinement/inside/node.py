@@ -119,7 +119,6 @@ class Store:
         self._stores.set((self._scope, store, path), value)
 
     def keys(self, store: str = DEFAULT_STORE) -> Any:
-        """Return the top-level keys."""
         return self._stores.ask("keys", (self._scope, store, ""))
 
     def commit(self, path: str, store: str = DEFAULT_STORE) -> _Commit:

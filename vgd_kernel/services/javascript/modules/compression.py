@@ -25,7 +25,6 @@ def _without_time(packed: bytes) -> bytes:
 
 
 def _brotli(name: str, data: bytes, how: Mapping[str, Any]) -> dict[str, Any]:
-    """Compress or decompress with Brotli (RFC 7932)."""
     try:
         import brotli  # optional, and rarely needed
     except ModuleNotFoundError:

@@ -99,7 +99,6 @@ def curve_of(name: str) -> Any:
 
 
 def generate_keys(type: str, how: Mapping[str, Any]) -> Reply:
-    """Return a new pair of keys."""
     from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa, x25519
 
     key: Any
@@ -163,7 +162,6 @@ def _from_numbers(signature: bytes) -> bytes:
 
 
 def signed(data: bytes, name: str | None, text: str, how: Mapping[str, Any]) -> Reply:
-    """Return the signature of data."""
     key = loaded(text, how["passphrase"])
     signature = key.sign(data, *_arguments(key, name, how))
     return {"data": _as_numbers(key, signature) if how["raw"] and _kind(key) == "ec" else signature}
@@ -172,7 +170,6 @@ def signed(data: bytes, name: str | None, text: str, how: Mapping[str, Any]) -> 
 def verified(
     data: bytes, signature: bytes, name: str | None, text: str, how: Mapping[str, Any]
 ) -> Reply:
-    """Verify a signature."""
     from cryptography.exceptions import InvalidSignature
 
     key = loaded(text, how["passphrase"])
@@ -236,7 +233,6 @@ def _text(value: int | bytes, length: int = 0) -> str:
 
 
 def key_of_jwk(jwk: Mapping[str, str]) -> Reply:
-    """Convert a JWK to PEM."""
     from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa, x25519
 
     key: Any
@@ -272,7 +268,6 @@ def key_of_jwk(jwk: Mapping[str, str]) -> Reply:
 
 
 def jwk_of_key(text: str) -> Reply:
-    """Convert a PEM key to a JWK."""
     key = loaded(text)
     private = key if hasattr(key, "private_bytes") else None
     public = key if private is None else key.public_key()

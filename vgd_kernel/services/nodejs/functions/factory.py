@@ -57,7 +57,6 @@ class FunctionSidecarFactory:
     def create(
         self, limits: FlowLimits, environment: Mapping[str, str], listener: SidecarListener
     ) -> Sidecar:
-        """Return a new sidecar."""
         nodejs = self._nodejs(restricted=not limits.code_files)
         folder = Path(limits.module_folder).absolute()
         options = [f"--max-old-space-size={self.memory_mib}", "--no-warnings"]
@@ -90,7 +89,6 @@ class FunctionSidecarFactory:
         *,
         needs_nodejs: bool,
     ) -> ConfinedSidecar:
-        """Return a new confined process."""
         folder = Path(limits.module_folder).absolute()
         if not self.may_use_network:
             policy = replace(policy, network=())

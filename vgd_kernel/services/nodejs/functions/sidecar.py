@@ -132,7 +132,6 @@ class FunctionSidecar:
             await self._rested.wait()
 
     def close(self) -> None:
-        """Kill the process immediately."""
         if process := self._forget():
             process.kill()
 

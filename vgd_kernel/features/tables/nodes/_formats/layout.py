@@ -51,7 +51,6 @@ class Header:
 
 
 def filled(row: Row) -> list[int]:
-    """Return the indexes of a row's nonempty cells."""
     return [at for at, cell in enumerate(row) if not isinstance(cell, str) or cell.strip()]
 
 
@@ -366,7 +365,6 @@ def find_footer(
 
 
 def _classify(rows: Sequence[Row], body: Sequence[Row]) -> _Verdict:
-    """Classify the last row."""
     row, places, width = rows[-1], filled(rows[-1]), max(map(len, body))
     if width < 2 or not any(map(filled, rows[:-1])):
         return "data"

@@ -42,7 +42,6 @@ class Graph:
         self._token = uuid.uuid4().hex
 
     def add(self, function: Callable[..., Any], *arguments: Any) -> TaskRef:
-        """Add a task."""
         key = f"table-{function.__name__}-{self._token}", len(self._tasks)
         self._tasks[key] = Task(key, function, *arguments)
         return TaskRef(key)

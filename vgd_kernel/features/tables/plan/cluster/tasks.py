@@ -82,7 +82,6 @@ def load(*pieces: bytes) -> pl.LazyFrame:
 
 
 def count_rows(frame: pl.LazyFrame) -> int:
-    """Return the length of a partition."""
     import polars as pl
 
     return int(frame.select(pl.len()).collect(engine="streaming").item())

@@ -68,7 +68,6 @@ class Translator:
         return evaluate(ast.unparse(node), {TABLE: self._probe})
 
     def query(self, operation: Transform, source: Query) -> Query:
-        """Return the query for an operation that uses the translated expressions."""
         return Query(
             operation,
             [source],
