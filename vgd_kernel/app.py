@@ -114,8 +114,6 @@ async def start_run(
     """Start a flow in this process with all services and the process's environment.
 
     Args:
-        document: The flow.
-        registry: The node types.
         options: The run options. Services and context stores are filled in, and its environment
             overrides the process's.
         state: The file or folder that persists node state and context between runs.
@@ -199,8 +197,6 @@ class Platform:
         root: The resolved root folder of notebooks and flows.
         notebook_environment: The variables with which job notebooks find this server.
         options: Extra constructor arguments, for the features that use them.
-        store: The persistent state.
-        revisions: The revisions of flow files.
         secrets: The secrets that nodes get when they start.
         standing: Tracks which users' deployments and jobs are still allowed to run.
         servers: Returns the servers that share the state. Empty for a single server.

@@ -146,7 +146,6 @@ def extended(base: type, part: str) -> type:
     ``make fix`` writes the result to ``assembled.pyi`` for them.
 
     Args:
-        base: The core class.
         part: The part of a feature that has its subclasses, such as ``client``.
     """
     subclasses = [

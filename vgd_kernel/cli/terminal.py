@@ -19,7 +19,6 @@ def visible(text: str, *, lines: bool = False) -> str:
     r"""Return a string with its control characters escaped.
 
     Args:
-        text: The text.
         lines: Whether it may have several lines, and tabs in them.
 
     >>> visible("pump\x1b[2J\n")

@@ -52,7 +52,6 @@ class FolderModules:
 
         Args:
             folders: The flow's folder followed by its former ones.
-            warn: Logs a warning.
             on_import: Gets each source file that is imported, and its modification time.
         """
         self._on_import = on_import

@@ -98,15 +98,11 @@ class Run:
     """A flow that runs in this process; created by `start`. Use it only on that event loop.
 
     Attributes:
-        id: The unique ID of this run.
-        options: The options that it was started with.
         hooks: Functions that see each message in transit; see `vgd_kernel.model.runtime.hooks`.
-        debugger: Breakpoints and stepping.
         tracer: Records the paths of sampled messages.
         burst_end: Finds the last messages of a burst.
         meter: Reads the counters for monitoring.
         document: The running document, which must not be modified.
-        registry: The node types.
         on_deployed: Called with each document that `deploy` has applied.
         on_halt: Called once when the run begins to stop, while its nodes still run.
     """
@@ -437,7 +433,6 @@ class Run:
         """Hand a message to a node's input; ``{}`` presses an inject node.
 
         Args:
-            node_id: Id of the node.
             msg: Owned by the node from now on; gets a ``_msgid`` when it has none.
 
         Raises:
@@ -457,7 +452,6 @@ class Run:
         """Deliver messages to a node's input, at a fraction of the cost of `send`.
 
         Args:
-            node_id: Id of the node.
             msgs: Each has a ``_msgid``, as messages have that a node has sent.
 
         Raises:
@@ -854,7 +848,6 @@ async def start(
 
     Args:
         document: Read once; later changes of it do not reach the run.
-        registry: The node types.
         options: How to run it; the defaults when absent.
 
     Returns:

@@ -28,7 +28,6 @@ class Layout:
     """The fields of a node type or of its rows, keyed as in the flow file.
 
     Attributes:
-        defaults: The default of every field.
         conditions: For a field that does not always apply, the values that other fields must have.
         rows: The layout of the items of each list of rows.
     """

@@ -48,8 +48,6 @@ def hint(
     """Return a hint for one field.
 
     Args:
-        title: Overrides the field's title.
-        description: Overrides its description.
         labels: The label of each choice. "" is the empty value.
         when: Show the field only while each named sibling field has one of the values.
         widget: The editor for the value:

@@ -51,7 +51,6 @@ class Calls:
 
     Attributes:
         document: The running flow.
-        on_call: Called when a call starts.
     """
 
     def __init__(self, document: FlowDocument, run: Run) -> None:

@@ -81,7 +81,6 @@ class CanvasBackend:
     A feature extends it with ``attach(backend)`` in its ``notebook/canvas.py``.
 
     Attributes:
-        flow: The flow.
         post: Sends a frame to the browser.
         secrets: The store for the secrets of the flow's nodes.
         questions: The handlers for browser requests. They run on the engine's thread.

@@ -50,7 +50,6 @@ def card(
     """Return HTML for a cell's output, styled by JupyterLab's theme.
 
     Args:
-        title: The object's name.
         state: Shown after the title, with a colored dot.
         has_error: Makes the dot red regardless of the state.
         about: A sentence below the title.

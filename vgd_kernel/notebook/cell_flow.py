@@ -56,7 +56,6 @@ class CellFunction:
     """One function of a cell.
 
     Attributes:
-        name: Its name.
         source: Its source, preceded by its dependencies.
         waits: Whether it is async.
         many: Whether it is a generator.
@@ -80,7 +79,6 @@ def read_functions(source: str, notebook: Mapping[str, Any] | None = None) -> li
     A helper that others call, and whose result none of them takes, is inlined into its callers.
 
     Args:
-        source: The cell.
         notebook: The notebook's namespace, from which dependencies are copied.
 
     Raises:
@@ -186,7 +184,6 @@ def flow_of_cell(flow: Flow, source: str, notebook: Mapping[str, Any] | None = N
 
     Args:
         flow: The flow. Its name is also its variable's name.
-        source: The cell.
         notebook: The notebook's namespace, for the functions to use.
 
     Raises:
@@ -234,7 +231,6 @@ def code_of(function: CellFunction, inputs: Sequence[str], *, joined: bool, name
     """Return the node code for a function.
 
     Args:
-        function: The function.
         inputs: All inputs of the flow.
         joined: Its arguments arrive separately, over several wires.
         named: Other functions take its result, and identify it by its topic.

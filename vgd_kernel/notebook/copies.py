@@ -28,7 +28,6 @@ class Copy:
     Attributes:
         kind: ``job`` or ``deployment``.
         id: Unique within its kind.
-        name: Its name.
         about: Its schedule or state, in a few words.
         saved: The entries that it runs.
         current: The entries that it would run after an update.

@@ -70,7 +70,6 @@ def with_usable_pins(document: FlowDocument, *, pins: bool) -> FlowDocument:
     """Return a flow without its pins, unless the run that is about to start may use them.
 
     Args:
-        document: The flow.
         pins: False if the caller wants every node to run.
     """
     cleared = without_pins(document)

@@ -215,7 +215,6 @@ class BaseClient:
 
         Args:
             path: The path relative to the server's root folder, ending in ``.flow.json``.
-            entries: The flow's entries.
             revision: The revision of the file being replaced, or None for a new file.
         """
         return self._call(

@@ -47,11 +47,8 @@ class HeadlessConfig:
     """The configuration of a headless server.
 
     Attributes:
-        root: Its root folder.
         state: Its state folder; empty uses the settings, and None uses a temporary one.
-        host: Address to listen on.
         port: Port to listen on, or the next free one; 0 picks any.
-        token: Its access token.
         tells: Whether its log records are forwarded to the parent's log.
     """
 
@@ -112,7 +109,6 @@ class HeadlessServer:
         """Start the server and wait until it listens.
 
         Args:
-            order: Its configuration.
             environment: All its variables; defaults to those of this process.
             account: ``user``, ``group`` and ``extra_groups`` for `subprocess.Popen`; defaults to
                 the current account.

@@ -35,9 +35,6 @@ class LocalServer:
     """A local Jupyter server of this user, from its runtime file.
 
     Attributes:
-        pid: Its process ID.
-        place: Its URL and token.
-        root: Its root folder.
         lasts: False for a private server that stops with the process that started it.
     """
 

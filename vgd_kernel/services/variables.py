@@ -67,7 +67,6 @@ def write_snapshot(name: str, value: Any, *, used_bytes: int = 0) -> str:
 
     Args:
         name: The name of the variable, for errors.
-        value: Its value.
         used_bytes: The size of the flow's pins and other snapshots.
 
     Raises:

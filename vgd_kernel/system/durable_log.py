@@ -222,7 +222,6 @@ class DurableLog:
         """Release the oldest records until the others fit into a size.
 
         Args:
-            size_bytes: The limit.
             overhead_bytes: Bytes of each item that do not count.
         """
         excess = self.size_bytes - overhead_bytes * (self.last - self.released) - size_bytes

@@ -52,7 +52,6 @@ def atomic_writer(
     Readers see the old content or the new one, and a failure leaves the old content.
 
     Args:
-        path: The file to create or replace.
         mode: Permissions of a new file, which are never wider even briefly. The default follows
             the umask.
         preserve: Write through a symbolic link, and keep the mode of an existing file and, as far

@@ -203,7 +203,6 @@ class Database:
         """Open or create the file, and migrate it.
 
         Args:
-            path: The file.
             migrations: One script per schema version.
             sequencer: Commits on several servers, migrations included; None with one server.
 

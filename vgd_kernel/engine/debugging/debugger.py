@@ -41,7 +41,6 @@ class Breakpoint:
         source: For a wire, the ID of the sending node; otherwise empty.
         port: For a wire, the number of the sender's output.
         condition: An expression over ``msg`` that must be true; empty matches every message.
-        language: The language of the condition.
         pause_all: A hit pauses the whole run.
     """
 
@@ -157,12 +156,10 @@ class Debugger:
         """Hold messages before a node; with ``source``, only those on that wire.
 
         Args:
-            node: The ID of the node.
             source: The ID of the wire's sending node.
             port: The number of the sender's output.
             condition: Hold when this expression over ``msg`` is true: Python (``msg.payload > 3``)
                 or JSONata (``payload > 3``).
-            language: The language of the condition.
             pause_all: Pause the whole run on a hit.
 
         Raises:

@@ -53,7 +53,6 @@ class ContextChange:
     Attributes:
         step: The number of deliveries before the change.
         time_s: Seconds since the start of the recording.
-        store: The name of the store.
         scope: The ID of the scope: ``global``, a tab, or ``NODE:TAB``.
         key: The top-level key.
         value: The new value; UNDEFINED if it was deleted.
@@ -81,7 +80,6 @@ class Moment:
     """The state of a recorded run after a number of deliveries.
 
     Attributes:
-        step: The number of deliveries.
         time_s: The time of the last one; 0 at the start.
         received: The number of messages that each node had received, by ID.
         last: The last message that each node had received, by ID.

@@ -43,11 +43,7 @@ _Origin = tuple[RunningNode | None, str]
 
 
 class Lineage:
-    """Records the origins of a run's message IDs.
-
-    Attributes:
-        new_id: Returns a new ID and records its origin.
-    """
+    """Records the origins of a run's message IDs."""
 
     def __init__(
         self,

@@ -42,13 +42,8 @@ class World:
     Attributes:
         readers: The IDs of the nodes that never modify a message.
         order: The nodes that need not take turns.
-        nodes: The running nodes, by ID.
-        activity: The running tasks.
         reports: Dispatches events, statuses and errors.
-        contexts: The context stores and node states.
         links: Routes link calls.
-        limits: The queue limits of the flows.
-        services: The implementation of each service protocol.
         new_id: Returns a new ID of 16 hex digits.
         new_ids: Returns a function that creates IDs in bulk for the current delivery.
         source_id: Returns an ID for a message that a node originates.

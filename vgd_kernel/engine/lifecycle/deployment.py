@@ -48,7 +48,6 @@ class Deployed:
 
     Attributes:
         stopped: The stopped nodes, most of which were restarted.
-        started: The started nodes.
         rewired: The nodes that kept running with different wires.
     """
 
@@ -246,13 +245,7 @@ def _is_rewired(id: str, before: Plan, plan: Plan) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class PlannedDeployment:
-    """A deployment that is planned and ready to apply.
-
-    Attributes:
-        entries: The new document's entries, by ID.
-        references: The new document's references.
-        change: The change to apply.
-    """
+    """A deployment that is planned and ready to apply."""
 
     entries: Entries
     references: References

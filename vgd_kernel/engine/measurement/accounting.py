@@ -22,14 +22,11 @@ class FlowAccount:
     """The resource usage of one flow.
 
     Attributes:
-        nodes: The number of running nodes.
-        queued: The number of queued messages.
         in_flight: The number of messages that asynchronous handlers are processing.
         queued_bytes: The estimated memory usage of the queued messages.
         context_bytes: The estimated memory usage of its contexts and node state.
         cpu_s: The estimated time that its nodes have occupied the run, in seconds.
         cpu_share: Its fraction (0 to 1) of the time used by all flows in the run.
-        errors: The number of node errors.
         dropped: The number of messages dropped because the queue was full.
         limit: The maximum number of queued and in-flight messages.
         policy: What happens when the limit is exceeded.

@@ -45,7 +45,6 @@ class NodeMetrics:
     """The metrics of one node since the start of the run.
 
     Attributes:
-        received: The number of messages received.
         errors: The number of exceptions raised and errors reported.
         rate: The recent number of messages received per second (`RATE_OVER_S`).
         p50_us: The median handler duration in microseconds, or 0 if nothing has been timed. An
@@ -56,7 +55,6 @@ class NodeMetrics:
         bytes: Estimated bytes received: ``received`` times the mean size of measured messages.
         cpu_s: The estimated time that its handlers and timers have occupied the run, in seconds.
         cpu_share: Its fraction (0 to 1) of the time used by all nodes in the run.
-        ports: Its output ports.
         totals: The node's own counters, such as a model's tokens and cost.
     """
 

@@ -106,8 +106,6 @@ def compile_flow(
     """Return the plan of a document.
 
     Args:
-        document: The flow.
-        registry: The node types.
         process_environment: The outermost scope of environment variables.
         previous: An earlier plan whose configs are reused, except for ``stopped`` nodes whose entry
             is a different object now.
@@ -183,11 +181,9 @@ def patch_plan(
     The cost is proportional to the change, not to the size of the flow.
 
     Args:
-        previous: The plan of the previous document.
         document: The new document, which has the same IDs.
         edited: IDs of the entries that differ.
         stopped: IDs of nodes whose previous config is no longer valid.
-        registry: The node types.
 
     Returns:
         None if tabs, groups, subflows, links, config nodes or the set of running nodes changed, or

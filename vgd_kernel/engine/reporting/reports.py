@@ -48,9 +48,7 @@ class Reports:
 
     Attributes:
         statuses: The last status of each node that has set one.
-        routing: The listening nodes.
         unhandled: The errors that fail the run.
-        readiness: The health of the nodes.
         completed: Called when a node finishes a message, while there are hooks.
         caught: Called with each error that a catch node handled.
         uncaught: Called with each error about a message that no catch node handled.

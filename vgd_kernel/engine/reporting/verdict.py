@@ -114,7 +114,6 @@ def decide(facts: RunFacts, errors: Iterable[LogRecord], *, is_final: bool = Fal
     """Return the verdict of a run.
 
     Args:
-        facts: The state of the run.
         errors: The errors that nothing has handled.
         is_final: Nothing more will be sent, not even by sources, so a run in which no node ran has
             failed.

@@ -101,7 +101,6 @@ class Activity:
         """Run a coroutine that reports its own errors; return None after `cancel`.
 
         Args:
-            work: The coroutine.
             owner: The node that owns the task; its string form names the task.
             source: The task runs until the run stops, and does not count as busy.
         """

@@ -152,12 +152,6 @@ class Histogram:
 
     Each power of two of nanoseconds is split into 8 buckets, so a quantile is off by at most 6.25
     %. Microseconds to hours need a few hundred buckets, and only nonempty ones use memory.
-
-    Attributes:
-        counts: The number of durations in each bucket.
-        total: The number of durations.
-        sum_s: Their sum in seconds.
-        max_s: The longest, in seconds.
     """
 
     __slots__ = ("counts", "max_s", "sum_s", "total")

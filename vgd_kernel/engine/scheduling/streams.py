@@ -43,10 +43,8 @@ class MessageStream:
         """Wrap messages that have not been sent yet.
 
         Args:
-            msgs: Creates the messages.
             port: Their output, which has one plain wire.
             fire: The inbox for the node's timers.
-            new_ids: Creates the given number of IDs.
             queue_next: Queues `pairs` directly behind the current delivery.
         """
         self._msgs = msgs

@@ -94,7 +94,6 @@ class ChangeTracker:
         """Track the node states and the stores without a backend.
 
         Args:
-            contexts: The contexts to track.
             encode: Serializes a value, or raises ValueError.
             known: The values already saved; those that no longer exist are reported as deleted.
             volatile: The names of stores that are not saved.

@@ -254,7 +254,6 @@ class ScopeStore:
         """Bind a scope.
 
         Args:
-            scope: The scope's ID.
             find: Returns the store with a name, or the default store for an unknown name.
             parent: The enclosing scope, reached with ``$parent.``.
             seed: Read-only fallback values for keys that no store has.

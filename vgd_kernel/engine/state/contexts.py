@@ -40,9 +40,7 @@ class Contexts:
     """The context stores and node states of a run.
 
     Attributes:
-        states: The state of each node, by ID.
         stores: The named stores, in configuration order.
-        default: The name of the default store.
         holders: For each node ID, a function that returns the items that the node holds, and its
             mode.
         on_holder: Called when a node is added to `holders`.

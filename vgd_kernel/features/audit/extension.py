@@ -83,10 +83,8 @@ def note(handler: Any, permission: str, what: str, status: int) -> None:
     """Write an entry for a request and its outcome.
 
     Args:
-        handler: The request's ``JupyterHandler``.
         permission: The permission that the request requires.
         what: The method and path.
-        status: The HTTP status of the response.
     """
     try:
         person = person_of(handler) if handler.current_user else None
@@ -130,7 +128,6 @@ class Watch:
     `StoredWatch`.
 
     Attributes:
-        handler: The request handler.
         key: The name or ID of the resource; empty until it has one.
         before: The resource's fields before the request; None if it did not exist.
     """

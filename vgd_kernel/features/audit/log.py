@@ -59,9 +59,7 @@ class AuditLog:
             what: The attempted action, such as the method and path of a request.
             result: The outcome, as an HTTP status.
             who: The username; empty if unknown.
-            address: The client's address.
             space: The hub space, if any.
-            permission: The permission that the action requires.
             change: Optional details: the resource's ``kind``, ``name`` and ``id``, the ``action``,
                 and the changed fields ``before`` and ``after``.
         """

@@ -51,7 +51,6 @@ def bounds(
     """Return the start and end in epoch seconds, which are infinite if unspecified.
 
     Args:
-        now_s: The current time.
         since: Start with this period. All three arguments also accept epoch seconds.
         until: End with this period, or at its start if it is counted back from now.
         during: Stay within this period.

@@ -32,7 +32,6 @@ class Places:
 
     Attributes:
         files: Flows, notebooks and runs.
-        state: The state folder.
         account: Data shared with the account's other folders; may equal ``state``.
         is_home: Whether ``files`` is a home directory, whose hidden entries are skipped.
         others: Additional folders named in the settings.
@@ -109,7 +108,6 @@ def of_hub(note: HubNote, account: Path) -> Contents:
     """Return the contents of a hub: its folder and all its spaces.
 
     Args:
-        note: The hub's locations.
         account: The data of the hub's account, such as its certificate authority.
 
     Raises:

@@ -183,7 +183,6 @@ def open_archive(
     """Open an archive.
 
     Args:
-        path: The file.
         passphrase: Called only if the archive is encrypted.
         on_progress: The progress callback; an exception from it cancels the operation.
 

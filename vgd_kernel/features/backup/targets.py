@@ -54,7 +54,6 @@ def targets_of(
     """Return the destination of each part, outermost first.
 
     Args:
-        manifest: The archive's manifest.
         places: The locations of the destination folder, space or hub.
         moves: New locations by old folder, for parts outside the main folder.
         same_paths: Restore the remaining parts to their original paths.

@@ -35,7 +35,6 @@ def flat_flow(
     """Return the entries for Node-RED in dependency order, and their credentials by ID.
 
     Args:
-        view: The run.
         marks: The `HostedNode.mark` of each node that Node.js runs.
     """
     entries, containers = view.entries(), view.containers()

@@ -160,7 +160,6 @@ class HostedNodes:
     """The hosted nodes of one run. Reports their failures as node statuses and errors.
 
     Attributes:
-        by_id: The nodes.
         deliveries: The unacknowledged messages by number, oldest first.
     """
 
@@ -219,7 +218,6 @@ class HostedNodes:
         """Record that Node.js has started all nodes that it could.
 
         Args:
-            failures: The start errors, by node ID.
             unmet: The unmet Node.js or Node-RED version requirements, by package name.
         """
         entries = self._view.entries()

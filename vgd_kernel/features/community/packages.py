@@ -32,9 +32,6 @@ class Package:
     """An installed package.
 
     Attributes:
-        name: Its npm name.
-        version: Its version.
-        folder: Its location.
         modified_ns: When its ``package.json`` or a form was last modified.
         has_nodes: False if it has only plugins.
         script: The file name of a node that is only a script and a form. Such a node is named by

@@ -76,7 +76,6 @@ def side_by_side(stable: Cut, newest: Cut, sources: Collection[str], revision: i
         stable: The partitions that have the sources.
         newest: The canary's partitions; each source is in the partition of the same name.
         sources: The sources' IDs.
-        revision: The number of the newest revision.
     """
     renamed = {crossing.id: f"{crossing.id}@{revision}" for crossing in newest.crossings}
     twins = {part.name: canary_partition(revision, part.name) for part in newest.partitions}

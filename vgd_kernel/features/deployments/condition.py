@@ -30,7 +30,6 @@ def condition_of(
     Args:
         state: As in the deployment's JSON.
         reason: Why they are in that state; may be empty.
-        copies: The replicas.
         item: Their deployment, used to name the replica that has a fault.
         others: The deployment's faults that belong to no replica.
         busy: Why workers are busy, by address.

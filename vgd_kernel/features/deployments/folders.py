@@ -19,8 +19,6 @@ def folder_on_worker(origin: Origin, directory: Path, *, is_local: bool) -> RunF
     itself.
 
     Args:
-        origin: The revision's origin.
-        directory: The worker's working directory.
         is_local: The server started this worker.
     """
     if not origin.folder:

@@ -64,9 +64,7 @@ class Link:
     """An open connection from the server to a worker.
 
     Attributes:
-        card: The worker at the other end.
         hosted: The replicas that it ran when the link was opened (see ``FlowHost.hosted``).
-        modules: Its installed Python modules.
         packages: The versions of its npm packages for community nodes, by name.
         peer: The name in the worker's certificate; None without TLS.
         device: The connection that carries the link, if the worker has dialed in.

@@ -224,11 +224,7 @@ class PartitionMap:
 
 
 class _Names:
-    """Gives partitions readable names that stay the same when others are added.
-
-    Attributes:
-        placements: The placements by name.
-    """
+    """Gives partitions readable names that stay the same when others are added."""
 
     def __init__(self, document: FlowDocument) -> None:
         self._document = document

@@ -54,7 +54,6 @@ class Crossing:
     Attributes:
         id: The ID of the ``wire out`` entry, unique in the flow.
         source: The ID of the sending node.
-        port: Its output port.
         origin: The name of the source's partition.
         to: The name of the targets' partition.
         targets: The IDs of the nodes that get each message, in order.
@@ -231,7 +230,6 @@ def needed(document: FlowDocument, nodes: Mapping[str, Entry], *, everything: bo
     """Return the IDs of nodes and their dependencies: configs, subflows, tabs and groups.
 
     Args:
-        document: The flow.
         nodes: The nodes of a partition.
         everything: Also include unreferenced config nodes.
     """

@@ -63,11 +63,8 @@ class Candidate:
 
     Attributes:
         id: The address of its flow host.
-        name: Its display name.
-        labels: Its labels.
         resources: The amounts that are free for the requested replicas, by name.
         load: The number of other replicas on it.
-        modules: The installed Python modules.
         leaving: It is being drained: it gets nothing new, and its replicas move.
         is_own: It is one of the server's embedded workers.
         is_reserved: It takes only replicas that require labels.
@@ -91,7 +88,6 @@ class Requirements:
     """The placement requirements of one replica.
 
     Attributes:
-        id: The replica's ID.
         partition: Its partition, whose replicas are spread across workers where possible.
         labels: The labels that its worker must have.
         resources: The resources that it reserves.
@@ -137,7 +133,6 @@ def plan(
 
     Args:
         asks: The replicas to place, including running ones. Others count only as used capacity.
-        workers: All workers.
         present: The worker ID of each running replica, by replica ID.
         more_come: The server has embedded workers, even if none is among ``workers`` now.
     """
@@ -168,8 +163,6 @@ class _Bundle:
     """Replicas that must share a worker because of ``near``; usually just one.
 
     Attributes:
-        ids: The replicas' IDs.
-        partitions: Their partitions.
         apart: The partitions that none of them may share a worker with.
         labels: Their combined required labels.
         modules: The Python modules that they need.

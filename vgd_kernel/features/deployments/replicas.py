@@ -47,7 +47,6 @@ class Part:
     """A partition, as the placement machine sees it.
 
     Attributes:
-        name: The partition's name.
         placement: Its requirements; ``near`` and ``apart`` name partitions.
         modules: The Python modules that its nodes need.
         revision: The revision that its replicas run; 0 for the newest.
@@ -102,7 +101,6 @@ class Copy:
         id: See `copy_id`.
         epoch: The epoch of its last start.
         part: Its partition; None once it is no longer wanted (its epoch must not be reused).
-        replica: Its number, from 0.
         phase: See `vgd_kernel.features.deployments.control.machine`.
         reason: Why it is in this phase; empty if that is obvious.
         address: Its worker while starting, running or updating; otherwise empty.
@@ -186,14 +184,10 @@ class ReplicaSet:
     """The placement state of one deployment.
 
     Attributes:
-        name: The deployment's name.
-        revision: Its newest revision.
         first_epoch: The epochs of its replicas are above this.
-        copies: Its replicas, by ID.
         is_wanted: It should be running.
         planned: The wanted replicas that the planner places: all except the instances.
         group_parts: The parts that run on each device.
-        devices: Its devices, by name.
     """
 
     name: str

@@ -93,7 +93,6 @@ class Deployments:
     """Keeps flows running on workers. Use it only on the loop that started it.
 
     Attributes:
-        root: The server's root folder.
         admit: Gets a name, a replica count, and whether it starts; raises if that is not allowed.
         overviews: Returns the ``overview`` of each deployment by name, given their JSON.
         remarks: Additional keys of a deployment's JSON, each a function of its name.
@@ -118,7 +117,6 @@ class Deployments:
         """Create the service without starting it.
 
         Args:
-            store: The persistent store.
             settings: The worker count and timeouts.
             cluster: Provides the workers; started on first use.
             journal_size: The number of records retained per deployment.
@@ -273,12 +271,9 @@ class Deployments:
         is the same; unchanged nodes keep running.
 
         Args:
-            name: The deployment's name.
-            flow: The flow's entries.
             placement: The flow's requirements, which its tabs, groups and nodes refine; unchanged
                 if None.
             environment: The nodes' environment variables; unchanged if None.
-            owner: The user who deploys.
             strict: Do not start a flow with any problem; the current revision then keeps running.
             kind: Which running nodes restart.
             rollout: The rollout plan; if None, waves on a group of devices, otherwise ``at-once``.

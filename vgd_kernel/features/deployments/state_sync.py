@@ -77,7 +77,6 @@ class HostedState:
         """Start from the stored state.
 
         Args:
-            saved: The stored values.
             interval_s: The interval between checks for changes.
             volatile: The names of the context stores that are not saved.
             on_warning: Gets a warning for each value that cannot be saved.
@@ -209,7 +208,6 @@ class StateWriter:
         """Create the writer.
 
         Args:
-            table: The state table.
             write: Calls one of its methods off the event loop.
             on_commit: Gets the replica, epoch and version of a frame that needs confirmation.
             on_gap: Gets the replica and epoch when a frame could not be written.

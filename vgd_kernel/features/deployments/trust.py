@@ -35,7 +35,6 @@ class Trust:
     """Keeps a cluster's certificates and revocation lists up to date.
 
     Attributes:
-        identity: The server's identity.
         authority: Issues certificates; None if it is on another machine. Certificates are then
             renewed by hand, and revocation lists are read from the identity folder.
         endpoint: This server's enrollment endpoint. The authority knows only the one that opened

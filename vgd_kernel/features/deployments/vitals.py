@@ -44,7 +44,6 @@ class Vitals:
 
     Attributes:
         load: The CPU usage of its process over the last second, in cores.
-        memory_bytes: The memory usage of its process.
         latency_s: The response time.
         rates: The messages per second handled by each replica.
         queued: The number of queued messages in each replica.
@@ -74,7 +73,6 @@ async def poll_vitals(
     """Poll a worker's health and renew its lease, until canceled.
 
     Args:
-        link: The link to the worker.
         free: Returns the worker's replicas that may keep running without a lease.
         on_vitals: Called with every response.
         busy_limit_s: The time after which a blocked worker should exit.

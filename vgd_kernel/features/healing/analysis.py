@@ -42,7 +42,6 @@ class Findings:
     """The result of analyzing one round.
 
     Attributes:
-        symptoms: The detected problems.
         unmeasured: Symptoms and subjects for which the round has no data.
         flows: The deployments that should be running.
         traffic: Messages per second in the nodes of each deployment.

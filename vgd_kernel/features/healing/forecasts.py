@@ -77,11 +77,7 @@ class Forecast:
     """The forecast for a worker's rising resource.
 
     Attributes:
-        resource: The resource.
-        worker: The worker's name.
         time: The time of the forecast, in seconds since 1970.
-        trend: The fitted trend.
-        limit: The resource's limit.
         horizon_s: How far ahead this trend is trusted.
     """
 

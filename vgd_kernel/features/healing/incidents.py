@@ -66,7 +66,6 @@ class Step:
     """A remedy with its target and arguments.
 
     Attributes:
-        remedy: The remedy.
         target: Id of the node, tab, replica, partition or worker.
         phrase: Follows the verb: ``the node "parse"``.
         args: JSON arguments for applying it.
@@ -91,7 +90,6 @@ class Symptom:
     """A problem that is currently detected.
 
     Attributes:
-        key: Its subject and kind.
         clause: A description that can follow "because".
         steps: Possible remedies, the mildest first.
         advice: What a user should do when there are no steps.
@@ -109,9 +107,7 @@ class Action:
 
     Attributes:
         id: Its incident's id, a dot and a number.
-        step: The step.
         reason: A clause that can follow "because".
-        state: Its state.
         time: When it entered that state, in seconds since 1970.
         by: The user who decided, or `LOOP`.
         outcome: Whether it helped; empty until that is known.
@@ -184,7 +180,6 @@ class Incident:
 
     Attributes:
         id: Increases with each incident.
-        key: Its subject and kind.
         clause: The symptom's description.
         opened: Seconds since 1970.
         closed: The same; None while it is open.

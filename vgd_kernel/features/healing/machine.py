@@ -419,8 +419,6 @@ def outcome_of(
     """Return the outcome of an action whose symptom is gone, and why it is not *helped*.
 
     Args:
-        kind: The symptom's kind.
-        action: The finished action.
         before: None if another server applied it.
         traffic: The current traffic, as in `Baseline`.
         lasted_s: How long the symptom persisted after the action.

@@ -29,7 +29,6 @@ class NodeReading:
 
     Attributes:
         label: Its name, else its type.
-        messages: Messages received.
         failures: Messages that raised an uncaught error.
         error: The last error's message.
         last: The last failure; None without one, and from older workers.
@@ -52,8 +51,6 @@ class TabReading:
     """The queue of a tab.
 
     Attributes:
-        id: Of the tab.
-        label: Its name.
         limit: Messages that may wait.
         policy: What happens when more come.
     """
@@ -90,7 +87,6 @@ class ReplicaReading:
     """The measurements of a replica.
 
     Attributes:
-        id: The replica's id.
         worker: Name of its worker; empty when it has none.
         has_failed: It is no longer restarted.
         device: Its device, if it is an instance in a group; that is neither moved nor scaled.
@@ -123,9 +119,6 @@ class FlowReading:
     """The state of a deployment that should be running.
 
     Attributes:
-        name: Its name.
-        revision: The newest revision.
-        copies: Its replicas.
         last_good: The revision to roll back to.
         is_settled: This revision passed a rollout, has run for long, or is itself a rollback.
         is_rolling: A rollout is in progress, which has its own checks.
@@ -146,7 +139,6 @@ class WorkerReading:
     """A worker.
 
     Attributes:
-        name: Its name.
         load: Busy cores; its flows share one.
         is_own: The server has started it, and can replace it.
     """

@@ -25,9 +25,7 @@ def debug_pins(
     that are not pure. The steps between stay live, so that they can be edited.
 
     Args:
-        stored: The run.
         document: The flow as it is now.
-        registry: The node types.
         node: The node to debug; by default the one that failed, or else the whole flow.
     """
     focus = stored.find(node) if node else next(iter(stored.broken()), "")

@@ -18,7 +18,6 @@ class PeerOptions:
     """The configuration of a peer.
 
     Attributes:
-        name: The display name.
         flow: The name of its run.
         identity: The name under which its key is stored in the secrets.
         key: A base64 private key in libp2p's protobuf format; empty for the stored key.
@@ -52,7 +51,6 @@ class Arrival:
 
     Attributes:
         peer: The sender's ID, authenticated by a signature or by Noise.
-        stream: The stream's ID; empty for a topic.
     """
 
     peer: str

@@ -111,8 +111,6 @@ class SnapshotBuilder:
         """Add the links that a machine reports.
 
         Args:
-            id: The machine's ID.
-            report: Its report.
             ids: Machine IDs by wire key (workers) or by certificate name (servers).
             rates: The message rates of its wires, by key.
         """

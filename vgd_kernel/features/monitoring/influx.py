@@ -74,14 +74,10 @@ class Influx:
 
     Attributes:
         url: The server's URL, without the path of its API.
-        version: The API version.
         database: The database; in version 2 the bucket.
         policy: The retention policy, in version 1.
         org: The organization, in version 2.
         user: The user name, if there is no token.
-        password: The user's password.
-        token: The API token.
-        timeout_s: The timeout for each request.
     """
 
     url: str
@@ -110,7 +106,6 @@ class Influx:
         """Return the request of a query.
 
         Args:
-            text: The query.
             parameters: Values of ``$name`` in InfluxQL and SQL, of ``params.name`` in Flux.
             epoch: InfluxQL gives times as numbers of this unit; empty: as texts.
         """

@@ -33,7 +33,6 @@ class RuleFiles:
 
     Attributes:
         rules: Of all files; those of a later file take the place of built-in ones of their name.
-        problems: What is wrong in the files.
     """
 
     def __init__(self, paths: Sequence[Path]) -> None:

@@ -53,7 +53,6 @@ async def open_runtime(
     Args:
         settings: The address (``network``) and access rules (``serve``).
         files: The flows file and its related files.
-        registry: The node types.
         strict: Start no flows if a node type is unknown or a config is invalid.
         js: Node-RED's ``settings.js``, whose plain data is already in ``settings``.
 

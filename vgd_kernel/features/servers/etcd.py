@@ -76,7 +76,6 @@ class Etcd:
 
         Args:
             path: The path below ``/v3/``.
-            body: The request.
             retry_for_s: How long to keep retrying.
             slowness: A timeout multiplier for large requests.
 

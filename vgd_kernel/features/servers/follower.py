@@ -24,7 +24,6 @@ class Follower:
 
     Attributes:
         applied: The index of the last entry in the file; `NOTHING` while it needs a snapshot.
-        schema: The file's schema version.
     """
 
     def __init__(self, replica: Replica, etcd: Etcd, keys: Keys) -> None:

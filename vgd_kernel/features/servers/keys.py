@@ -35,7 +35,6 @@ class Keys:
     """The paths of one server's key files.
 
     Attributes:
-        authority: The authority's certificate.
         certificate: This server's certificate, for etcd and the gate, as server and client.
     """
 

@@ -36,9 +36,7 @@ class Call:
     """A call of a node method.
 
     Attributes:
-        signature: The method's signature.
         method: The method's name on a node.
-        arguments: The arguments, by parameter name.
         source: The output that it is called on, or None for the flow.
         wired: The outputs that it wires to the new node.
     """
@@ -130,7 +128,6 @@ def call_of(
         entry: The node, with only the wires that it should be stored with.
         method: The method of its type.
         built: The entries that exist before the call.
-        registry: The flow's node types.
         senders: Outputs that the call may wire to the node.
     """
     cls = registry.get(entry["type"])

@@ -54,7 +54,6 @@ class Parameter:
         write: Returns the fields for a value. Raises `NodeArgumentError` or `ValueError`.
         read: Returns the value that the fields of an entry hold. It may be wrong or raise: what it
             returns is used only if `write` gives the same fields again.
-        help: Its description.
         kind: ``*`` collects positional arguments in a list, ``**`` unknown keywords in a dict.
         refers_to: ``config:TYPE`` for a config node, ``sender`` for a node that is wired to this
             one, ``nodes`` for a list of nodes, ``function`` for Python code, ``variable`` for a

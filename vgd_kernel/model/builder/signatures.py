@@ -58,7 +58,6 @@ class Signature:
     """The parameters of the method that adds nodes of one type.
 
     Attributes:
-        cls: The type.
         method: Its name, for messages.
         parameters: By name: the positional ones, then hand-written ones, then the others.
         positional: Names of those that may be passed by position.
@@ -288,8 +287,6 @@ class Signature:
         """Return the fields of an entry that change when bound arguments replace its own.
 
         Args:
-            entry: The node.
-            updates: The new arguments.
             reset: Parameters that get their defaults unless they are given.
 
         Raises:
@@ -334,7 +331,6 @@ class Signature:
         What no parameter expresses is in ``raw`` and ``omit``. None if the type refuses the entry.
 
         Args:
-            entry: The node.
             without: Parameters that must not be used.
         """
         target = {key: value for key, value in entry.items() if key not in PLACE}

@@ -27,9 +27,6 @@ class PackageOrigin:
     """The npm package and files that define a community node type.
 
     Attributes:
-        name: The package name.
-        version: The package version.
-        folder: The package's folder.
         set: The key of the type's file under ``node-red.nodes`` in ``package.json``.
         html: The file with its form.
         icon: The icon's name in the form: ``timer.svg``, ``font-awesome/fa-clock-o``.

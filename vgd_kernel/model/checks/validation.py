@@ -117,8 +117,6 @@ def check(
     """Return all problems of a flow: first those of each node, then those of the entire flow.
 
     Args:
-        document: The flow.
-        registry: The node types.
         service: Provides the services with which nodes check their code. If None, that is skipped.
     """
     problems: list[Problem] = []

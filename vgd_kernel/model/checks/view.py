@@ -19,8 +19,6 @@ class View:
     """A flow together with its node types and parsed configs.
 
     Attributes:
-        document: The flow.
-        registry: The node types.
         configs: The config of each valid node of a known type, by ID.
     """
 

@@ -54,8 +54,6 @@ class _Unit:
     """The cells that become one node.
 
     Attributes:
-        name: The node name.
-        cells: The source of each cell.
         names: The names that it reads and writes.
         needs: The earlier definitions that it uses, by their order.
         takes: For each input variable, the index of the unit that passes it.
@@ -79,7 +77,6 @@ def flow_of(notebook: Mapping[str, Any], name: str) -> list[Entry]:
 
     Args:
         notebook: The notebook as JSON.
-        name: The tab's label.
 
     Raises:
         FlowSyntaxError: A cell is not valid Python.

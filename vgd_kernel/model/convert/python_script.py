@@ -33,8 +33,6 @@ def python_script(
     ``flow.place``. Wires that no chain draws follow with ``>>``.
 
     Args:
-        document: The flow.
-        name: Name of the flow.
         registry: Its node types; the installed ones by default.
     """
     script = _Script(without_pins(document).entries(), name, registry or installed())

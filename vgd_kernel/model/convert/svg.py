@@ -119,9 +119,7 @@ def draw(
     """Return an SVG of one tab, or by default of all tabs, one below the other.
 
     Args:
-        document: The flow.
         registry: Provides colors and ports. Unknown types are drawn dashed.
-        tab: The ID of one tab.
         overrides: Node IDs to mark, each with a line for the list of canvas changes below the flow.
 
     Returns:

@@ -24,7 +24,6 @@ def notebook_of(document: FlowDocument, name: str) -> dict[str, Any]:
     """Return a flow as the JSON of a notebook, format 4.5.
 
     Args:
-        document: The flow.
         name: Name of the flow, for the title.
     """
     entries = document.entries()

@@ -91,7 +91,6 @@ class FlowCase(_Part):
     Attributes:
         name: A sentence that says what the flow does. It is unique in the flow.
         given: The input messages, in order.
-        expect: The expected messages.
         within_s: Virtual seconds to keep running after the last input. By default, the flow runs
             until nothing is queued, running or due, ignoring repeating timers.
         starts_at: The wall-clock time at the start, in ISO 8601. The default zone is UTC.
@@ -238,8 +237,6 @@ def add_case(document: FlowDocument, case: FlowCase, *, tab: str | None = None) 
     """Add a case to a flow, replacing one of the same name.
 
     Args:
-        document: The flow.
-        case: The case.
         tab: The ID or name of the tab to store it in. Defaults to the first tab.
 
     Raises:

@@ -56,7 +56,6 @@ class Expanded:
 
     Attributes:
         nodes: The nodes and instances by ID, in start order.
-        groups: The groups by ID.
         containers: The tabs and instances by ID.
         problems: Instances of subflows that are missing or recursive.
         graphs: The shape of each graph by its start node, set by `graphs.cut_graphs`.

@@ -64,11 +64,7 @@ class _Separators:
 
 
 class FileStyle:
-    """The formatting of one flow file. A file that is not a flow gets the canonical form.
-
-    Attributes:
-        source: The original text.
-    """
+    """The formatting of one flow file. A file that is not a flow gets the canonical form."""
 
     def __init__(self, source: str) -> None:
         self.source = source

@@ -23,7 +23,6 @@ class HistoryLimits:
     """The history setting of a flow.
 
     Attributes:
-        enabled: Whether anything is recorded.
         runs: How many failed runs keep their history, and how many others.
         max_mb: How much data one run may keep whole, in memory and on disk.
     """

@@ -57,8 +57,6 @@ def free_spot(
     Args:
         x: The node's horizontal center.
         y: The node's vertical center.
-        type: The node type.
-        entries: The existing nodes.
         displays: Returns whether a type shows an image below its nodes, which needs free space.
     """
     placed = [(e["x"], e["y"], e["type"]) for e in entries if is_placed(e)]

@@ -156,7 +156,6 @@ def with_pins(document: FlowDocument, registry: Registry | None = None) -> FlowD
     the trigger of its stand-in.
 
     Args:
-        document: The flow.
         registry: The node types, which know when their nodes fire. Without it, only on input.
     """
     if all(pins_of(entry) is None for entry in document):

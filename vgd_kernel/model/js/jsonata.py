@@ -98,7 +98,6 @@ def compile_jsonata(text: str, ctx: Context | None = None) -> Evaluate:
     The result is ``UNDEFINED`` when the expression finds nothing.
 
     Args:
-        text: The expression.
         ctx: Gives the context stores and the environment; without it those functions are unknown.
 
     Raises:

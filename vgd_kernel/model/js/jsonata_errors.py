@@ -228,7 +228,6 @@ def locate_error(message: str, text: str, evaluate: Try) -> JsonataError:
 
     Args:
         message: The library's error message.
-        text: The expression.
         evaluate: Evaluates against the same message.
     """
     code = message[:5]

@@ -214,9 +214,6 @@ class Token(NamedTuple):
     """A token of an expression. Comments are skipped.
 
     Attributes:
-        text: Its source text.
-        start: Its offset.
-        is_pattern: Whether it is a regular expression.
         after_value: Whether it follows a value.
     """
 

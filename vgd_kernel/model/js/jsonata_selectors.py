@@ -36,7 +36,6 @@ def compile_selector(text: str, compile: Compile) -> Evaluate | None:
     """Return an evaluator for an expression that only selects values, or None for any other.
 
     Args:
-        text: The expression.
         compile: Compiles a subexpression with the library, such as a path through a list.
     """
     if LEGACY.search(text):

@@ -57,7 +57,6 @@ def compile_template(
     """Return a function that renders a template.
 
     Args:
-        text: The template.
         look_up: Resolves names that are not in the message.
         json: Escape line breaks and backslashes, so that values can be used in JSON strings.
         escape: Escape ``{{name}}`` for HTML. If False, it is the same as ``{{{name}}}``.

@@ -99,7 +99,6 @@ def translate(source: str, *, several_lines: bool = False) -> str:
     r"""Return a JavaScript pattern in Python's syntax.
 
     Args:
-        source: The pattern.
         several_lines: Every line has its begin and end, not only the text.
 
     >>> translate(r"(?<year>\d+)/$")
@@ -146,8 +145,6 @@ def compile_regex(
     """Compile a JavaScript pattern.
 
     Args:
-        source: The pattern.
-        ignore_case: Match case-insensitively.
         several_lines: ``^`` and ``$`` match at every line.
         flags: Further flags, for error messages.
 

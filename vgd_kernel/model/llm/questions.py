@@ -59,8 +59,6 @@ class Question:
 
     Attributes:
         id: The ID that answers refer to.
-        node: The ID of the node that asks.
-        text: The question.
         choices: The possible answers. If empty, any string or JSON value is accepted.
         details: JSON data that is shown with it, such as a draft or the arguments of a tool.
         asked_s: When it was asked, in epoch seconds.

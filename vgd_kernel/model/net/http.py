@@ -122,8 +122,6 @@ class HttpResponse:
     """A pending response, ``msg.res``. It is shared by reference and sent once.
 
     Attributes:
-        request: The request.
-        is_answered: Whether the response was sent.
         stream: The body of a streamed response, or None.
         draft: The parts of the response that code has set so far, or None.
         warn: Logs a warning for the node that received the request.
@@ -189,7 +187,6 @@ class HttpRoute:
     Attributes:
         method: The method, in lowercase.
         url: The path, in the syntax of Express: ``/a/:name``.
-        handle: Called with each request.
         warn: Called with the reason when a request is rejected.
         upload: Parse ``multipart/form-data``.
         raw: Pass the body as bytes.
@@ -276,7 +273,6 @@ class HttpCall:
         method: The method, in uppercase.
         url: The absolute URL.
         headers: The headers. The case of their names is preserved.
-        body: The body, if any.
         cookies: The cookies for the host of the URL.
         timeout_s: The total timeout.
         follow: Follow up to 21 redirects.
@@ -305,7 +301,6 @@ class SocketCall:
 
     Attributes:
         url: A ``ws://`` or ``wss://`` URL.
-        headers: The request headers.
         subprotocols: In order of preference.
         heartbeat_s: The ping interval, or 0 for none. A missed pong closes the connection.
         proxy: The URL of a proxy, if any.
@@ -327,7 +322,6 @@ class HttpAnswer:
     """The response to an outgoing request.
 
     Attributes:
-        status: The status code.
         headers: The headers, with lowercase names. ``set-cookie`` is a list.
         body: The raw body, not decompressed.
         url: The final URL, after redirects.

@@ -26,7 +26,6 @@ class MqttMessage:
         topic: The topic, without wildcards.
         payload: Any bytes.
         qos: 0, 1 or 2.
-        retain: The retain flag.
         properties: MQTT 5 properties, named as in MQTT.js (``responseTopic``, ``userProperties``).
         number: The packet ID of an incoming message with QoS 1 or 2.
         again: The DUP flag: the broker may have sent this message before.
@@ -67,15 +66,11 @@ class MqttOptions:
     """The connection options of an MQTT client.
 
     Attributes:
-        host: The host name or address.
-        port: The TCP port.
         url: A ``ws://`` or ``wss://`` URL to use instead of the host and port.
         version: The protocol level.
         client_id: The client ID, which must not be empty.
         user: The user name, if any.
-        password: The password, if any.
         keepalive_s: The keepalive interval, or 0 to disable it.
-        clean: Start a clean session.
         will: The message that the broker publishes if this client disappears.
         properties: The MQTT 5 connection properties.
         tls: The TLS context, or None for plain TCP.

@@ -31,7 +31,6 @@ class Definition:
     """A top-level import, function or class in a cell.
 
     Attributes:
-        source: Its source code.
         reads: The names that it uses when it is called.
         order: The cell number and line, for sorting.
         is_function: It is a function, and so may mutate its arguments.
@@ -51,7 +50,6 @@ class CellNames:
         reads: Names that it takes from earlier code, if they exist.
         writes: Names that it assigns, excluding definitions.
         changes: Names whose values it mutates, if they are variables.
-        definitions: Its definitions by name.
         everything: Its ``from MODULE import *`` statements.
     """
 
@@ -66,7 +64,6 @@ def names_of(source: str, number: int, functions: Iterable[str] = ()) -> CellNam
     """Analyze the names in some code.
 
     Args:
-        source: Python code.
         number: Its position among the cells, for the order of definitions.
         functions: Functions that earlier cells have defined. They may mutate their arguments.
 

@@ -99,7 +99,6 @@ class EntryDifference:
     """An added, removed, changed or moved entry.
 
     Attributes:
-        id: Its ID.
         kind: ``moved`` if only its position or size differs.
         type: Its node type, or the new one if that changed.
         name: Its name, or else its type.

@@ -34,7 +34,6 @@ class Conflict:
     """A field or entry that the two sides changed differently.
 
     Attributes:
-        id: The entry's ID.
         field: The field name, or empty if one side removed the entry.
         base: The original value, or `MISSING`.
         ours: Our value, or `MISSING`.

@@ -21,7 +21,6 @@ class Write:
     """One change of a file by a node.
 
     Attributes:
-        node: The node's ID.
         file: The absolute path or the URL.
         part: The sheet or table, if the file has several and only one has changed.
         rows: The hash of the appended rows; empty if the earlier rows of the part are gone.

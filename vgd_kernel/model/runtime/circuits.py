@@ -67,9 +67,7 @@ class Breaker:
 
     Attributes:
         policy: When it opens, and for how long.
-        failures: The number of consecutive failures.
         until_s: The end of the open period on the caller's clock, or None while closed.
-        is_probing: A probe is in progress.
         waiting: The number of attempts in progress.
         has_answered: The target has responded at least once.
     """

@@ -81,7 +81,6 @@ class SendEvent:
 
     Attributes:
         msg: The message. It may be replaced until it is delivered.
-        source: The sender.
         destination: The receiver. Its ``id`` may be changed up to ``preRoute``.
         clone_message: The receiver will get a clone, because another one gets the message itself.
     """
@@ -98,7 +97,6 @@ class ReceiveEvent:
 
     Attributes:
         msg: The message, owned by the node; ``onReceive`` may replace it.
-        destination: The node.
     """
 
     msg: Message

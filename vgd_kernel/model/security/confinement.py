@@ -218,7 +218,6 @@ def policy_of(ctx: Context, sandbox: str = "") -> Policy:
     """Return the effective policy of a node.
 
     Args:
-        ctx: The node's context.
         sandbox: The ID of the *sandbox* node that it selects, if any.
 
     Raises:
@@ -294,7 +293,6 @@ class Sandboxes(Protocol):
         Args:
             policy: Its limits. They apply even if the policy is not ``confined``.
             make: Creates the resource in the worker. It is sent by name.
-            arguments: The arguments of ``make``.
             modules: Imported once for all workers, before they are forked.
             readable: The files and folders that it may read.
             writable: The files and folders that it may change.

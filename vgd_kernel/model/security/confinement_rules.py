@@ -130,8 +130,6 @@ def refusals(
     """Yield each grant that a node lacks to start: its kind, its value and the error.
 
     Args:
-        node: The node.
-        policy: The policy of its flow.
         service: Finds the node's services. Without a guard, only type names are checked.
     """
     if is_allowed(node, policy) or not (violation := violation_of(node, policy)):

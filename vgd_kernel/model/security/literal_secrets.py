@@ -92,7 +92,6 @@ def replace_literals(entry: Entry, kind: type[Node] | None, replace: Replace) ->
     Args:
         entry: Not changed; it is returned itself if it has no literal secret.
         kind: Its node type, if that is known.
-        replace: Called for each secret.
 
     >>> replace_literals({"url": "ws://ada:pw@plant/?token=a1b2"}, None, lambda *_: "***")
     {'url': 'ws://ada:***@plant/?token=***'}

@@ -52,10 +52,6 @@ class StatusChanged:
     """A node set its status. If fill, shape and text are empty, the status is cleared.
 
     Attributes:
-        node: The node ID.
-        fill: The color of the status icon.
-        shape: The shape of the status icon.
-        text: The status text.
         time_s: Wall-clock time in seconds since the epoch.
         details: Additional keys for status nodes.
         origin: The cause, which is known only while the run is traced.
@@ -86,7 +82,6 @@ class DebugMessage:
     """A message reached a debug node.
 
     Attributes:
-        node: Id of the debug node.
         name: Its name, for display.
         msg: The whole message as it arrived (owned by the receiver of the event).
         value: What the node was asked to show: the property, the expression, or the message.
@@ -137,9 +132,7 @@ class LogRecord:
     """A log line of a node or a run. Those at level ``error`` reached no catch node.
 
     Attributes:
-        level: The severity.
         node: The node ID, or empty for the run itself.
-        text: The line.
         msgid: The ``_msgid`` of the message that was being handled, if any.
         time_s: Wall-clock time in seconds since the epoch.
         origin: The cause, even if the node did not pass a message.
@@ -174,7 +167,6 @@ class Displayed:
     """A node displays a Jupyter MIME bundle next to itself.
 
     Attributes:
-        node: Id of the node.
         bundle: MIME type to data; for Plotly ``application/vnd.plotly.v1+json``.
         time_s: Wall-clock time in seconds since the epoch.
     """

@@ -32,9 +32,7 @@ class Fault:
 
     Attributes:
         node: The node ID, or empty for a fault of the entire flow.
-        type: The node type.
         name: The node name, which may be empty.
-        kind: See `FaultKind`.
         cause: The cause, and the remedy if it is known.
     """
 

@@ -114,10 +114,7 @@ class Span:
         context: Its trace ID and span ID.
         parent: The ID of the span that sent the message, or empty for a root.
         run: The name of the run, or the replica ID in a deployment.
-        node: The node ID.
         name: The node name, which may be empty.
-        type: The node type.
-        msgid: The message ID.
         start_s: The start time, by the wall clock of its machine.
         duration_s: None while the node is working.
         error: The error that the node raised or reported, if any.

@@ -47,8 +47,6 @@ class CronField:
 
     Attributes:
         name: Its name in error messages.
-        first: The lowest value.
-        last: The highest value.
         example: The expected values, for error messages.
         names: The names of its values, in uppercase.
         turns: Whether a range may wrap around from the last value to the first.
@@ -353,7 +351,6 @@ def next_time(cron: Cron, after: float, zone: tzinfo | None = None) -> float | N
     hour, and ignores a repeated hour.
 
     Args:
-        cron: The parsed expression.
         after: Seconds since the epoch. The result is later.
         zone: The time zone. Defaults to the local one.
     """

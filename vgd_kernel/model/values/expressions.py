@@ -25,8 +25,6 @@ def compile_expression(
     In Python, ``msg.payload`` means ``msg["payload"]``, as in function nodes.
 
     Args:
-        text: The expression.
-        language: Its language.
         role: The term for it in error messages.
 
     Raises:

@@ -57,7 +57,6 @@ def labeled_table(value: Any, *, keeps_numbers: bool = False) -> Any:
     Other values are unchanged, except that a repeated column name gets a suffix.
 
     Args:
-        value: Any value.
         keeps_numbers: An unnamed index of integers counts as labels, unless it is 0, 1, 2, ….
     """
     if not hasattr(type(value), "reset_index"):

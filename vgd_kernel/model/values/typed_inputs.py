@@ -196,7 +196,6 @@ def compile_input(value: Any, type: str, ctx: Context) -> Evaluate:
     Args:
         value: The value from the form.
         type: One of Node-RED's typed inputs. An unknown type gives the value unchanged.
-        ctx: The node's context.
 
     Raises:
         ExpressionError: The JSONata does not parse.

@@ -250,8 +250,6 @@ def status_writer(
     """Return a function that shows a message as the node's status, or None if that is off.
 
     Args:
-        config: The debug node.
-        ctx: Its context.
         value_of: Returns the value that the node shows in the panel.
         error_text: The error message for a failed expression.
 

@@ -29,7 +29,6 @@ class PythonWork:
     """A node's code as a picklable callable.
 
     Attributes:
-        source: The user's code.
         where: The file name for tracebacks. It may be empty.
         start: Identifies this start of the node, so that the module code runs again on a restart.
         display: Shows values below the node. None in other processes.
@@ -68,7 +67,6 @@ def loading_first(
     If the code raises, the node has a fault until a message succeeds; each one loads it again.
 
     Args:
-        ctx: The node's context.
         load: An asynchronous handler whose work is `PythonWork.load`.
         receive: The asynchronous handler for messages.
     """

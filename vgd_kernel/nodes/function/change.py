@@ -528,7 +528,6 @@ def compile_search(source: Any, kind: str, ctx: Context) -> Callable[[Message], 
     Args:
         source: The search term, as the user entered it.
         kind: Its type. msg, flow and global are evaluated for each message.
-        ctx: The node's context.
 
     Raises:
         ExpressionError: The regular expression is invalid.

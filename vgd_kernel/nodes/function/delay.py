@@ -243,7 +243,6 @@ class Pause:
         """Restore the messages that were held before a restart.
 
         Args:
-            ctx: The node's context.
             wait: Returns a message's delay in seconds.
             shows: Show the number of waiting messages as the status.
             variable: Messages set their delay. Node-RED updates the status more often then.

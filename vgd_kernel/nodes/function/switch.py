@@ -600,8 +600,6 @@ def matcher(
 
     Args:
         ctx: The node; keeps the previous value when a rule asks for it.
-        rules: The rules.
-        tests: Their tests.
         first_only: Stop after the first match.
     """
     numbered, total = tuple(enumerate(tests)), len(tests)
@@ -712,7 +710,6 @@ class Sequences:
         """Restore the messages that were held before a restart.
 
         Args:
-            ctx: The node's context.
             handle: Applies the rules to a message and routes it.
             send: Routes a message without renumbering.
             repair: Renumber the messages of each output.

@@ -189,7 +189,6 @@ def renderer(template: Any, ctx: Context, *, json: bool, plain: bool) -> Render:
 
     Args:
         template: Normally a string, but ``msg.template`` can be any value.
-        ctx: The node's context.
         json: The result will be parsed as JSON.
         plain: Return the template without rendering it.
     """

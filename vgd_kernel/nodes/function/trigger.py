@@ -194,16 +194,13 @@ class Plan:
 
     Attributes:
         first: Type of the first value. ``pay`` is the unchanged payload, and ``nul`` is nothing.
-        first_value: Returns the first value.
         second: Type of the second value. ``payl`` is the latest message, ``pay`` the payload that
             started the timer, and ``nul`` nothing.
-        second_value: Returns the second value.
         duration_s: The delay. 0 waits for a reset.
         loop: Resend the first value after each delay, until a reset.
         extend: A new message restarts the timer.
         overrides: ``msg.delay`` (milliseconds) overrides the delay.
         reset: The payload that resets the timer. Empty disables this.
-        topic: Returns a message's topic.
     """
 
     first: str

@@ -77,9 +77,6 @@ def digest_header(
 
     Args:
         challenge: The ``WWW-Authenticate`` header.
-        user: The username.
-        password: The password.
-        method: The request method.
         path: The request path, with its query.
         nonce: The client nonce. It is generated if empty.
         body: The request body, which is signed for ``auth-int``.

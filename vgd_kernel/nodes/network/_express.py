@@ -476,9 +476,6 @@ def call(response: Any, name: str, arguments: Sequence[Any], is_wrapped: bool) -
     """Call a method of ``msg.res``, and return its value or the error that it throws.
 
     Args:
-        response: The pending response.
-        name: The method's name.
-        arguments: Its arguments.
         is_wrapped: It was called directly on ``msg.res``, which Node-RED warns about.
     """
     if not isinstance(response, HttpResponse):

@@ -113,7 +113,6 @@ def read_payload(message: MqttMessage, kind: str, *, version: int) -> Any:
     """Decode a message's payload into the requested type.
 
     Args:
-        message: The received message.
         kind: ``auto-detect``, ``auto``, ``utf8``, ``buffer``, ``base64`` or ``json``.
         version: The protocol level. With 5, the message's content type is honored.
 

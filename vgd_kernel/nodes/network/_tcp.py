@@ -42,7 +42,6 @@ class Connection(asyncio.Protocol):
     """A TCP connection that reports its events through callbacks.
 
     Attributes:
-        id: The session ID.
         peer: The peer's address and port.
         closed: Resolves when the connection is closed.
     """

@@ -24,7 +24,6 @@ class Material:
         certificate: The certificate to present, with its chain.
         key: Its private key.
         authorities: CA certificates to trust instead of the system's.
-        passphrase: The key's passphrase.
         verify: Whether a client verifies the server's certificate.
         protocol: The ALPN protocol, if any.
     """

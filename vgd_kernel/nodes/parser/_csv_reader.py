@@ -379,9 +379,7 @@ def parse_cells(
     """Return the cells of all non-empty lines, and the position where parsing stopped.
 
     Args:
-        text: The CSV text.
         separator: One character.
-        start: The position to start at.
         strict: Reject misplaced quotes.
         one_line: Stop after the first line.
 

@@ -30,7 +30,6 @@ def read_xml(text: str, options: Mapping[str, Any], sax: Callable[[str], Any]) -
     """Parse a document. Return None if it contains only whitespace.
 
     Args:
-        text: The document.
         options: A value for each key of `xml.READING`.
         sax: The ``xml`` library, which returns a document's parser events.
 

@@ -161,7 +161,6 @@ class ByCount:
         """Restore the messages that were held before a restart.
 
         Args:
-            ctx: The node's context.
             count: Messages per group. With a fractional count, a group is never full.
             overlap: How many of them are repeated in the next group.
             honours_parts: The last message of a sequence ends the group.

@@ -220,9 +220,7 @@ def ordered(
     """Sort items by JavaScript's comparison. Values that cannot be compared count as smaller.
 
     Args:
-        items: What to sort.
         key: Gives the value to sort by; None: the item itself.
-        descending: The largest first.
         numbers: Compare the values as numbers.
     """
     sign = -1 if descending else 1

@@ -209,7 +209,6 @@ class Splitter:
         """Restore the stream position from before a restart.
 
         Args:
-            ctx: The node's context.
             put: Stores a part in a message.
             separator: The separator or fixed length.
             data: The separator as bytes.
@@ -361,10 +360,7 @@ def send_pieces(
     common, and a deep clone of each message would cost ten times as much.
 
     Args:
-        ctx: The node's context.
         msg: The message being split, with ``parts`` and without an ID.
-        pieces: The parts.
-        first: The index of the first part.
         put: Stores a part in a message.
         key: The name of the property that holds the part, or None if it is nested.
     """

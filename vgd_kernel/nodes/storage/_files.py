@@ -70,7 +70,6 @@ def file_error(error: OSError, doing: str, path: str, *, prefix: str = "") -> Fi
     """Convert an OSError to the error that Node-RED reports.
 
     Args:
-        error: The system error.
         doing: The call that failed, such as ``open``.
         path: The file, or an empty string to omit it.
         prefix: Describes the operation. As in Node-RED, an error with a prefix has no code.

@@ -34,7 +34,6 @@ class CanvasFile:
     """The contents of one ``*.canvas.json`` file.
 
     Attributes:
-        name: Its name.
         notebook: File name of the notebook that wrote it; empty when that was unknown.
         sheet: Its edits.
         error: Why it cannot be read; else empty.

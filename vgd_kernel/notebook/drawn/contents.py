@@ -24,7 +24,6 @@ class SavedFlow:
 
     Attributes:
         position: The cell's index among the code cells.
-        name: The flow's name.
         widget: The widget ID, which all outputs of one flow share. May be empty.
         edits: The number of nodes that were edited on the canvas.
         file: The ``*.canvas.json`` in which version 0.2.0 stored the edits, if any.
@@ -48,7 +47,6 @@ class Contents:
     """The parts of a notebook that concern canvas changes.
 
     Attributes:
-        cells: Its code cells.
         outputs: The flows in its outputs.
         canvases: The records in its metadata, as JSON data.
         has_had_kernel: Whether it was ever saved with a kernel. If not, it has no canvas changes.

@@ -29,7 +29,6 @@ class Fingerprint(NamedTuple):
 
     Attributes:
         id: Its id in that run.
-        type: Its type.
         name: Its name or label.
         settings: Digest of everything else but its place and its wires.
     """
@@ -136,7 +135,6 @@ def renamed(entry: Entry, ids: Mapping[str, str], configs: Mapping[str, str]) ->
     """Return an entry, or some fields of one, that name nodes by their new ids.
 
     Args:
-        entry: The fields.
         ids: New ids by old ones.
         configs: Those of config nodes alone, which any field but a name may hold.
     """

@@ -54,7 +54,6 @@ class Cell:
 
     Attributes:
         id: The cell ID. Empty under nbconvert and papermill, which do not send it.
-        source: The cell's source.
         execution: The ID of this execution, which changes when the cell runs again.
         repetition: How often this kernel has run the same source before. Counted only without an
             ID.
@@ -96,7 +95,6 @@ class Notebook:
     """The location of a notebook.
 
     Attributes:
-        folder: Its folder.
         file: Its file; None where the kernel cannot know it.
     """
 

@@ -40,7 +40,6 @@ class Claimant:
     """A flow whose stored canvas changes are being looked up.
 
     Attributes:
-        name: The flow's name.
         cell: The cell that created it.
         index: The number of flows with this name that the cell created earlier.
         code: The entries that the code has built so far, without secrets.
@@ -142,7 +141,6 @@ def in_any_of(
     """Return the changes of a flow whose notebook is unknown.
 
     Args:
-        flow: The flow.
         notebooks: Those that have its cell.
         is_among_them: The flow's notebook is one of them, so changes that all agree on are its own.
     """

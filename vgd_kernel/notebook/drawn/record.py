@@ -26,7 +26,6 @@ class Sheet:
     """The edits of a flow, and the nodes that they were made on.
 
     Attributes:
-        flow: The flow's name.
         marks: The fingerprints of the code's nodes, in order.
         edits: The edits, keyed by the IDs in the fingerprints.
     """

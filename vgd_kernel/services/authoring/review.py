@@ -105,7 +105,6 @@ def review_type(cls: type[Node], other_types: Collection[str], docs: str) -> Ite
     """Yield the problems of a node class.
 
     Args:
-        cls: The node class.
         other_types: The node types of all other packages.
         docs: The text of the package's readme and pages.
     """

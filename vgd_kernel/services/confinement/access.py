@@ -52,7 +52,6 @@ class Subject:
         place: The kind of run, such as a deployment or a job.
         name: The name of its output folder in a home directory.
         folder: Its folder, absolute or relative to the server's root.
-        entries: The flow document.
         choice: The owner's sandbox options.
         by_guest: Whether a guest deployed this document.
     """

@@ -52,7 +52,6 @@ class Fork:
 
     Attributes:
         process: The process; its PID is not reused before `end`.
-        scratch: Its scratch folder.
         channel: The socket for frames in both directions.
         answers: The socket for replies to its requests.
         unwrapped: Why it is not inside bubblewrap; empty if it is.

@@ -95,7 +95,6 @@ class SqliteStore:
 
         Args:
             name: Name of the store; a file can hold several.
-            path: The file.
             flush_interval_s: Time from a change to its write.
 
         Raises:

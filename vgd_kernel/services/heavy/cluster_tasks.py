@@ -136,7 +136,6 @@ class ClusterTasks:
             resources: The worker resources that the task needs.
             name: The prefix of the task's key, shown in Dask's dashboard.
             on_warning: Called on this loop with a warning if no worker has the resources.
-            value: The function's argument.
             labels: Labels that the worker must have.
             workers: Names of the allowed workers, instead of ``labels``.
             hear: Called on this loop with each event that the task logs under its key.

@@ -15,10 +15,6 @@ class Move:
 
     Both paths are absolute, with symbolic links resolved in all but their last part: renaming a
     link does not move what it points to.
-
-    Attributes:
-        old: Where it was.
-        new: Where it is now.
     """
 
     old: Path

@@ -27,7 +27,6 @@ def retarget(
     """Return the entries of a flow with the paths of its notebook nodes updated.
 
     Args:
-        entries: The flow.
         move: What has just moved.
         folders: Where the flow's relative paths start, before and after the move.
         root: The server's folder, the fallback for a path that the flow's folder lacks.

@@ -73,7 +73,6 @@ def read_body(
 
     Args:
         headers: The request headers, with lowercase names.
-        body: The complete body.
         upload: Parse ``multipart/form-data``.
         raw: Return bytes regardless of the content type.
         limit_bytes: Maximum decompressed size of JSON or a form.

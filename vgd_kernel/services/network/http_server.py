@@ -94,7 +94,6 @@ class FlowHttpServer:
     Methods that add a route return a function that removes it.
 
     Attributes:
-        routes: The routing table.
         holders: Records which process holds which port.
         detour: Why it listens on a port other than ``http_port``; otherwise empty.
         on_change: Called when a route is added or removed.

@@ -28,7 +28,6 @@ class BrokerLimits:
     Attributes:
         under_way: Maximum QoS 1 and 2 messages in flight.
         packet_bytes: Maximum packet size, including its header.
-        qos: Maximum QoS.
         keeps_retained: Whether retained messages are supported.
         topic_aliases: The highest topic alias.
         wildcards: Whether subscriptions may contain ``+`` and ``#``.
@@ -139,10 +138,6 @@ OVER_MESSAGES = frozenset({0x81, 0x82, 0x90, 0x93, 0x94, 0x95, 0x99, 0x9A, 0x9B}
 
 def reason(code: int, properties: Mapping[str, Any] | None = None) -> str:
     """Describe a reason code, with any explanation from the packet's properties.
-
-    Args:
-        code: Its reason code.
-        properties: The properties of its packet.
 
     >>> reason(0x87), reason(0x9D, {"serverReference": "b2.example:1883"})
     ('not authorized (0x87)', 'the server has moved (0x9D) to b2.example:1883')

@@ -26,12 +26,9 @@ class Holder:
 
     Attributes:
         role: Why it listens.
-        host: Its listening address.
-        port: Its port.
         folder: For ``vgd serve``, the folder whose deployments it forwards requests to.
         control_port: The loopback port where the gateway of that folder reports its routes.
         token: Opens the control port.
-        pid: Its process id.
     """
 
     role: Role

@@ -70,7 +70,6 @@ async def read_frame(reader: asyncio.StreamReader, *, has_body: bool = True) -> 
     """Return the next event, or None when the connection has ended or is not a tunnel.
 
     Args:
-        reader: The connection.
         has_body: False for a peer that has not shown its token yet.
     """
     if (head := await read_framed(reader, MAX_HEAD_BYTES)) is None:

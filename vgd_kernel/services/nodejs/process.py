@@ -55,7 +55,6 @@ class Launch:
         script: What it runs; it requires ``border.js`` and calls its ``listen``.
         arguments: The script's ``process.argv`` from index 2 on.
         options: Options of Node.js, such as ``--permission``.
-        folder: Its working directory.
         environment: All of its variables.
         silence_s: How long it may leave heartbeats unanswered.
         launcher: A command that gets the whole command as its arguments, and confines it.
@@ -94,7 +93,6 @@ class NodeProcess:
     Attributes:
         ended: Resolves with the `Ending`, after all of its calls were handled.
         pid: Its process ID; 0 until it starts.
-        silence_s: The current heartbeat timeout.
         cleanups: Called in another thread after the process exits.
     """
 
@@ -107,7 +105,6 @@ class NodeProcess:
         """Start the process; calls may be made immediately.
 
         Args:
-            launch: What to start.
             handlers: Functions for the script's ``notify`` and ``ask`` calls, by name.
             on_output: Gets each line of its standard output and standard error.
         """

@@ -54,7 +54,6 @@ class FlowRevision:
 
     Attributes:
         number: 1, 2, ...
-        message: The commit message.
         author: The user who committed it.
         created: Seconds since the epoch.
         digest: A hash of the canonical JSON.

@@ -60,12 +60,6 @@ class Identity:
     """This process's credentials, and the authority that it trusts.
 
     Attributes:
-        folder: The identity's folder.
-        key: The private key.
-        certificate: This process's certificate.
-        authority: The authority's certificate.
-        revoked: The revocation list.
-        peer: This process's name and role.
         curve: Keys for pyzmq; the public one is in the certificate.
     """
 

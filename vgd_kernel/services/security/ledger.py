@@ -21,12 +21,8 @@ class Issued:
     """An issued certificate; times are wall-clock seconds.
 
     Attributes:
-        name: Its subject's name.
-        role: Its subject's role.
         serial: Its serial number, in hexadecimal.
         hosts: Its host names and addresses.
-        issued_s: The time of issue.
-        expires_s: The time of expiry.
         revoked_s: The time of revocation, or None.
         key: SHA-256 of its public key; empty in ledgers of older versions.
     """
@@ -54,8 +50,6 @@ class Invitation:
     Attributes:
         digest: SHA-256 of its secret, which is not stored.
         name: The name for the certificate; with `uses`, the prefix of the names.
-        role: The role for the certificate.
-        expires_s: The time of expiry.
         uses: How many workers a shared token admits; None for a single-name token.
         keys: SHA-256 of each admitted public key, for recognizing retries.
     """

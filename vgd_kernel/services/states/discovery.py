@@ -36,10 +36,7 @@ class StateSummary:
     """A summary of a state folder that has jobs or deployments.
 
     Attributes:
-        path: The state folder.
         origin: The folder that it belongs to.
-        jobs: The number of jobs.
-        deployments: The number of deployments.
         targets: The files that its jobs run, relative to its folder.
         runs: The relative folders of its latest job runs, whose names are globally unique.
     """

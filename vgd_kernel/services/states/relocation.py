@@ -47,7 +47,6 @@ def settle(state: Path, folder: Path, revisions: Path) -> None:
 
     Args:
         state: The state folder, which may not exist yet.
-        folder: The project folder.
         revisions: The revision database, which identifies flow files by path.
 
     Raises:

@@ -25,11 +25,7 @@ class StateInUseError(PlatformError):
 
 
 class Store:
-    """An open state folder. One process at a time: a lock file is held until `close`.
-
-    Attributes:
-        folder: The state folder.
-    """
+    """An open state folder. One process at a time: a lock file is held until `close`."""
 
     def __init__(
         self,
@@ -40,7 +36,6 @@ class Store:
         """Open or create a state folder.
 
         Args:
-            folder: The state folder.
             sequencer: Commits on several servers; needed when the folder belongs to one of them.
 
         Raises:

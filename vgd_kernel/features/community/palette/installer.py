@@ -105,7 +105,6 @@ class Installer:
             scripts: Run its install scripts and those of its dependencies. If this version is
                 already installed, run the scripts that were skipped then.
             progress: See `Progress`.
-            cancellation: Lets another thread cancel the installation.
 
         Raises:
             PackageError: It is not allowed, or npm failed. Nothing was changed.
@@ -265,11 +264,7 @@ def _take_in_peers(staging: Path, name: str) -> None:
 
 
 class Installers:
-    """Combines the installers of a user directory and of the palette's folder.
-
-    Attributes:
-        default: The installer for new packages.
-    """
+    """Combines the installers of a user directory and of the palette's folder."""
 
     def __init__(self, in_order: Sequence[Installer], default: Installer) -> None:
         """``in_order`` lists the installers in the search order of their folders."""

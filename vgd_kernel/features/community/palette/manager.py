@@ -39,9 +39,7 @@ class PaletteManager:
     """Manages the packages of one user or space. Requests block and are thread-safe.
 
     Attributes:
-        installer: The installer for new node packages.
         may_install: Whether the settings allow any package.
-        installation: The current or most recent installation.
     """
 
     def __init__(
@@ -59,7 +57,6 @@ class PaletteManager:
         Args:
             folder: The palette's folder; see `Installer`.
             npm: Finds npm.
-            settings: The installation restrictions.
             runtime: Node-RED's runtime, which is installed along with nodes.
             catalogue: Adds the packages of a user directory, and the rules of its ``settings.js``.
             installs_in_user_folder: Install new packages there, where Node-RED finds them too.

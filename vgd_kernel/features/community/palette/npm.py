@@ -92,9 +92,7 @@ class Npm:
     """An npm installation.
 
     Attributes:
-        node: The Node.js executable.
         cli: npm's ``npm-cli.js``.
-        environment: The environment variables for its processes.
     """
 
     node: Path
@@ -115,10 +113,7 @@ class Npm:
 
         Args:
             arguments: The arguments for npm, or for the script.
-            folder: The working directory.
-            limit_s: The timeout.
             script: A script to run instead of npm.
-            on_line: Called with each log line.
             cancellation: Lets another thread kill it.
 
         Raises:

@@ -118,7 +118,6 @@ class DeploymentSpec:
     """A deployment and the structure of its newest revision.
 
     Attributes:
-        row: Its row in the store.
         placement: The requirements of the flow as a whole.
         parts: The partitions, with their desired replica counts.
         crossings: The wires between partitions.

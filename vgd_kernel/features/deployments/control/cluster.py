@@ -289,9 +289,6 @@ async def lead_mesh(
     """Join the mesh as the leading server for the block; yield None if there is no mesh.
 
     Args:
-        settings: The mesh settings.
-        identity: The server's identity.
-        host: The listen address.
         join_port: The port of the enrollment endpoint; 0 without one.
         scheduler: The address of the server's Dask scheduler.
         on_cards: Called repeatedly with the cards of the workers in the mesh.

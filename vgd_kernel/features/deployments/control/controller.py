@@ -131,8 +131,6 @@ class Controller:
         """Create the controller without starting it.
 
         Args:
-            store: Persists placements.
-            catalog: The deployments.
             journals: Receives the workers' log records.
             silent_after_s: A worker without a heartbeat for this long is lost.
             busy_limit_s: A worker whose event loop is blocked for this long is lost.

@@ -82,7 +82,6 @@ class EmbeddedCluster:
             settings: The number of workers, their orphan timeout, and the listen address.
             folder: The state folder, for ports, process IDs and logs.
             command: The command that starts a worker; options are appended.
-            work_dir: The workers' working directory.
             trust: Enables TLS on all connections; required for other machines.
         """
         self._settings = settings

@@ -117,9 +117,7 @@ class PlacementMachine:
     """Turns cluster events into effects.
 
     Attributes:
-        items: Deployments by name.
         workers: Workers with an open link, by address.
-        draining: The addresses of draining workers.
         rejected: Workers that are present but unusable, by name.
         busy: Why running workers are not responding, by address.
     """

@@ -29,8 +29,6 @@ class Load:
     """A stored deployment was loaded at server startup.
 
     Attributes:
-        name: Its name.
-        revision: Its newest revision.
         parts: The partitions of that revision.
         wanted: It should be running.
         first_epoch: The epochs of its replicas are above this.
@@ -100,7 +98,6 @@ class Joined:
     """A link to a worker is open.
 
     Attributes:
-        card: The worker.
         hosted: The replicas that it runs (see ``FlowHost.hosted``).
         modules: Its installed Python modules.
         at_last_exit: The replicas that were executing when its previous process exited.
@@ -119,7 +116,6 @@ class Rejected:
     """A worker is present, but the server cannot use it.
 
     Attributes:
-        card: The worker.
         why: The cause and the remedy; empty if the worker has left.
     """
 
@@ -132,11 +128,9 @@ class Lost:
     """The link to a worker is lost.
 
     Attributes:
-        address: The worker's address.
         why: A description for the log.
         now: Monotonic seconds.
         ended: Its process is known to have exited; otherwise it may only be unreachable.
-        cause: The kind of exit.
         active: The replicas that were executing then; None if unknown.
     """
 
@@ -241,7 +235,6 @@ class Restart:
     """Restart a running replica from its last state, or retry a failed one.
 
     Attributes:
-        name: The replica's ID.
         address: The worker to run it on, if it fits there; empty for its current worker.
     """
 

@@ -37,9 +37,7 @@ def free_capacity(
     """Return the workers with the capacity that other replicas leave free.
 
     Args:
-        workers: The workers, by address.
         modules: The installed Python modules, by address.
-        draining: The addresses of draining workers.
         others: The replicas that stay where they are.
         last_resort: The addresses of workers that get a replica only if no other one fits.
     """

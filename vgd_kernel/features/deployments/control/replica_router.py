@@ -51,9 +51,7 @@ class ReplicaRouter:
         """Send a message to a node, choosing among its replicas round-robin.
 
         Args:
-            name: The deployment.
             node: The node's ID, or its name if the deployment has a single partition.
-            msg: The message.
             device: The device to send it to; if empty, all connected devices of a group.
 
         Returns:
@@ -261,8 +259,6 @@ class FrameMerger:
         """Merge one replica's frame, and return the frame for the deployment.
 
         Args:
-            copy: The replica's ID.
-            frame: Its frame.
             nodes: The IDs of the flow's visible nodes; empty if none is hidden.
         """
         return self.frames([(copy, frame)], nodes)

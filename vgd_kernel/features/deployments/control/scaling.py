@@ -37,12 +37,9 @@ class WorkerLoad:
     """The load of an embedded worker.
 
     Attributes:
-        address: The worker's address.
-        name: Its name.
         load: Busy cores.
         latency_s: The round-trip time of a request.
         queued: The number of queued messages, by replica ID.
-        draining: Whether it is being drained.
     """
 
     address: str

@@ -95,8 +95,6 @@ class Suspects:
         """Analyze the loss of a worker that ran some replicas.
 
         Args:
-            lost: The loss.
-            ids: The replicas.
             may_split: False if some of them are pinned, and so cannot be held back or moved.
         """
         if not ids or not lost.may_be_caused_by_a_flow:

@@ -52,7 +52,6 @@ class DialedDevice:
     Attributes:
         card: With an address that names its process, because private addresses are not unique.
         peer: The name in its certificate.
-        multiplexer: Its connection.
         source: The address that the connection comes from, often that of a router or proxy.
     """
 

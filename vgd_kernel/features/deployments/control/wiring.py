@@ -32,10 +32,7 @@ def wiring_of(
     """Return a replica's wiring.
 
     Args:
-        copy: The replica's ID.
-        item: Its deployment.
         crossings: All crossings of the revision that it runs.
-        workers: The workers, by address.
         split: The traffic split, during a canary.
     """
     partition = partition_of(copy)

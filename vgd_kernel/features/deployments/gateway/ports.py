@@ -71,8 +71,6 @@ class Ports:
 
         Args:
             settings: The preferred address and port.
-            folder: The server's state folder.
-            root: The server's root folder.
             holders: The registry of the processes that hold ports.
             is_space: Other spaces of a hub share the machine.
         """

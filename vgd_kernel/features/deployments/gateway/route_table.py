@@ -31,7 +31,6 @@ class Route:
         kind: ``http``, ``websocket``, ``chat``, ``dashboard``, ``offer`` or ``questions``; empty
             for a node's internal route.
         node: Its node's ID; empty if only the worker has reported the route.
-        name: That node's name.
         labels: The worker labels that its partition requires.
     """
 
@@ -48,9 +47,7 @@ def declared_routes(
     """Return the routes of the enabled nodes, except those that need a worker's own variables.
 
     Args:
-        flow: The document's entries.
         placement: The requirements of the flow as a whole.
-        environment: The deployment's variables.
         root: The prefix of all paths, such as ``/api``; may be empty.
     """
     if not any(map(serves_http, flow)):

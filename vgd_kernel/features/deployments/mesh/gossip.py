@@ -44,7 +44,6 @@ class Gossip(Protocol):
         """Start listening, with no peers yet; return the port.
 
         Args:
-            id: This member's ID.
             bind: The ``host:port`` to listen on; port 0 picks a free one.
             host: The address at which others reach this member.
             key: The 32-byte gossip key.

@@ -36,7 +36,6 @@ async def announced(
     Args:
         instance: The unique name of the announcement.
         host: The member's address; mDNS uses only its interface.
-        port: The member's port.
         fingerprint: The certificate authority's fingerprint; other clusters are ignored.
         join_port: The port on which new machines join with a token; 0 if there is none.
         on_address: Called with the ``host:port`` of each other member.

@@ -68,9 +68,7 @@ class Greeting(msgspec.Struct, frozen=True):
         mesh: The name of its mesh; other meshes are ignored.
         life: Changes when the process restarts.
         address: The ``host:port`` where it listens.
-        gossip_port: Its gossip port.
         wires_port: The port where it receives flow messages; 0 on a server.
-        key: Its current gossip key.
         leads_since: The wall-clock time when a server became the leader; otherwise 0.
         scheduler: The address of the leader's Dask scheduler.
         cluster: The ID of its cluster; other clusters are ignored. If empty, it joins any.
@@ -97,8 +95,6 @@ class Member:
         id: See `id_of`.
         name: The name in its certificate.
         role: The role in its certificate.
-        serial: The serial number of its certificate.
-        greeting: Its latest greeting.
         heard_s: The monotonic time of that greeting.
         problem: The reason why it is not contacted, if any.
         via: The name of the relay last used to reach it; empty for a direct connection.

@@ -104,7 +104,6 @@ def draw(
         status: The deployment's JSON.
         times: When messages reached its debug nodes, in epoch seconds.
         until: The end of the sparkline, in epoch seconds.
-        span_s: Its length in seconds.
     """
     import plotly.graph_objects as go
     from plotly.subplots import make_subplots

@@ -35,8 +35,6 @@ def portable(
     """Return a flow's entries in a form that other processes can run.
 
     Args:
-        flow: The flow.
-        registry: Its node types.
         strict: Raise for a node that cannot be exported, instead of warning that it is skipped.
         warns: Set to False to omit that warning.
 

@@ -83,7 +83,6 @@ class Monitor:
 
     Attributes:
         readings: Its recent metrics.
-        goals: Its fitness functions.
         goals_of: The revision that ``goals`` came from.
         checks: The results of the last health check.
         looked_s: The time of the last poll, in monotonic seconds.

@@ -60,7 +60,6 @@ def plan_split(
         old: The running revision.
         new: The canary.
         key: The key that the user specified; empty for the flow's partition key.
-        registry: The node types.
         pinned: The partitions that are tied to one machine, whose hardware they may drive.
     """
     before, after = cut(old.flow, old.placement), cut(new.flow, new.placement)

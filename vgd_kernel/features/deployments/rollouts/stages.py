@@ -42,7 +42,6 @@ class PromotionPlan:
 
     Attributes:
         source: The revision to promote.
-        stage: The stage's name.
         target: The name of the stage's deployment.
         present: That deployment's newest revision; None before the first promotion.
         flow: The flow to deploy there.
@@ -133,10 +132,7 @@ async def prepare(
     """Prepare the promotion of a deployment's newest revision, without changing anything.
 
     Args:
-        deployments: The service.
         secrets: The store with the stage's secrets.
-        name: The deployment.
-        stage: The target stage.
         placement: The stage's new placement; unchanged if None.
         environment: Variables to set in the stage; its others are unchanged.
 
@@ -186,10 +182,8 @@ async def promote(
     """Execute a promotion, and return the stage's deployment.
 
     Args:
-        deployments: The service.
         promotion: See `prepare`.
         plan: The rollout plan in the stage.
-        owner: The user who promotes.
         revision: The revision that the user reviewed; None to skip that check.
 
     Raises:

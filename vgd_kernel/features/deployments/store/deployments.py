@@ -36,7 +36,6 @@ class Revision:
     """One immutable version of a deployment.
 
     Attributes:
-        deployment: The deployment's name.
         number: 1, 2, ...
         flow: The flow's entries, without literal secrets. The paths in its notebook nodes follow
             their files.

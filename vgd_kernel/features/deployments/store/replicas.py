@@ -12,8 +12,6 @@ class PlacedCopy:
     """The last start of a replica.
 
     Attributes:
-        id: The replica's ID.
-        deployment: Its deployment's name.
         epoch: The epoch of the start; a run with an older one is stale.
         worker: Its worker's card as JSON.
     """

@@ -84,7 +84,6 @@ class Exchange:
         """Start listening.
 
         Args:
-            keys: This worker's CURVE keys.
             host: The address or name of the network interface that other workers reach.
             authorize: Returns the name for a public key, or None to reject it.
             folder: The folder for wire logs, shared by the workers of one cluster on one machine.

@@ -102,7 +102,6 @@ class Answer(Frame, frozen=True, tag=8):
     Attributes:
         number: Counts from 1, for `Heard`.
         response: The response's ID at the sender of its message.
-        status: The HTTP status code.
         headers: Pairs of name and value.
         goes_on: The body is a stream, and further answers bring the next chunks.
         offset: The stream's bytes before this chunk, used to detect duplicates.

@@ -91,7 +91,6 @@ class Take:
         lane: The lane that they came from.
         sender: The sender's life.
         skip: The number of leading messages that were delivered before.
-        last: The number of the last message.
     """
 
     lane: str

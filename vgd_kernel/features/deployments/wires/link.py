@@ -153,8 +153,6 @@ class PeerLink:
 
         Args:
             context: The exchange's ZeroMQ context.
-            keys: This worker's CURVE keys.
-            peer: The other worker.
             answered: Called with answers to HTTP requests.
             unused: Called when the last lane has left.
             open_detour: Called when the direct connection is down.

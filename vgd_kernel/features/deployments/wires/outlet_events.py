@@ -85,7 +85,6 @@ class Synced:
     Attributes:
         stored: The log has all messages up to this number, or has released them.
         released: The log has forgotten all up to this number.
-        size_bytes: The size of the log.
         fetched: The batches that were read.
         error: Why the log could not be written or read.
     """
@@ -150,7 +149,6 @@ class Loss:
 
     Attributes:
         parcels: Those that are still in memory.
-        count: The number of messages.
         reason: The cause and the remedy.
         wanted: The flow's overflow policy dropped them, so this is not an error.
         is_poison: The message repeatedly crashed its receiver.

@@ -90,7 +90,6 @@ class RunWires:
         """Create the object without any wires.
 
         Args:
-            exchange: This process's exchange.
             deployment: The deployment's name, which namespaces its crossings.
             epoch: This replica's epoch, which grows with every restart.
             copy: This replica's number.
@@ -136,7 +135,6 @@ class RunWires:
         """Set the destination of a crossing that begins here; call it again on any change.
 
         Args:
-            crossing: The crossing.
             peers: The location of each receiving replica; see `Wire.lead`.
             key: The ``msg`` property that selects a replica (`Placement.partition_key`).
             created: When the deployment was created; a later one of its name gets no old messages.

@@ -45,13 +45,11 @@ class Wire:
 
         Args:
             packer: Returns the pack function, given whether all receivers support Arrow.
-            add_lane: Creates the lane with an index.
             drop_lane: Takes over a lane, with its messages, when the wire is closed.
             find_link: Returns the connection to a worker.
             epoch: The sending replica's epoch; receivers refuse one older than they have seen.
             key: The ``msg`` property that selects a replica; empty for round-robin; or `TO_ALL`.
             pressed: Called when backpressure starts or stops.
-            lost: Called when messages are lost.
             refused: Called with the reason when a receiver rejects this sender.
         """
         self._packer = packer

@@ -77,7 +77,6 @@ class Endpoint:
         """Create the endpoint without listening.
 
         Args:
-            host: Runs the flows.
             card: This worker's card; a port of 0 is filled in by `start`.
             on_shutdown: Called when a server asks the worker to exit.
             on_scheduler: Called with an address when the Dask scheduler has moved.
@@ -435,7 +434,6 @@ async def manage_backlogs(exchange: Exchange | None, request: Mapping[str, Any])
     """Run the ``backlogs`` operation of `control.backlogs`; return the report on the logs.
 
     Args:
-        exchange: The worker's exchange.
         request: Each key maps or lists log names. ``routes``: the channel and the peers to send to.
             ``stored``: the number up to which the dead-letter queue has the messages. ``dead``: why
             the next messages should go to that queue. ``discard``: the logs of removed deployments.

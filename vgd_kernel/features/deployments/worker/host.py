@@ -85,7 +85,6 @@ class FlowHost:
 
         Args:
             registry: This worker's node types.
-            services: The services for runs, by protocol.
             environment: The worker's environment, which every flow sees.
             open_exchange: Opens the exchange, given the function that authorizes a sender's key.
             home: Saves the flows that can run offline; see `resume`.

@@ -39,13 +39,11 @@ class HostedFlow:
     """A running replica. Use it only on the loop that started it.
 
     Attributes:
-        order: Its current order.
         since_epoch: The epoch that it was launched with; later ones changed it in place.
         since_s: The wall-clock time of its launch.
         is_resumed: Whether the worker launched it by itself, from its disk.
         refused: Why the last order could not be applied; empty if it was.
         document: The running flow.
-        run: The run.
         recording: Its recent log lines and debug messages.
         wires: Its wires to other replicas; None without an exchange.
     """
@@ -96,9 +94,7 @@ class HostedFlow:
         """Start the flow of an order.
 
         Args:
-            order: The order.
             registry: This worker's node types.
-            options: The run's options.
             exchange: Sends and receives messages of other workers.
             saved: Gets every change of its state.
 

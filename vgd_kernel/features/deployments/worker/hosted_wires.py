@@ -30,7 +30,6 @@ class HostedWires:
     """The wires of one replica, kept in sync with its wiring.
 
     Attributes:
-        wires: The run's wire service.
         senders: The names of the workers that may send here, by public key.
     """
 

@@ -51,7 +51,6 @@ class Leaders:
         """Handle a leader's announcement, and disconnect the leaders of earlier terms.
 
         Args:
-            channel: Its connection.
             term: Its term; 0 if it has become the only server.
             schedulers: The schedulers of all servers, the leader's first.
             stays: The worker is embedded, and stays with its server's scheduler.

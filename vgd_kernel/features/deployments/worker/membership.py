@@ -48,7 +48,6 @@ class Membership:
         """Configure the Dask worker; `run` starts it.
 
         Args:
-            scheduler: The scheduler's address.
             card: Returns the card to publish to the scheduler.
             resources: Dask resources; ``cpu`` is also the number of task threads.
             scratch: The folder for Dask's own files.

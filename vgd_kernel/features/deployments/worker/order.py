@@ -17,10 +17,7 @@ class Order:
     """Everything that a worker needs to run one replica.
 
     Attributes:
-        name: The replica's ID.
         epoch: Grows with every start of the replica.
-        revision: The revision's number.
-        flow: The document's entries.
         environment: Environment variables that the flow sees besides the worker's own.
         state: Its saved node states and contexts.
         state_interval_s: How often changes to them are saved.

@@ -16,7 +16,6 @@ class ProcessRestart:
 
     Attributes:
         environment: Its variables, including the secrets that the worker drops.
-        command: Its command line.
         folder: Its working directory, which a flow may change.
         stop: Stops the worker; `serve` sets it.
         is_requested: Whether a server has asked for a restart.

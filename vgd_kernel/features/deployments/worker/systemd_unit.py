@@ -39,9 +39,6 @@ def unit_text(
     certificate).
 
     Args:
-        command: The command that starts the worker.
-        folder: Its working directory.
-        variables: Its environment.
         is_system: For the system's service manager; otherwise for the user's.
         account: The user who runs a system service; empty for root.
 

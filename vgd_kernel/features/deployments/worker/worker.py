@@ -85,9 +85,6 @@ async def serve(
     """Run a worker until a signal, a server's request, ``stop``, or the orphan timeout.
 
     Args:
-        options: See `WorkerOptions`.
-        registry: The node types.
-        services: The services for runs, by protocol.
         environment: The environment variables that flows see.
         stop: Stops the worker when set; if None, SIGTERM and SIGINT do.
         on_ready: Called with the worker's card when it listens.
@@ -283,8 +280,6 @@ async def host_flows(
 
     Args:
         options: The result of `resolve_options`.
-        registry: The node types.
-        services: The services for runs, by protocol.
         environment: The environment variables that flows see.
         on_shutdown: Called when a server asks the worker to exit.
         on_scheduler: Called with an address when the Dask scheduler has moved.

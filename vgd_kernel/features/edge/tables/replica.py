@@ -27,7 +27,6 @@ class Replica:
 
     Attributes:
         id: The file's ID. A recreated file gets a new one, so peers read it from the start.
-        schemas: Its tables by name.
     """
 
     def __init__(self, connection: sqlite3.Connection, author: str, now_us: int) -> None:

@@ -41,7 +41,6 @@ class TableFile:
     """Implements `EdgeTables` in a file that is created on first use. It is thread-safe.
 
     Attributes:
-        path: The file.
         damage: A warning that a corrupt file was moved aside, or an empty string.
     """
 

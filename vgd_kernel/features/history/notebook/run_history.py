@@ -101,7 +101,6 @@ class RunHistory:
         """Return a copy of the current flow with this run's input pinned.
 
         Args:
-            node: The node to debug.
             flow: The flow to copy. The default is its file, or without one, the flow as it ran.
         """
         from vgd_kernel.notebook.flow import Flow

@@ -32,7 +32,6 @@ class Fetcher:
     """Downloads flow files. Every method raises `ResourceError` on failure.
 
     Attributes:
-        limit_bytes: The maximum flow size.
         limit_s: The total timeout of one fetch.
         hosts: Patterns of the allowed hosts.
         variables: The environment for git, with proxies and certificates.

@@ -110,11 +110,8 @@ def stateful_set(
 
     Args:
         resource: The owning resource.
-        spec: The resource's parsed spec.
         template: The chart's pod template; the worker is its first container.
-        pods: The number of pods.
         digest: A hash of the secrets and the authority; pods are replaced when it changes.
-        needs: The flow's requirements.
         claim: The template of each pod's volume; None for an ``emptyDir``.
     """
     needs = needs or Needs()

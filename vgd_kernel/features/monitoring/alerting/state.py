@@ -55,7 +55,6 @@ class AlertState:
         rules: In the order of evaluation.
         alerts: Those that are pending or firing, by id.
         resolved: Those that ended last, oldest first.
-        silences: By id.
         problems: Why rules could not be evaluated on the last snapshot.
     """
 

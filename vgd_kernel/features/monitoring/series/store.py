@@ -265,7 +265,6 @@ class SeriesStore:
         """Return the series of a name that have values in a stretch of time.
 
         Args:
-            name: Their name.
             labels: Labels that they must have; they may have others.
             start_s: The first moment, in seconds since 1970.
             end_s: The last moment.

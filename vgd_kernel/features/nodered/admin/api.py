@@ -25,7 +25,6 @@ class AdminApi:
     Attributes:
         admin_root: The path prefix of the API.
         node_root: The path prefix of http in nodes.
-        version: The VGD version.
         palette: Returns the manager that installs packages into the user directory.
         writing: Held while a file is read, changed and written back.
     """

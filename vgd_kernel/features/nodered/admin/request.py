@@ -52,7 +52,6 @@ class AdminRequest:
     Attributes:
         method: In uppercase.
         path: Relative to the API's root.
-        params: The path parameters.
         headers: With lowercase names.
         user: None if authentication is off.
     """

@@ -31,7 +31,6 @@ class ProcessPlan:
     """The assignment of a flows file's entries to processes.
 
     Attributes:
-        entries: The flows, by ID.
         homes: The process of each tab and each stateful config node; the default is the main one.
         needs: The entry IDs that each tab needs.
         reasons: Sentences that explain why tabs stay together or in the main process.
@@ -85,7 +84,6 @@ def plan_processes(
     """Assign the tabs of a flows file to processes.
 
     Args:
-        entries: The flows, by ID.
         count: The maximum number of child processes.
         before: The current plan.
         may_rearrange: All nodes restart anyway; otherwise tabs move only when a bond demands it.

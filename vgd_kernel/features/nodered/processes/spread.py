@@ -46,7 +46,6 @@ class Processes:
 
     Attributes:
         count: The maximum number of child processes.
-        command: The command that starts a child.
         setup: Plain data from which each child configures its run.
     """
 

@@ -24,8 +24,6 @@ class Project:
 
     Attributes:
         name: The name of its folder.
-        flows: Its flows file.
-        credentials: Its credentials file.
         packages: The version range of each package that it depends on.
         secret: Encrypts the credentials; empty if they are not encrypted.
     """

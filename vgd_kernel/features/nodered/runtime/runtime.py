@@ -441,8 +441,6 @@ class HeldFlows:
     """An immutable version of a runtime's flows, without their credentials.
 
     Attributes:
-        entries: The flows.
-        by_id: The same entries by ID.
         revision: The SHA-256 digest of their compact JSON, as 64 hex digits.
     """
 

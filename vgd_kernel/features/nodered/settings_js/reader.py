@@ -61,7 +61,6 @@ class SettingsJs:
     """The data of a ``settings.js``; empty without one.
 
     Attributes:
-        file: Its path.
         values: Its settings as ``read.cjs`` describes them, except ``functionGlobalContext``.
         globals: The JSON values of that setting.
         live_globals: Its other keys.

@@ -47,7 +47,6 @@ class GroupRunner:
     """Starts and stops the platform as leadership changes. Use it on one event loop.
 
     Attributes:
-        member: This server's group member.
         platform: The running platform, while this server leads.
     """
 

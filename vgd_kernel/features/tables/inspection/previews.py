@@ -111,7 +111,6 @@ class TablePreviews:
         """Return a node's output for its current input; ``model/tables.ts`` has the keys.
 
         Args:
-            flow: All entries.
             entry: The node, with the form's unsaved values.
             visit: Identifies the editing session; upstream results are cached within it.
             addresses: URLs that may be read.

@@ -116,7 +116,6 @@ class Upstream:
     """One traversal of the nodes upstream of a previewed node.
 
     Attributes:
-        plan: The compiled flow.
         policy: The permissions of its nodes.
         last: The messages that they received in runs.
         addresses: The URLs that the user has approved.

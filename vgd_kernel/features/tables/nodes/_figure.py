@@ -73,8 +73,6 @@ def completed(chart: Chart, columns: Sequence[str], numbers: Sequence[str]) -> C
 
     Args:
         chart: The settings from the form.
-        columns: The table's columns.
-        numbers: The numeric ones.
 
     Raises:
         FieldError: A column is missing, or none is numeric.

@@ -39,7 +39,6 @@ def operand(scope: Scope, value: Value, *, keeps_arrow: bool = False) -> Value:
 
     Args:
         scope: Its table may get a warning.
-        value: The operand.
         keeps_arrow: Preserve Arrow integers; pandas cannot ``cumsum`` them once converted.
 
     Raises:

@@ -40,7 +40,6 @@ def sorted_rows(
     """Return the code of the sorted table, using temporary columns for computed sort keys.
 
     Args:
-        table: The table to sort.
         keys: Each column's name, whether it is ascending, and its form field.
         ignores_case: Strings that differ only in case are equal.
 

@@ -226,8 +226,6 @@ def read_dates(table: Table, name: str, order: Order, format: str) -> str:
     """Return the code that parses a column as dates.
 
     Args:
-        table: The input table.
-        name: The column.
         order: The day and month order, the unit of numeric dates, or ``format``.
         format: A ``strptime`` format.
 

@@ -317,8 +317,6 @@ def joined(left: Table, right: Table, keys: Mapping[str, str], node: JoinTables)
     """Yield the code of a join.
 
     Args:
-        left: The first table.
-        right: The second table.
         keys: Maps key columns of the first table to those of the second.
         node: Provides the options.
 
@@ -438,7 +436,6 @@ def near_misses(unmatched: pd.DataFrame, right_keys: pd.DataFrame, names: Sequen
     Args:
         unmatched: The distinct keys of the first table that have no match, in order of appearance.
         right_keys: The keys of the second table, in columns with the same labels and types.
-        names: The key columns.
     """
     if unmatched.empty or not any(kind_of(column) == "text" for _, column in unmatched.items()):
         return ""

@@ -149,7 +149,6 @@ class Part:
     Attributes:
         sender: The id of the sending node, if known.
         tiles: Its boxes on the page.
-        warnings: Warnings about its data.
     """
 
     sender: str

@@ -90,11 +90,7 @@ def pandas_script(
     Notebook variables become parameters of that function.
 
     Args:
-        document: The flow.
-        registry: Its node types.
-        name: The flow's name.
         example: A sample input for steps without a source.
-        variables: The notebook's variables.
 
     Raises:
         FlowError: A table node has no plain code, or fails on its table.

@@ -133,7 +133,6 @@ class Bridge:
 
         Args:
             use: How the code uses the messages.
-            msgs: The messages.
             originals: The same messages by number, which identifies their changes later.
         """
         names, narrow = use.names, False
@@ -418,9 +417,7 @@ def packed_object(
     """Return the serialized form of a special object.
 
     Args:
-        value: The object.
         shared: Its number, if it occurs more than once.
-        pack: Packs its contents.
         lent: This engine's proxies. A class from another engine is omitted.
     """
     out: dict[str, Any] = {"$vgd": "k", "k": value.kind}

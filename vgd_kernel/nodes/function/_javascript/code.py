@@ -221,7 +221,6 @@ def definition(key: str, spec: Mapping[str, Any], config: Function, *, waits: bo
     Args:
         key: The node's key in the isolate.
         spec: The node's settings for the prelude.
-        config: The node, with its code.
         waits: Whether the code may be asynchronous.
     """
     source = without_comments("\n".join((config.func, config.initialize, config.finalize)))

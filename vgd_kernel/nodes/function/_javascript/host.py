@@ -86,10 +86,7 @@ def decoded(name: str, data: bytes, fatal: bool, final: bool) -> tuple[str | Non
     """Decode bytes, and return the text and the number of bytes consumed.
 
     Args:
-        name: The encoding.
-        data: The bytes.
         fatal: Return None for invalid input instead of inserting U+FFFD.
-        final: Whether this is the last chunk.
     """
     decoder = codecs.getincrementaldecoder(_CODECS[name])("vgd.unassigned")
     text = decoder.decode(data, final)

@@ -673,7 +673,6 @@ def _send_result(
     wires get clones that are made immediately.
 
     Args:
-        ctx: The function node's context.
         inputs: The input messages, by number.
         number: The number of the input that produced the result.
         result: The result's current value.

@@ -297,7 +297,6 @@ class ScopeMirror:
         """Bring the store's value up to date.
 
         Args:
-            key: Its key.
             to_share: Another engine needs it, so the one that is ahead sends patches from now on.
         """
         if key in self.ahead and key in self.references:

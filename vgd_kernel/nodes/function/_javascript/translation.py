@@ -131,7 +131,6 @@ class Translation(NamedTuple):
         If V8 has to run the body, the function undoes its changes and raises one of `UNCERTAIN`.
 
         Args:
-            ctx: The node's context.
             lossy: Keys of context values that only V8 has exactly.
             contended: Keys of large context values that code in V8 uses frequently.
         """
@@ -144,7 +143,6 @@ class _Line(NamedTuple):
     """A line of generated code.
 
     Attributes:
-        text: The source line.
         gives_up: Whether it may fall back to V8.
         undoes: Whether it records the undo step for the next line.
     """
@@ -596,7 +594,6 @@ def translated(source: str, clocks: frozenset[str] = frozenset()) -> Translation
     """Return the translation of a function body, or None if it is not supported.
 
     Args:
-        source: The body.
         clocks: The variables that hold the ``perf_hooks`` module.
     """
     parsed = tokens(source) if len(source) <= _MAX_CHARACTERS else None
@@ -671,7 +668,6 @@ class Value(NamedTuple):
     """A translated expression.
 
     Attributes:
-        code: The Python source.
         has_msg: Whether it contains the message itself, and so can only be returned.
         is_bool: Whether it is always a boolean.
     """

@@ -49,7 +49,6 @@ class Lockdown:
         Args:
             scratch: The worker's scratch folder.
             memory_bytes: Memory that it may allocate beyond its current use.
-            file_bytes: Maximum file size.
         """
         os.chdir(scratch)
         _set_home(scratch)

@@ -36,7 +36,6 @@ class FunctionSidecarFactory:
         node: The executable; if empty, `find_nodejs` chooses one.
         may_use_network: Whether code may open connections and ports.
         memory_mib: The heap size; including buffers, the process may use twice as much.
-        silence_s: The heartbeat timeout.
         palette: The palette manager's folder, for packages that are not next to the flows.
     """
 

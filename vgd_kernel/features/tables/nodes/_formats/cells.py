@@ -60,7 +60,6 @@ def column_of(name: str, cells: Sequence[Any], *, is_exact: bool = False) -> Col
     """Build a column from Python values; the most common nonstring type is preserved.
 
     Args:
-        name: The column's name.
         cells: An empty string or None is an empty cell.
         is_exact: The format has types, so its strings are preserved verbatim.
     """

@@ -32,17 +32,14 @@ class Options:
     """The reader's settings; empty or None values are detected.
 
     Attributes:
-        format: The file format.
         encoding: The text encoding; a byte order mark overrides it.
         separator: One character; a space matches any run of spaces.
         is_quoted: Quotes enclose cells and are not part of them.
         decimal: The decimal separator; any other mark between digits separates thousands.
         date_order: The field order in a date that does not begin with four digits.
         header_row: The 1-based number of the first header row; 0 for no header.
-        header_rows: The number of header rows.
         footer_rows: The number of nonempty rows to skip at the end.
         sheet: Sheet of a workbook, table of a database, or key of a JSON object.
-        types: Types by column name.
         is_strict: An invalid cell or row is an error, not a warning.
         joins_columns: Files may have different columns.
         file_column: The name of an added column with each row's file name.
@@ -80,7 +77,6 @@ class Rule:
         kind: The column's type; ``native`` if the file declares it.
         steps: Regular expressions with replacements, applied to the strings first.
         decimal: The decimal separator, if a cell has one or groups its digits.
-        thousands: The thousands separators.
         unit: The currency or percent sign beside the numbers.
         is_percent: The numbers were divided by 100.
         formats: The ``strptime`` formats of dates.
@@ -118,7 +114,6 @@ class Outline:
     Attributes:
         start: The number of rows above the header.
         width: The number of cells in the widest row.
-        header: The header rows.
         footer: The nonempty rows that were skipped at the end.
         totals: ``sum`` or ``mean`` by column, where the first footer row has that value.
     """

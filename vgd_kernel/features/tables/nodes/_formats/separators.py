@@ -32,7 +32,6 @@ class Dialect:
     """The CSV dialect of a file.
 
     Attributes:
-        separator: The delimiter.
         quote: The quote character; empty for none.
         escape: Escapes a quote within a cell; empty if quotes are doubled.
         is_padded: Spaces follow the separator.

@@ -34,7 +34,6 @@ class Tile:
 
     Attributes:
         kind: Its CSS class.
-        html: Its content.
         is_wide: It takes a full row.
         figure: The chart that the page's script draws in it.
     """
@@ -57,7 +56,6 @@ def tiles_of(value: Any, title: str, *, rows: int, decimal: str) -> list[Tile]:
         value: A figure, a table, Markdown or a number.
         title: The heading, unless a figure has a title.
         rows: The number of table rows to show.
-        decimal: The decimal separator.
 
     Raises:
         ExpressionError: The payload has another type.
