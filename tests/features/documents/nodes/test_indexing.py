@@ -149,6 +149,7 @@ def test_an_unreadable_file_is_skipped_and_its_passages_stay(indexed, folder, ch
     (folder / "pump.pdf").write_bytes(b"torn")
     (folder / "house.md").write_text("")
     summary = counts(chain(LOAD, "chunk", "vector store").call())
+    assert summary["skipped"]["docs/house.md"] == "house.md contains no text."
     assert "Could not read pump.pdf" in summary.pop("skipped")["docs/pump.pdf"]
     assert summary == {"unchanged": 1, "removed": 1, "chunks": 4}
 

@@ -57,8 +57,9 @@ class Load(Node):
     Columns that become metadata are compared as numbers where they are numbers, and otherwise as
     strings, so dates must be Excel's or ISO's (2026-03-01).
 
-    A folder is read with its subfolders, without hidden files. A file in it that cannot be read is
-    skipped with a warning. The limits are 100 MB per file and 100,000 files per folder.
+    A folder is read with its subfolders, without hidden files. A file in it that cannot be read or
+    has no text is skipped with a warning. The limits are 100 MB per file and 100,000 files per
+    folder.
     """
 
     spec = NodeSpec(
@@ -196,6 +197,9 @@ class LoadHandler:
                 ctx.log(f"{item.name} is incomplete: {'; '.join(missing)}.", level="warn", msg=msg)
             if following or item.source in skipped:
                 sources.append(item.source)  # what a store has of an unreadable file stays
+            else:  # not among the sources, so that a store drops its earlier text
+                skipped[item.source] = f"{item.name} contains no text."
+                ctx.log(skipped[item.source], level="warn", msg=msg)
             if following:
                 read += 1
                 self._warn_of_guess(item, following[0], msg)

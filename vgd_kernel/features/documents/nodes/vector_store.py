@@ -55,7 +55,8 @@ class VectorStore(Node):
     **Output**: one message when a whole folder is done. Its `payload` counts the sources that were
     `added`, `updated`, `unchanged` and `removed`, the passages `embedded`, and all `chunks` of the
     collection; `skipped` says which files could not be read or embedded, and `gaps` which parts of
-    the others were not read. The collection keeps the earlier version of a skipped file.
+    the others were not read. The collection keeps the earlier version of a skipped file,
+    unless that is now empty.
 
     Up to 10,000 passages, a collection is searched exactly, by sqlite-vec. Above that an index is
     stored next to the file, and rebuilt when it is missing or damaged. In Python,
