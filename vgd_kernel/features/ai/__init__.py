@@ -33,7 +33,6 @@ FEATURE = Feature(
         "nodes._exchange",
         "nodes._model_nodes",
         "overrides",
-        "nodes._sessions",
         "nodes._structured",
         "nodes._turns",
         "notebook.chat",

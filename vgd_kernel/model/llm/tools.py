@@ -37,6 +37,9 @@ TRUNCATED = "[This answer is incomplete: its model stopped at the token limit]"
 NOTE = "visualgriddev/note"
 """The metadata key of an offer's remarks for models, which are not part of the value."""
 
+SOURCES = "visualgriddev/sources"
+"""The metadata key of the sources of an offer's answer."""
+
 
 class ArgumentError(CallError):
     """The arguments of a call do not match the tool's schema; the tool was not called."""

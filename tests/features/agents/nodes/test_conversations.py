@@ -1,6 +1,7 @@
 """A conversation continues with every kind of responder, through every entrance."""
 
 import asyncio
+from itertools import product
 
 import httpx
 import pytest
@@ -41,6 +42,14 @@ def add_responder(flow, kind, url):
         node = flow.add("langgraph", code=f"{WRITTEN}URL = {url!r}")
         return node, node
     model = flow.add("chat model", url=url, model="test")
+    if kind == "router":
+        switch = flow.add(
+            "switch", rules=[{"t": "eq", "v": QUESTIONS[1], "vt": "str"}, {"t": "else"}]
+        )
+        end = flow.add("change", rules=[])
+        for output in (0, 1):
+            switch[output] >> flow.add("chat", model=model.id) >> end
+        return switch, end
     node = flow.add("agent" if kind == "agent" else "chat", model=model.id)
     if kind != "drawn":
         return node, node
@@ -75,14 +84,18 @@ def by_v1(client):
         yield messages[-1]["content"]
 
 
-def by_mcp(client):
+def by_mcp(client, query=""):
     async def talk():
-        async with Client(str(client.base_url.join("/offers/desk/mcp"))) as mcp:
+        async with Client(str(client.base_url.join(f"/offers/desk/mcp{query}"))) as mcp:
             (name,) = (await mcp.list_tools()).tools[0].input_schema["properties"]
-            meta = {"session": "s"}
+            meta = None if query else {"session": "s"}
             return [await mcp.call_tool("ask", {name: text}, meta=meta) for text in QUESTIONS]
 
     return [result.content[0].text for result in asyncio.run(talk())]
+
+
+def by_mcp_url(client):
+    return by_mcp(client, "?session=s")
 
 
 def by_a2a(client):
@@ -96,8 +109,13 @@ def by_a2a(client):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("kind", ["chat", "agent", "drawn", "written"])
-@pytest.mark.parametrize("entrance", [by_page, by_v1, by_mcp, by_a2a])
+@pytest.mark.parametrize(
+    ("kind", "entrance"),
+    [
+        *product(["chat", "agent", "drawn", "written", "router"], [by_page, by_v1, by_mcp, by_a2a]),
+        ("chat", by_mcp_url),
+    ],
+)
 def test_three_turns_reach_the_model_once_each(server, flows_port, tmp_path, kind, entrance):
     flow = Flow("desk")
     first, last = add_responder(flow, kind, server.url)
@@ -123,6 +141,41 @@ def test_three_turns_reach_the_model_once_each(server, flows_port, tmp_path, kin
         ("assistant", "Two"),
         ("user", QUESTIONS[2]),
     ]
+
+
+def cite(msg):
+    facts = [len(msg.get("history", [])), msg.get("untrusted")]
+    return {**msg, "payload": str(facts), "sources": [{"citation": "a.md", "text": "Two years"}]}
+
+
+@pytest.mark.integration
+def test_callers_get_sources_and_only_the_history_of_their_tool_and_session(server):
+    flow = Flow("desk")
+    add_responder(flow, "chat", server.url)
+    for name in ("ask", "other"):
+        flow.tool("Asks.", name=name, any_payload=True).python(cite).link_out(mode="return")
+    url = flow.offer("mcp", "a2a").url
+
+    async def talk():
+        async with Client(f"{url}/mcp") as mcp:
+            (name,) = (await mcp.list_tools()).tools[0].input_schema["properties"]
+            calls = [("ask", "a"), ("ask", "b"), ("other", "a"), ("ask", ""), ("ask", "a")]
+            return [await mcp.call_tool(t, {name: "Hi"}, meta={"session": s}) for t, s in calls]
+
+    message = {"messageId": "m", "role": "ROLE_USER", "parts": [{"text": "Hi"}]}
+    body = {"jsonrpc": "2.0", "id": 1, "method": "SendMessage", "params": {"message": message}}
+    try:
+        results = asyncio.run(talk())
+        reply = httpx.post(f"{url}/a2a", json=body, headers={"A2A-Version": "1.0"}, trust_env=False)
+    finally:
+        flow.stop()
+    assert [result.content[0].text for result in results] == [*["[0, None]"] * 4, "[2, True]"]
+    assert results[0].content[1].text == "Source [1]: a.md"
+    (part,) = reply.json()["result"]["task"]["artifacts"][0]["parts"]
+    for metadata in (results[0].meta, part["metadata"]):
+        assert metadata["visualgriddev/sources"] == [
+            {"number": 1, "title": "a.md", "text": "Two years", "url": ""}
+        ]
 
 
 @pytest.mark.integration

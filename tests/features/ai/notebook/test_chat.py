@@ -249,5 +249,6 @@ def test_an_answer_keeps_row_labels_and_says_what_is_missing(flow):
     chat = flow.chat()
     assert '"open"' in chat.ask("counts").answer
     assert chat.ask("long").answer.endswith("Only the first 200 of 500 rows are shown.")
-    assert chat.ask("nothing").answer == ""
+    with pytest.raises(CallError, match="empty answer"):
+        chat.ask("nothing")
     assert sum("empty answer" in log.text for log in flow.live.logs()) == 1

@@ -26,10 +26,11 @@ class Offer(NodeWithCredentials):
     `/tools/TOOL`.
 
     **Each call** leaves its tool node with `msg.caller`, `msg.session` (A2A `contextId`, MCP
-    `_meta.session`) and `msg.request`. Model output for the call is streamed to the caller. Bytes
-    are returned as a file (`msg.filename`, `msg.mimeType`), and a list of MCP content blocks is
-    returned unchanged. For A2A, `msg.reply` may be `status` (no artifact), `message` (no task) or
-    `rejected`.
+    `_meta.session`, or `?session=ID` in an MCP or HTTP URL) and `msg.request`. If its only argument
+    is text, models get the tool's last 20 exchanges of the session in `msg.history`. Model output
+    for the call is streamed to the caller. Bytes are returned as a file (`msg.filename`,
+    `msg.mimeType`), and a list of MCP content blocks is returned unchanged. For A2A, `msg.reply`
+    may be `status` (no artifact), `message` (no task) or `rejected`.
 
     **Key**: callers send it as `Authorization: Bearer`, or a token with a name and an expiry that
     `offer.token("ada", days=30)` derives from it. Without a key only requests from this machine are

@@ -18,7 +18,7 @@ from vgd_kernel.features.agents.offering.answers import Answer
 from vgd_kernel.features.agents.offering.catalogue import Entry
 from vgd_kernel.features.agents.offering.needs import arguments_from
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.tools import NOTE
+from vgd_kernel.model.llm.tools import NOTE, SOURCES
 
 
 def request_of(message: types.Message) -> dict[str, Any]:
@@ -97,6 +97,8 @@ def parts_of(answer: Answer) -> list[types.Part]:
         raise FlowError(f"The response cannot be sent over A2A ({error!s:.200}).") from None
     if answer.note:
         parts[0].metadata[NOTE] = answer.note
+    if answer.sources:
+        parts[0].metadata[SOURCES] = _exact(answer.sources)
     return parts
 
 

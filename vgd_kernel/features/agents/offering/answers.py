@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import PurePath
 from typing import Any
@@ -12,6 +13,7 @@ import msgspec
 from vgd_kernel.features.agents.calling.payloads import encode
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.model.context import Context
+from vgd_kernel.model.llm.details import listed_sources
 from vgd_kernel.model.llm.tools import NO_RESULT, TRUNCATED, describe_path, media_type_of
 from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.values.serialize import MAX_DEPTH
@@ -43,6 +45,7 @@ class Answer:
         filename: The name of a binary value; may be empty.
         reply: ``msg.reply``, which chooses the form of an A2A response.
         note: What a model needs to know besides the value.
+        sources: What the answer cites; see `listed_sources`.
     """
 
     value: Any
@@ -51,6 +54,7 @@ class Answer:
     filename: str = ""
     reply: str = ""
     note: str = ""
+    sources: Sequence[dict[str, Any]] = ()
 
     @property
     def blocks(self) -> list[dict[str, Any]]:
@@ -80,7 +84,9 @@ def answer_of(msg: Message, ctx: Context) -> Answer:
     )
     if not isinstance(payload, (bytes, bytearray, memoryview)):
         value = data.decode() if isinstance(payload, str) else msgspec.json.decode(data)
-        return Answer(value, data, media_type, reply=reply, note="\n".join(notes))
+        sources = listed_sources(msg)
+        notes += ["Source [{number}]: {title} {url}".format_map(each).strip() for each in sources]
+        return Answer(value, data, media_type, reply=reply, note="\n".join(notes), sources=sources)
     filename = filename.replace("\\", "/").rpartition("/")[2]  # do not expose the directory
     named = named if named.isascii() else ""
     return Answer(data, data, named or media_type_of(data, filename) or media_type, filename, reply)

@@ -18,6 +18,7 @@ from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.offering.answers import Answer, answer_of, check_size
 from vgd_kernel.features.agents.offering.audit import Audit
 from vgd_kernel.features.agents.offering.catalogue import Catalogue, Entry
+from vgd_kernel.features.agents.offering.conversations import Conversations
 from vgd_kernel.features.agents.offering.gate import ANONYMOUS, RefusalError
 from vgd_kernel.features.agents.offering.needs import is_for_caller
 from vgd_kernel.features.agents.offers import CHANGED, LOG, PROGRESS, OfferSettings
@@ -134,6 +135,7 @@ class Calls:
         self._working: set[str] = set()
         self._others: dict[str, asyncio.Task[Any] | None] = {}  # calls of other servers' tools
         self._extra = ExtraResults(ctx)
+        self._conversations = Conversations(ctx)
         self._ctx.on_link_return(self._on_return)
         self._ctx.on_uncaught(self._fail)
         for key, record in ctx.state.items():
@@ -237,8 +239,9 @@ class Calls:
             self._ctx.spawn(self._call_other(call, entry.source))
         else:
             back = {"_msgid": call.id, "_linkSource": [{"id": call.id, "node": self._ctx.id}]}
+            properties = clone_value(call.properties) | self._conversations.before(call)
             try:
-                entry.entrance.send(call.arguments, {**clone_value(call.properties), **back})
+                entry.entrance.send(call.arguments, properties | back)
             except CallError as error:
                 self._end(call, CallFailedError(str(error), "ENOTOOL"))
             except (VgdError, RecursionError) as error:
@@ -352,7 +355,9 @@ class Calls:
             self._extra.dropped(id, msg)
             return
         try:
-            self._end(call, answer_of(msg, self._ctx))
+            answer = answer_of(msg, self._ctx)
+            self._ctx.spawn(self._conversations.add(call, answer, msg))
+            self._end(call, answer)
             self._extra.answered(id)
         except CallFailedError as error:
             self._end(call, error, is_caught=True)

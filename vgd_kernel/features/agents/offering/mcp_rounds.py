@@ -109,12 +109,13 @@ class Round:
                 raise MCPError(types.INVALID_PARAMS, "This call is already in progress.")
             return call
         meta = params.get("_meta") or {}
+        session = meta.get("session") or http.query_params.get("session")
         call = calls.new(
             entry,
             arguments,
             caller=caller,
             request={"protocol": "mcp"},
-            session=str(meta.get("session") or http.headers.get("mcp-session-id", ""))[:200],
+            session=str(session or http.headers.get("mcp-session-id", ""))[:200],
             trace=TraceContext.parse(meta) or TraceContext.parse(http.headers),
         )
         calls.send(call, entry)

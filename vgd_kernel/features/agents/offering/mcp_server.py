@@ -30,7 +30,7 @@ from vgd_kernel.features.agents.offering.mcp_rounds import Request, Round
 from vgd_kernel.features.agents.offering.needs import value_from
 from vgd_kernel.features.agents.offers import Material
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.tools import NOTE, ArgumentError
+from vgd_kernel.model.llm.tools import NOTE, SOURCES, ArgumentError
 from vgd_kernel.model.net.http import AsgiApp
 
 POLL_S = 3.0
@@ -370,9 +370,10 @@ class _Store(EventStore):
 
 def tool_result(answer: Answer) -> types.CallToolResult:
     """Return the result of a tool; an object is also its structured content."""
-    structured = {"structuredContent": answer.value} if isinstance(answer.value, dict) else {}
+    fields = {"structuredContent": answer.value} if isinstance(answer.value, dict) else {}
+    fields |= {"_meta": {SOURCES: answer.sources}} if answer.sources else {}
     notes = [_text(answer.note) | {"_meta": {NOTE: True}}] if answer.note else []
-    return types.CallToolResult.model_validate({"content": _blocks(answer) + notes, **structured})
+    return types.CallToolResult.model_validate({"content": _blocks(answer) + notes, **fields})
 
 
 def resource_result(answer: Answer, uri: str, media_type: str) -> types.ReadResourceResult:

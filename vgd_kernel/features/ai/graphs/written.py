@@ -6,7 +6,7 @@ import asyncio
 import inspect
 import json
 import pkgutil
-from collections.abc import Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import (
     AbstractAsyncContextManager,
     AbstractContextManager,
@@ -14,6 +14,7 @@ from contextlib import (
     contextmanager,
     suppress,
 )
+from functools import partial
 from itertools import chain, count
 from types import ModuleType
 from typing import Any
@@ -40,12 +41,12 @@ from vgd_kernel.features.ai.models.failures import is_overflow
 from vgd_kernel.features.ai.models.streaming import split_thinking
 from vgd_kernel.features.ai.models.turns import said_with_calls
 from vgd_kernel.features.ai.nodes._results import ResultReader
-from vgd_kernel.features.ai.nodes._sessions import exchanges_of, missed
 from vgd_kernel.features.ai.nodes._turns import question_turn, system_turns
 from vgd_kernel.features.ai.step_totals import add_earlier_steps
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.questions import Question
+from vgd_kernel.model.llm.sessions import exchanges_of, missed
 from vgd_kernel.model.llm.streaming import Pieces
 from vgd_kernel.model.llm.tools import ToolResult
 from vgd_kernel.model.message import Message, clone_value
@@ -263,7 +264,8 @@ class WrittenProgram:
         }
         config["callbacks"] = [meter]
         with self._ctx.pieces(msg, send=False) as pieces:
-            state, interrupts = await self._converse(input, config, durability, msg, pieces)
+            stream = partial(self._stream, config, durability, msg, pieces)
+            state, interrupts = await self._converse(stream, input, config, msg)
             del record["forget"]
             questions = {
                 each.id: as_approval(self._question(each.value, msg), each.response_schema)
@@ -286,11 +288,10 @@ class WrittenProgram:
 
     async def _converse(
         self,
+        stream: Callable[[Any], Awaitable[Any]],
         input: Any,
         config: RunnableConfig,
-        durability: Durability,
         msg: Message,
-        pieces: Pieces,
     ) -> tuple[Any, list[Interrupt]]:
         """Run the graph; if its answer is empty or its prompt too long, repeat a step that may be.
 
@@ -302,7 +303,7 @@ class WrittenProgram:
         whole: dict[str, str] = {}  # the checkpoint from before any earlier turn was removed
         for attempt in count():
             try:
-                state, interrupts, step = await self._stream(input, config, durability, msg, pieces)
+                state, interrupts, step = await stream(input)
                 if interrupts or not self._is_chat(msg) or not self._is_empty(state, msg):
                     return state, interrupts
                 failure: Exception = ModelError(_EMPTY, code="empty")
@@ -336,11 +337,11 @@ class WrittenProgram:
 
     async def _stream(
         self,
-        input: Any,
         config: RunnableConfig,
         durability: Durability,
         msg: Message,
         pieces: Pieces,
+        input: Any,
     ) -> tuple[Any, list[Interrupt], str]:
         """Return the final state, the interrupts, and the last step."""
         state, step = None, ""

@@ -23,13 +23,13 @@ from vgd_kernel.features.ai.nodes._chat_turn import (
     State,
     answer_text,
     chat_message,
-    detail_text,
 )
 from vgd_kernel.features.ai.nodes._chat_uploads import Uploads, passages_of
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.context import Timer
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.llm.details import detail_text
 from vgd_kernel.model.llm.questions import MAX_ANSWER_CHARS, QUESTION
 from vgd_kernel.model.llm.streaming import ERROR, TEXT, Piece
 from vgd_kernel.model.runtime.folders import absolute_file, default_file
@@ -38,6 +38,7 @@ from vgd_kernel.model.services import Workplace, Workplaces
 
 ResultT = TypeVar("ResultT")
 
+EMPTY = "The flow sent an empty answer. Set msg.payload before the chat out node."
 INTERRUPTED = "The flow was stopped before it responded."
 _ANSWERING = ("agent", "answer", "chat", "chat out", "langgraph", "wire out")
 
@@ -360,15 +361,20 @@ class OpenTurn:
         """End with the message that reached a *chat out* node."""
         turn, error = self.turn, msg.get("error")
         self.refresh_questions()
-        if isinstance(error, Mapping) and msg.get("payload") == turn.text:  # as a catch node has it
+        answer = answer_text(msg.get("payload"))
+        is_empty = not answer.strip()
+        if isinstance(error, Mapping) and (is_empty or msg["payload"] == turn.text):  # from a catch
             self.end("failed", str(error.get("message", "")))
             return
-        turn.answer = answer_text(msg.get("payload"))
+        turn.answer = answer
         turn.take_details(msg)
         if not turn.usage:
             turn.add_usage(msg.get("usage"))
         self._steps.left(node, msg)
-        self.end("done")
+        if is_empty:
+            self.end("failed", EMPTY)
+        else:
+            self.end("done")
 
     # Questions to the user
 

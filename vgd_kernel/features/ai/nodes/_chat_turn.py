@@ -8,25 +8,17 @@ from dataclasses import dataclass, field, fields
 from typing import Any, Literal
 
 from vgd_kernel.features.ai.attachments import ATTACHED, JUST_ATTACHED
+from vgd_kernel.model.llm.details import MAX_DETAILS, detail_text, listed_sources
+from vgd_kernel.model.llm.sessions import MAX_EXCHANGES
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.model.values.table_values import with_row_labels
-from vgd_kernel.model.values.well_formed import well_formed
 
 State = Literal["working", "waiting", "done", "stopped", "failed"]
 Json = dict[str, Any]
 
 MAX_RESPONSE_CHARS = 200_000
 """Some 50,000 tokens; a longer answer is cut in the chat, not in the flow."""
-
-MAX_DETAIL_CHARS = 4_000
-"""The limit for a tool's arguments and result, a source's text and an error."""
-
-MAX_DETAILS = 100
-"""Tool calls, and sources, of one turn."""
-
-MAX_EXCHANGES = 20
-"""The limit for ``msg.history``."""
 
 HIDDEN_ERROR = "The flow could not respond. Try again later."
 
@@ -120,8 +112,7 @@ class ChatTurn:
                 if isinstance(call, Mapping) and "args" in call:
                     self.take_tool(call)
         if isinstance(msg.get("sources"), list):
-            listed = enumerate(msg["sources"][:MAX_DETAILS], 1)
-            self.sources = [_source(source, number) for number, source in listed]
+            self.sources = listed_sources(msg)
         self.is_truncated = msg.get("truncated") is True
         self.is_untrusted |= bool(self.sources or msg.get("untrusted"))
 
@@ -162,33 +153,6 @@ def chat_message(
     return msg
 
 
-def _source(source: Any, place_in_list: int) -> Json:
-    row = source if isinstance(source, Mapping) else {"citation": source}
-    about = {**row["metadata"], **row} if isinstance(row.get("metadata"), Mapping) else row
-    origin = str(about.get("url") or about.get("source") or "")
-    number = row.get("number")
-    return {
-        "number": number if isinstance(number, int) else place_in_list,
-        "title": detail_text(row.get("citation") or about.get("title") or origin),
-        "text": detail_text(row.get("text") or ""),
-        "url": detail_text(origin) if origin.startswith(("http://", "https://")) else "",
-    }
-
-
-def _json_text(value: Any) -> str:
-    return json.dumps(to_jsonable(value), indent=2, ensure_ascii=False)
-
-
-def _cut(text: str, most: int) -> str:
-    rest = f"… ({len(text) - most:,} more characters)" if len(text) > most else ""
-    return f"{well_formed(text[:most])}{rest}"
-
-
-def detail_text(value: Any, most: int = MAX_DETAIL_CHARS) -> str:
-    """Return a value as text of a bounded length: a text as it is, anything else as JSON."""
-    return _cut(value if isinstance(value, str) else _json_text(value), most)
-
-
 def answer_text(payload: Any) -> str:
     """Return a payload as Markdown: a text as it is, objects and lists as a block of JSON."""
     if payload is None:
@@ -196,7 +160,7 @@ def answer_text(payload: Any) -> str:
     if isinstance(payload, (str, int, float)):
         return detail_text(payload, MAX_RESPONSE_CHARS)
     data = to_jsonable(with_row_labels(payload))
-    text = _cut(json.dumps(data, indent=2, ensure_ascii=False), MAX_RESPONSE_CHARS)
+    text = detail_text(json.dumps(data, indent=2, ensure_ascii=False), MAX_RESPONSE_CHARS)
     return "\n\n".join((f"```json\n{text}\n```", *_row_notes(data)))
 
 

@@ -12,11 +12,11 @@ from weakref import WeakKeyDictionary
 from vgd_kernel.features.ai.attachments import attachment_turns
 from vgd_kernel.features.ai.chat_models import ModelClient, ModelError, Reply, Turn, Usage
 from vgd_kernel.features.ai.nodes._model_nodes import replace_question, report
-from vgd_kernel.features.ai.nodes._sessions import Sessions, session_of
 from vgd_kernel.features.ai.nodes._turns import is_untrusted, question_turn, system_turns
 from vgd_kernel.features.ai.overrides import OVERRIDES, read_overrides
 from vgd_kernel.features.ai.step_totals import add_earlier_steps
 from vgd_kernel.model import Context, Message
+from vgd_kernel.model.llm.sessions import Sessions, session_of
 from vgd_kernel.model.llm.streaming import Pieces
 from vgd_kernel.model.llm.tools import Tool
 

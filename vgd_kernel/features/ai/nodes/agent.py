@@ -25,7 +25,6 @@ from vgd_kernel.features.ai.nodes._exchange import Exchange
 from vgd_kernel.features.ai.nodes._model_nodes import CHAT_FORM, COLOR
 from vgd_kernel.features.ai.nodes._question_routes import serve_questions, url_field
 from vgd_kernel.features.ai.nodes._results import MAX_RESULT_CHARS, ResultReader
-from vgd_kernel.features.ai.nodes._sessions import Sessions, session_of
 from vgd_kernel.features.ai.nodes._structured import ask_for_json
 from vgd_kernel.features.ai.nodes._turns import as_text, sources_of
 from vgd_kernel.model import Context, Message, NodeSpec, Receive, clone, clone_value, code_field
@@ -34,6 +33,7 @@ from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.llm.questions import DURABLE_PREFIX, QUESTION, Question
 from vgd_kernel.model.llm.schemas import Property, check_rows, object_schema, rows_form
+from vgd_kernel.model.llm.sessions import Sessions, session_of
 from vgd_kernel.model.llm.streaming import Pieces
 from vgd_kernel.model.llm.tools import (
     ALWAYS_PASSED,

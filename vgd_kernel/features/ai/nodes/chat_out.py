@@ -18,9 +18,9 @@ class ChatOut(Node):
     A string is shown as Markdown, in which HTML stays text and images are links; anything else is
     shown as JSON. `msg.sources`, `msg.tools` and `msg.usage` are shown with it.
 
-    The first message that arrives for a question is its answer. Messages that no chat has sent
-    are ignored. A *catch* node may be wired here: the chat then shows the error, or the new
-    `msg.payload` if a node in between has set one.
+    The first message that arrives for a question is its answer; an empty one is an error. Messages
+    that no chat has sent are ignored. A *catch* node may be wired here: the chat then shows the
+    error, or the new `msg.payload` if a node in between has set one.
     """
 
     spec = NodeSpec(

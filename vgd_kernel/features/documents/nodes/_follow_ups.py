@@ -6,11 +6,11 @@ import re
 from collections.abc import Sequence
 
 from vgd_kernel.features.ai.chat_models import Turn
-from vgd_kernel.features.ai.nodes._sessions import Sessions, session_of
 from vgd_kernel.features.documents.vectors.terms import STOP_WORDS, UNSPACED_RUN
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.llm.sessions import Sessions, session_of
 from vgd_kernel.model.runtime.platform_context import observer_context
 
 MAX_TOPIC_CHARS, MAX_ANSWER_CHARS = 300, 120

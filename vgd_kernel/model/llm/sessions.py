@@ -1,4 +1,4 @@
-"""Conversation memory for model nodes, keyed by ``msg.session`` and stored in the node's state.
+"""Conversation memory for model nodes and offers, stored in the node's state by session.
 
 It survives edits of the node, and also restarts and moves if the flow's state is persisted.
 """
@@ -12,11 +12,16 @@ from dataclasses import dataclass, field
 from typing import Any
 from weakref import WeakValueDictionary
 
-from vgd_kernel.features.ai.chat_models import Turn
-from vgd_kernel.model import Context, Message
+from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.questions import DURABLE_PREFIX
 from vgd_kernel.model.llm.tools import own_session
+from vgd_kernel.model.message import Message
+
+Turn = dict[str, Any]
+
+MAX_EXCHANGES = 20
+"""The limit for the ``msg.history`` that an entrance sends."""
 
 MAX_SESSIONS = 1_000
 """The limit per node; the least recently used session is evicted."""
