@@ -52,14 +52,18 @@ def _external(settings: Settings) -> ExternalSecrets:
 
 
 def check_flow(
-    document: FlowDocument, registry: Registry, services: Mapping[type, Any] | None = None
+    document: FlowDocument,
+    registry: Registry,
+    services: Mapping[type, Any] | None = None,
+    *,
+    is_local: bool = True,
 ) -> tuple[Problem, ...]:
     """Return all problems of a flow, including the code in its nodes, without starting it.
 
-    ``services`` override the process's own.
+    ``services`` override the process's own. Only a local flow needs its secrets in this store.
     """
     problems = check(document, registry, {**runtime_services(), **(services or {})}.__getitem__)
-    return (*problems, *secret_store(registry).missing(document))
+    return (*problems, *secret_store(registry).missing(document)) if is_local else problems
 
 
 def under_policy(document: FlowDocument, place: Place) -> FlowDocument:

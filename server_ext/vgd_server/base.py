@@ -15,13 +15,16 @@ from pydantic import BaseModel, ConfigDict, ValidationError
 from tornado import web
 
 from vgd_kernel.app import Platform
+from vgd_kernel.model.checks.secrets import refuse_masks
 from vgd_kernel.model.errors import (
     FlowError,
     FlowInvalidError,
     NodeConfigError,
     VgdError,
 )
+from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.rights import PERMISSIONS
+from vgd_kernel.model.security.redaction import REDACTED
 from vgd_kernel.model.units.times import parse_duration
 from vgd_kernel.model.values.well_formed import well_formed
 from vgd_server.forwarding import ROOT_HEADER
@@ -114,10 +117,10 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
         """Return the request's body.
 
         Raises:
-            BodyError: It is not JSON, or a field is wrong.
+            FlowError: It is not JSON, a field is wrong, or it would store a viewer's masked copy.
         """
         try:
-            return model.model_validate(well_formed(json.loads(self.request.body or b"{}")))
+            body = model.model_validate(well_formed(json.loads(self.request.body or b"{}")))
         except (json.JSONDecodeError, UnicodeDecodeError, RecursionError) as error:
             raise BodyError(
                 f"The request body is not valid JSON: {error}. Send a JSON object.", []
@@ -129,6 +132,11 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
             ]
             text = "; ".join(f'field "{p["field"]}": {p["text"]}' for p in problems)
             raise BodyError(f"Invalid request: {text}.", problems) from None
+        if getattr(self, str(self.request.method).lower()).permission.endswith(":change"):
+            refuse_masks(FlowDocument(getattr(body, "flow", [])))
+            if REDACTED in str(body.model_dump(include={"parameters", "notify"})):
+                raise BodyError(f"A parameter or URL contains {REDACTED}. Enter its value.", [])
+        return body
 
     def query_number(
         self, name: str, default: float, *, most: float | None = None, unit: str = ""

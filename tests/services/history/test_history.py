@@ -29,6 +29,7 @@ from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.services.inspection.retention import Retention
 from vgd_kernel.services.pins import read_pin
+from vgd_kernel.services.secrets import SecretStore
 
 pytestmark = pytest.mark.asyncio
 
@@ -73,7 +74,8 @@ class Runs:
         return StoredRun.open(place) if place.exists() else None
 
     def plan(self, stored, entries):
-        return Retry(stored, FlowDocument(entries), installed(), self.folder)
+        secrets = SecretStore(self.folder / "secrets", installed())
+        return Retry(stored, FlowDocument(entries), installed(), self.folder, secrets)
 
     def effects(self, id):
         file = self.folder / f"{id}.log"
@@ -538,3 +540,19 @@ async def test_a_query_is_stored_as_first_rows_and_retried_from_its_files(
     (run.folder / "sales.csv").write_text(sales(501))
     with pytest.raises(RetryError, match="files have changed"):
         run.plan(failed, fixed)
+
+
+async def test_moving_a_value_to_the_secret_store_is_no_change_but_another_value_is(run):
+    entries = flow(
+        node("go", "inject", "call"),
+        code("call", "return {'payload': '/a?appid=north7'}", "bad"),
+        code("bad", FAIL),
+    )
+    stored = await run(entries)
+    moved = edited(entries, "call", code="return {'payload': '/a?appid=${secret:moved-1}'}")
+    store = SecretStore(run.folder / "secrets", installed())
+    store.set("moved-1", {"value": "north7"})
+    assert run.plan(stored, moved).plan.starts == ["bad"]
+    store.set("moved-1", {"value": "south7"})
+    with pytest.raises(RetryError, match='"call" was changed'):
+        run.plan(stored, moved)

@@ -288,8 +288,8 @@ class Deployments:
 
         Returns:
             The deployment as JSON, with ``folder_note`` if this revision changes its folder, and
-            ``warnings`` if it shares an MQTT client ID, overrides a variable or has a step that
-            nothing starts.
+            ``warnings`` if it shares an MQTT client ID, overrides a variable, lacks a secret or has
+            a step that nothing starts.
 
         Raises:
             DeploymentStateError: A rollout is in progress.
@@ -342,8 +342,9 @@ class Deployments:
             changed = await self._changed(name, "nodes" if name in self._catalog.splits else kind)
             if is_changed and (name in self._catalog.splits or name in self._catalog.stagings):
                 await self._restart(name)
-            idle = await asyncio.to_thread(_unstarted_steps, entries)
-            changed = self._with_warnings(name, changed, *self._value_warnings(draft, named), *idle)
+            more = [*await asyncio.to_thread(_unstarted_steps, entries)]
+            more += map(str, await asyncio.to_thread(table.secrets.missing, entries))
+            changed = self._with_warnings(name, changed, *self._value_warnings(draft, named), *more)
             if note:
                 self.journal(name).note(note, level="warn")
                 return {**changed, "folder_note": note}

@@ -18,6 +18,7 @@ from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
+from vgd_kernel.services.secrets import SecretStore
 
 Json = dict[str, Any]
 
@@ -29,8 +30,8 @@ LATEST = "latest"
 
 
 class JobHistories:
-    def __init__(self, schedule: Schedule, root: Path) -> None:
-        self._schedule, self._root = schedule, root
+    def __init__(self, schedule: Schedule, root: Path, secrets: SecretStore) -> None:
+        self._schedule, self._root, self._secrets = schedule, root, secrets
         self._cached: dict[tuple[Path, int], StoredRun] = {}
         self._expiry: asyncio.TimerHandle | None = None
         self._retrying = asyncio.Lock()
@@ -155,7 +156,7 @@ class JobHistories:
             document = FlowDocument.from_json(approved or target.read_text("utf-8"))
         except (VgdError, OSError, ValueError) as error:
             raise RetryError(f"The job's flow cannot run now. {error}") from None
-        retry = Retry(stored, document, installed(), target.parent)
+        retry = Retry(stored, document, installed(), target.parent, self._secrets)
         retry.silenced(document)
         if approved is not None:
             retry.plan.note += (

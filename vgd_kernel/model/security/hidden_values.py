@@ -144,13 +144,6 @@ def masked_value(place: str, value: Any, replace: Replace = lambda *_: REDACTED)
     return text
 
 
-def is_masked_copy(new: Any, old: Any) -> bool:
-    """Return whether JSON data has masks in place of the hidden values of its earlier version."""
-    return (
-        REDACTED in str(new) and REDACTED not in str(old) and map_values(old, masked_value) != old
-    )
-
-
 def _is_harmless(name: str, text: str) -> bool:
     return bool(_HARMLESS.fullmatch(f"{name}={_TEMPLATE.sub('', text)}"))
 

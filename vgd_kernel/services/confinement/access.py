@@ -169,6 +169,9 @@ class Access:
                 "These node types are allowed by name, so they have the account's full access "
                 f"regardless of the listed paths and hosts: {', '.join(unlimited)}."
             )
+        steps = [cls for cls in classes if "runs notebook" in cls.spec.roles]
+        if policy.network and not all(allows_class(policy, cls) for cls in steps):
+            notes.append("Notebooks cannot connect to these hosts; they need `--node notebook`.")
         if guard.output_folder and guard.is_in_home:
             notes.append(
                 "The flow is directly in a home directory, so it can read only what is granted. "

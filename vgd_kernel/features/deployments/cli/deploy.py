@@ -110,9 +110,8 @@ def run(arguments: argparse.Namespace) -> int:
     if arguments.wait is None:  # not the parser's default: `%vgd deploy` has that of `Flow.deploy`
         arguments.wait = 10.0
     document = read_flow(arguments.file)
-    problems = check_flow(
-        document, types_for(document, flow_file(arguments.file), "deployments", may_run=True)
-    )
+    registry = types_for(document, flow_file(arguments.file), "deployments", may_run=True)
+    problems = check_flow(document, registry, is_local=False)
     refuse(problems, strict=arguments.strict)
     for problem in problems:
         say(f"vgd: {problem.severity}: {problem}", error=True)

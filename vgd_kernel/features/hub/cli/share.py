@@ -116,5 +116,10 @@ def _name(client: Client, arguments: argparse.Namespace) -> str:
     """Return the item's name in the space; for a flow, its path relative to the root."""
     file = Path(arguments.name)
     if arguments.kind == "flow" and not arguments.space and file.is_file():
-        return path_on_server(file.resolve(), client.url)
+        path = path_on_server(file.resolve(), client.url)
+        if not Path(path).is_absolute():
+            return path
+        paths = (each["path"] for each in client.flows())  # the server's root is unknown here
+        ends = (each for each in paths if path.endswith(f"/{each}") and Path(each).match(str(file)))
+        return str(max(ends, key=len, default=arguments.name))
     return str(arguments.name)

@@ -21,7 +21,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.app import check_flow, start_run, types_for, under_policy
+from vgd_kernel.app import check_flow, secret_store, start_run, types_for, under_policy
 from vgd_kernel.cli.run import Printer
 from vgd_kernel.cli.shutdown import exit_soon, leave_tasks
 from vgd_kernel.cli.terminal import say
@@ -128,7 +128,7 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
 def _plan_retry(folder: Path, document: FlowDocument, history: HistoryWriter) -> Retry:
     """Plan how to continue the run whose history the server has put into this run's folder."""
     history.retried = StoredRun.open(folder / HISTORY / RETRIED)
-    retry = Retry(history.retried, document, installed(), Path.cwd())
+    retry = Retry(history.retried, document, installed(), Path.cwd(), secret_store(installed()))
     history.facts |= {"note": retry.plan.note, "is_partial": retry.plan.is_partial}
     say(f"--- {retry.plan.note}", error=True)
     for text in retry.plan.warnings:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from pydantic import Field
-from vgd_server.access import allowed, is_viewer
+from vgd_server.access import allowed
 from vgd_server.base import MAX_WAIT_S, Body, BodyError, VGDHandler
 
 from vgd_kernel.features.jobs.routes.answers import answer
@@ -55,7 +55,7 @@ class RunsHandler(VGDHandler):
         cause = f"asked by {self.user}"
         trace = TraceContext.parse(self.request.headers)
         hidden = [name for name, value in body.parameters.items() if REDACTED in str(value)]
-        for name in hidden if await is_viewer(self, "jobs") else ():  # a runner repeats a run
+        for name in hidden:  # a runner repeats a run
             used = [run.parameters.get(name) for run in await schedule.runs(id)]
             if not used or any(value != used[0] for value in used):
                 text = f"The parameter {name} is hidden from you, and earlier runs differ in it."

@@ -167,7 +167,7 @@ class Indexer:
         else:  # a source that works from the start
             duration_s = record.last_s - self._record.started_s
         status, fault = state.statuses.get(id), state.faults.get(id)
-        shown = status and status.text and redact(shown_status(status.text))
+        shown = status and status.text and shown_status(status.text)
         is_cached = outcome == "succeeded" and self._graph.runs_notebook(id) and _is_cached(record)
         return {
             **({"is_cached": True} if is_cached else {}),

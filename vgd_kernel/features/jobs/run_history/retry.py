@@ -27,7 +27,10 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import SENDER, clone
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.security.literal_secrets import references_in, replace_references
 from vgd_kernel.model.values.deferred import NOT_STORED
+from vgd_kernel.services.secrets import SecretStore
+from vgd_kernel.services.secrets.intake import VALUE
 
 Json = dict[str, Any]
 
@@ -81,7 +84,12 @@ class Retry:
     """Plans and starts the continuation of one stored run."""
 
     def __init__(
-        self, stored: StoredRun, document: FlowDocument, registry: Registry, folder: Path
+        self,
+        stored: StoredRun,
+        document: FlowDocument,
+        registry: Registry,
+        folder: Path,
+        secrets: SecretStore,
     ) -> None:
         """Plan it for the flow as it is now, whose relative paths start at ``folder``.
 
@@ -90,7 +98,10 @@ class Retry:
         """
         self._stored, self._folder = stored, folder
         self._old = Graph(stored.index["flow"], registry)
-        self._new = Graph(storable(document, registry), registry)
+        used, old = secrets.used_by(document), references_in(stored.index["flow"])
+        moved = {place: values.get(VALUE) for place, values in used.items() if place not in old}
+        entries = replace_references(document.entries(), moved.get)  # moving a secret is no change
+        self._new = Graph(storable(entries, registry), registry)
         self._broken = stored.broken()
         self.plan = self._plan()
 
