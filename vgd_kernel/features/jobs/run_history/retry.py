@@ -98,7 +98,7 @@ class Retry:
         """
         self._stored, self._folder = stored, folder
         self._old = Graph(stored.index["flow"], registry)
-        used, old = secrets.used_by(document), references_in(stored.index["flow"])
+        used, old = secrets.used_by(document.entries()), references_in(stored.index["flow"])
         moved = {place: values.get(VALUE) for place, values in used.items() if place not in old}
         entries = replace_references(document.entries(), moved.get)  # moving a secret is no change
         self._new = Graph(storable(entries, registry), registry)
