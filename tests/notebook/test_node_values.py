@@ -135,7 +135,7 @@ def test_without_a_canvas_a_busy_port_gets_its_plain_code_back(flow):
     run.send("loop", 0)
     assert run.wait(60)
     assert run.engine._nodes[loop.id].ports[0].send.__code__.co_name == "one_wire"
-    assert flow.inspection.retention._sampling is None
+    assert flow.inspection.retention._recorder._timer is None
 
 
 def test_above_the_memory_limit_the_oldest_output_is_cut_and_says_so(flow, monkeypatch):

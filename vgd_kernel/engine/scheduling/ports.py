@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from itertools import count
 from types import CellType
-from typing import Any, ClassVar, Protocol
+from typing import Any, Protocol
 
 from vgd_kernel.engine.scheduling.closures import (
     become,
@@ -61,7 +61,7 @@ class PortObserver(Protocol):
     """
 
     is_paused: bool
-    is_shown: ClassVar[bool]
+    is_shown: bool
 
     @property
     def needs_all(self) -> bool:

@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 from vgd_kernel.features.jobs.run_history.graph import Graph
-from vgd_kernel.features.jobs.run_history.recorder import SMALL_BYTES
+from vgd_kernel.features.jobs.run_history.records import SMALL_BYTES
 from vgd_kernel.features.jobs.run_history.stored import StoredRun, is_whole
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.flow import FlowDocument

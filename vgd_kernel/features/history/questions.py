@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.features.jobs.run_history.recorder import NodeRecorder, RunRecord
+from vgd_kernel.features.jobs.run_history.records import RecordCollector, RunRecord
 from vgd_kernel.model.document.history_limits import history_limits
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.services.inspection import Inspection
@@ -64,7 +64,7 @@ class MessageTraces:
         self._traces: dict[str, _Trace] = {}
         self._by_msgid: dict[str, _Trace] = {}
         self._discarded = RunRecord(0)
-        self._recorder: NodeRecorder | None = None
+        self._collector: RecordCollector | None = None
         self._paused_until_s = self._next_sample_s = 0.0
         self._samples = 0
         self._is_full = False
@@ -74,21 +74,21 @@ class MessageTraces:
     def _configure(self, document: FlowDocument) -> None:
         self._samples, self._paused_until_s = 0, 0.0
         if not history_limits(document).enabled:
-            if self._recorder is not None:
-                self._recorder.stop()
-            self._recorder = None
+            if self._collector is not None:
+                self._collector.stop()
+            self._collector = None
             self._traces.clear()
             self._by_msgid.clear()
             return
-        self._recorder = self._recorder or NodeRecorder(
+        self._collector = self._collector or RecordCollector(
             self._run, self._record_for, budget=BUDGET, max_bytes=MESSAGE_BYTES, always=0
         )
-        self._recorder.stop()  # nodes may have been replaced
-        self._recorder.start()
+        self._collector.stop()  # nodes may have been replaced
+        self._collector.start()
 
     def _record_for(self, msgid: str) -> RunRecord:
-        assert self._recorder is not None, "only a recorder asks"
-        is_tapped = self._recorder.budget > 0
+        assert self._collector is not None, "only a collector asks"
+        is_tapped = self._collector.budget > 0
         trace = self._by_msgid.get(msgid)
         if trace is None and msgid:
             ancestors = (self._by_msgid.get(each.msgid) for each in self._run.lineage(msgid))
@@ -126,8 +126,8 @@ class MessageTraces:
 
     async def take(self) -> list[Json]:
         """Return the new failed messages and samples, and renew the budget."""
-        recorder, now_s = self._recorder, time.time()
-        if recorder is None:
+        collector, now_s = self._collector, time.time()
+        if collector is None:
             return []
         at_work, chosen, size = self._run.at_work(), [], 0
         for trace in self._traces.values():
@@ -145,7 +145,7 @@ class MessageTraces:
                 self._forget(trace)
         self._discarded.nodes.clear()
         self._is_full = False
-        self._renew(recorder, now_s)
+        self._renew(collector, now_s)
         return answer
 
     def _is_sample(self, trace: _Trace, at_work: set[str], now_s: float) -> bool:
@@ -167,16 +167,16 @@ class MessageTraces:
         self._samples, self._next_sample_s = self._samples + 1, now_s + SAMPLE_EVERY_S
         return True
 
-    def _renew(self, recorder: NodeRecorder, now_s: float) -> None:
-        if recorder is not self._recorder or self._run.is_changing:
+    def _renew(self, collector: RecordCollector, now_s: float) -> None:
+        if collector is not self._collector or self._run.is_changing:
             return
-        if recorder.budget > 0:
-            recorder.budget = BUDGET
+        if collector.budget > 0:
+            collector.budget = BUDGET
         elif not self._paused_until_s:
             self._paused_until_s = now_s + PAUSE_S
         elif now_s >= self._paused_until_s and self._run.queued < BUDGET:
-            self._paused_until_s, recorder.budget = 0.0, BUDGET
-            recorder.start()
+            self._paused_until_s, collector.budget = 0.0, BUDGET
+            collector.start()
 
     async def find(self, ids: Sequence[str]) -> list[Json]:
         """Return this replica's part of messages that another one has reported."""

@@ -46,7 +46,7 @@ FEATURE = Feature(
         "routes.report_page",
         "run_history.graph",
         "run_history.indexing",
-        "run_history.recorder",
+        "run_history.records",
         "run_history.retry",
         "run_history.stored",
         "run_history.values",

@@ -1,7 +1,8 @@
 """Inspection of a flow by a canvas: the same requests in a notebook kernel and on a worker.
 
 A request is called a *question* (`questions`), and `inspection` assembles those of one flow.
-`retention` holds what each node received and sent, and `node_data` serves the data panel from it.
+`recorder` taps the ports of a run, `retention` holds what each node received and sent, and
+`node_data` serves the data panel from it.
 """
 
 from vgd_kernel.services.inspection.editing import choice_questions, editor_questions

@@ -5,7 +5,7 @@ state, counts, time and errors) and *values* (compressed JSON in the format of p
 digest). Reading it never unpickles anything. Secrets are redacted before they are written; a
 message that contained one is incomplete, so it cannot be retried.
 
-- `recorder`: decides which messages, errors and displays of a run are kept.
+- `records`: decides which messages, errors and displays of a run are kept.
 - `values`: serializes messages. `indexing`: builds the index. `writer`: writes both to disk.
 - `stored`: reads a run, and is a source for the data panel.
 - `retry`: continues a failed run. `graph`: the analysis of the flow that it needs.

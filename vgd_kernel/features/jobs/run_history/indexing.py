@@ -18,7 +18,7 @@ from typing import Any, Self
 
 from vgd_kernel.engine import NodeCounters, Run
 from vgd_kernel.features.jobs.run_history.graph import Graph
-from vgd_kernel.features.jobs.run_history.recorder import (
+from vgd_kernel.features.jobs.run_history.records import (
     MAX_TEXTS,
     SAMPLE_MESSAGES,
     SMALL_BYTES,

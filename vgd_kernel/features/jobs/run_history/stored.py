@@ -10,7 +10,7 @@ from typing import Any
 
 from vgd_kernel.engine.debugging.recording import Delivery, Recording
 from vgd_kernel.features.jobs.run_history.indexing import FORMAT
-from vgd_kernel.features.jobs.run_history.recorder import MAX_MESSAGES
+from vgd_kernel.features.jobs.run_history.records import MAX_MESSAGES
 from vgd_kernel.features.jobs.run_history.values import HistoryError, unpack
 from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.errors import UnknownNodeError

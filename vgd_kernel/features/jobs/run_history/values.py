@@ -9,7 +9,7 @@ import zlib
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.features.jobs.run_history.recorder import SMALL_BYTES
+from vgd_kernel.features.jobs.run_history.records import SMALL_BYTES
 from vgd_kernel.model.document.pins import is_per_call
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.message import Message

@@ -23,7 +23,7 @@ from typing import Any
 from vgd_kernel.engine import NodeCounters, Run, RunOptions
 from vgd_kernel.features.jobs.run_history.graph import Graph, storable
 from vgd_kernel.features.jobs.run_history.indexing import Indexer, RunState, overall_state
-from vgd_kernel.features.jobs.run_history.recorder import NodeRecorder, RunRecord
+from vgd_kernel.features.jobs.run_history.records import RecordCollector, RunRecord
 from vgd_kernel.features.jobs.run_history.stored import (
     INDEX,
     REACHED,
@@ -153,11 +153,11 @@ class _Entry:
         self._states: Mapping[str, Any] = {}
         self._written: object = None
         self._write(RunState(self._before), is_final=False)
-        self._recorder = NodeRecorder(
+        self._collector = RecordCollector(
             run, lambda msgid: record, budget=BUDGET, max_bytes=self._max_bytes
         )
-        self._recorder.on_input = self._note_input
-        self._recorder.start()
+        self._collector.on_input = self._note_input
+        self._collector.start()
         self._wake = threading.Event()
         self.thread = threading.Thread(target=self._work, name="vgd-history", daemon=True)
         self.thread.start()
@@ -193,7 +193,7 @@ class _Entry:
                 for id, state in self._run.contexts.states.items()
             }
             if untap:
-                self._recorder.stop()
+                self._collector.stop()
         except Exception:
             logger.exception("The run history is incomplete.")
         self._wake.set()

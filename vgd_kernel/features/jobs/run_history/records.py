@@ -1,7 +1,7 @@
-"""Records each node's first and failed messages for run history, within a copy budget.
+"""Collects the first inputs and outputs, the errors and the displays of each node of a run.
 
-It uses the same observers and snapshots as the data panel's `services.inspection.retention`, and
-detaches from a node when the budget is spent, so a long stream soon runs at full speed.
+It is a store of `services.inspection.recorder`, and leaves a node once it has enough messages, so a
+long stream soon runs at full speed.
 
 An input is copied again when it arrives, because a retry replays it. The sender's copy would be
 wrong: a queued message changes if it shares a list or a dict with a node's state or a context.
@@ -9,26 +9,21 @@ wrong: a queued message changes if it shares a list or a dict with a node's stat
 
 from __future__ import annotations
 
-import logging
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
-from functools import partial
 from itertools import islice
-from typing import Any, ClassVar
+from typing import Any
 
-from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.run import Run
-from vgd_kernel.engine.scheduling.ports import Port
 from vgd_kernel.model.errors import BadRows, VgdError
 from vgd_kernel.model.message import SENDER, Message
 from vgd_kernel.model.telemetry.events import Displayed, Event, LogRecord
 from vgd_kernel.model.values.deferred import NOT_STORED, is_deferred
+from vgd_kernel.services.inspection.recorder import NO_WIRE, Recorder, Tap
 from vgd_kernel.services.inspection.snapshots import RecordedMessage, Snapshot
-
-logger = logging.getLogger(__name__)
 
 MAX_MESSAGES = 1000
 """The maximum number of messages per input and output, and of failed messages per node."""
@@ -139,35 +134,15 @@ class RunRecord:
             self._large.append(sample)
 
 
-@dataclass(slots=True, eq=False)
-class _Output:
-    """A `PortObserver` that detaches itself when ``take`` returns False for a message."""
-
-    port: Port
-    take: Callable[[Message], bool]
-    is_paused: bool = False
-    is_shown: ClassVar[bool] = False
-    needs_all: ClassVar[bool] = True
-
-    def sent(self, msgs: Sequence[Message]) -> None:
-        try:
-            if not all(map(self.take, msgs)):
-                self.port.observe(self, is_attached=False)
-        except Exception:  # the node must not fail because of its history
-            logger.exception("The output of a node could not be recorded.")
-
-    def streaming(self, msgs: Sequence[Message], entries: list[Any] | None) -> None:
-        self.sent(msgs)
-
-
-class NodeRecorder:
-    """Fills records from the taps, errors and events of a run. All calls on the run's loop.
+class RecordCollector:
+    """Fills records from the messages, errors and events of a run. Use it on the run's loop.
 
     Attributes:
         budget: The copies that may still be made; one of a large message counts once per kB.
         on_input: Is called with a node's id and a message's number before the node handles it.
     """
 
+    is_shown = False
     wants_debug = False
 
     def __init__(
@@ -195,39 +170,28 @@ class NodeRecorder:
         self._always = always
         self.on_input: Callable[[str, int], None] = lambda id, number: None
         self._taps: dict[str, Callable[[], None]] = {}
-        self._outputs: dict[str, list[_Output]] = {}
         self._handling: dict[str, dict[int, Sample]] = {}
         self._arriving: dict[str, deque[tuple[Any, str, int]]] = {}
         self._last_msgids: dict[str, str] = {}
         self._reported: tuple[str, str] | None = None
-        self._unsubscribe: Callable[[], None] = lambda: None
+        self._recorder: Recorder | None = None
 
     def start(self) -> None:
-        """Attach to every node, including those from which the recorder has detached."""
+        """Attach to every node, including those of which there were enough messages."""
         for id in self._run.counters():
             if id not in self._taps:
                 self._tap_input(id)
-        self._unsubscribe()
-        self._unsubscribe = self._run.observe_nodes(self._connected, self._failed, self)
+        if self._recorder is not None:
+            self._recorder.stop()
+        self._recorder = Recorder(self._run, self)
 
     def stop(self) -> None:
         """Detach from the run."""
-        self._unsubscribe()
-        self._unsubscribe = lambda: None
-        for id in {*self._taps, *self._outputs}:
+        if self._recorder is not None:
+            self._recorder.stop()
+        self._recorder = None
+        for id in tuple(self._taps):
             self._untap_input(id)
-            self._detach_outputs(id)
-
-    def _connected(self, node: RunningNode) -> None:
-        self._detach_outputs(node.id)
-        for number, port in enumerate(node.ports):
-            output = _Output(port, partial(self._take_output, node, number))
-            self._outputs.setdefault(node.id, []).append(output)
-            port.observe(output)
-
-    def _detach_outputs(self, id: str) -> None:
-        for output in self._outputs.pop(id, ()):
-            output.port.observe(output, is_attached=False)
 
     def _untap_input(self, id: str) -> None:
         if forget := self._taps.pop(id, None):
@@ -262,20 +226,27 @@ class NodeRecorder:
         limit = self._max_bytes / 10
         self._taps[id] = self._run.tap(id, take, takes_deferred=True)
 
-    def _take_output(self, sender: RunningNode, port: int, msg: Message) -> bool:
-        """Record a message that a node has sent; return False if it has sent enough."""
-        id, wires = sender.id, sender.plan.wires
-        # a message that leaves by no wire gets no id
-        record = self._record_for(str(msg.get("_msgid") or self._last_msgids.get(id, "")))
-        node = record.node(id)
-        if sum(node.sent.values()) >= MAX_MESSAGES or not (self._always or self.budget > 0):
-            return False
-        number = node.sent[port] = node.sent.get(port, 0) + 1
-        record.keep(node.outputs.setdefault(port, []), self._sample(msg, number))
-        for target in wires[port] if port < len(wires) else ():
-            if target in self._arriving:
-                self._arriving[target].append((msg.get("_msgid"), id, port))
+    def accept(self, tap: Tap, /) -> bool:
+        return tap.port != NO_WIRE
+
+    def needs_all(self, node: str, /) -> bool:
         return True
+
+    def keep(self, tap: Tap, msgs: Sequence[Message], /) -> None:
+        """Record messages that a node has sent, until it has sent enough."""
+        id, port, (_, receivers) = tap.id, tap.port, tap.state()
+        for msg in msgs:
+            # a message that leaves by no wire gets no id
+            record = self._record_for(str(msg.get("_msgid") or self._last_msgids.get(id, "")))
+            node = record.node(id)
+            if sum(node.sent.values()) >= MAX_MESSAGES or not (self._always or self.budget > 0):
+                tap.close()
+                return
+            number = node.sent[port] = node.sent.get(port, 0) + 1
+            record.keep(node.outputs.setdefault(port, []), self._sample(msg, number))
+            for target in receivers:
+                if target in self._arriving:
+                    self._arriving[target].append((msg.get("_msgid"), id, port))
 
     def _sample(self, msg: Message, number: int) -> Sample:
         payload: Any = msg.get("payload")
@@ -289,19 +260,19 @@ class NodeRecorder:
         self.budget -= 1 + cost // 1000
         return Sample(copy, number, rows)
 
-    def _failed(
-        self, failed: str, id: str, error: str | BaseException, msg: Message | None, is_caught: bool
+    def failed(
+        self, id: str, author: str, error: str | BaseException, msg: Message | None, is_caught: bool
     ) -> None:
         if msg is None:
             return  # it is recorded when it is logged
         text = error_text(error)
-        self._reported = None if is_caught else (id, text)
-        node = self._record_for(str(msg.get("_msgid", ""))).node(id)
+        self._reported = None if is_caught else (author, text)
+        node = self._record_for(str(msg.get("_msgid", ""))).node(author)
         node.uncaught += not is_caught
         node.failed += not is_caught
         if len(node.failures) >= (MAX_TEXTS if is_caught else MAX_TEXTS + MAX_MESSAGES):
             return
-        sample = self._as_it_arrived(failed, msg)
+        sample = self._as_it_arrived(id, msg)
         failure = Failure(text, time.time(), sample, _bad_rows(error), is_caught)
         if sample is not None and sample.rows and sample.copy.omitted and not node.failures:
             failure.table = msg.get("payload")
