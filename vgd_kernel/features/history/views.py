@@ -20,7 +20,7 @@ Json = dict[str, Any]
 
 _LAYOUT = frozenset({
     "id", "type", "z", "g", "d", "x", "y", "w", "h", "name", "label", "wires", "outputs", "nodes",
-    "in", "out", "links", "style", "disabled",
+    "in", "out", "links", "style", "disabled", "notebook",
 })  # fmt: skip
 
 
