@@ -816,11 +816,12 @@ class _SharedMethods:
         self, /, subject: str = "", *, to: str | Sequence[str] = "", message: str = "",
         format: Literal["text", "html"] = "text", tables: Literal["csv", "excel"] = "csv",
         cc: str = "", bcc: str = "", file: StrPath = "", host: str = "",
-        security: Literal["starttls", "tls", "none"] = "starttls", port: str = "", sender: str = "",
-        user: str | None = None, password: str | None = None, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        security: Literal["starttls", "tls", "auto", "none"] = "starttls", port: str = "",
+        sender: str = "", user: str | None = None, password: str | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends an email for each message, with its table, chart or report attached."""
     def sort(

@@ -598,6 +598,8 @@ def config_problems(
         before, marked, rest = text.partition("; expected ")
         expected, _, action = rest.partition(". ") if marked else (before, "", "")
         seen = f"Got {item.get('input')!r}"[:120]
+        if not marked and text[:1].isupper() and text.endswith("."):  # no phrase, but a finding
+            seen, expected = f"{seen}: {text}" if item["loc"] else text, ""
         problems.append(
             Problem(
                 severity=severity,

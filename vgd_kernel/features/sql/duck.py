@@ -11,6 +11,8 @@ import re
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from datetime import datetime
 from functools import lru_cache, wraps
 from itertools import count
 from typing import Any
@@ -61,6 +63,7 @@ _COLUMNS = """SELECT if(schema_name = 'main', '', schema_name || '.') || table_n
 _HAS_TABLE = """SELECT 1 FROM information_schema.tables WHERE lower(table_name) = lower(?)
     AND table_schema IN ('main', current_schema())"""
 _numbers = count()
+Rows = Sequence[Sequence[Any]]
 
 
 class DuckDriver:
@@ -76,7 +79,7 @@ class DuckDriver:
         self._loaded: set[str] = set()
         self._own_zone: tuple[str, ...] = ()
         self._kinds: dict[str, str] = {}
-        self._text_targets = lru_cache(64)(self._find_text_targets)
+        self._targets = lru_cache(64)(self._find_targets)
         self._is_sealed = self._in_transaction = False
 
     def connect(self) -> None:
@@ -149,20 +152,19 @@ class DuckDriver:
     def begin(self, *, only_reads: bool) -> None:
         self._connection.execute("BEGIN TRANSACTION READ ONLY" if self._is_sealed else "BEGIN")
         self._in_transaction = True
-        self._text_targets.cache_clear()
+        self._targets.cache_clear()
 
     def execute(self, statement: Statement, values: Sequence[Any], most: int) -> Fetched:
+        statement, [values] = self._for_columns(statement, [values])
         numbers = {key: number for number, key in enumerate(dict.fromkeys(statement.keys), 1)}
         text = statement.with_marks(f"${numbers[key]} " for key in statement.keys)
         if statement.verb == "create":
             text = _VEC0.sub(r"CREATE TABLE \1", text, count=1)  # arrays need no extension here
         kind = self._kind(text, statement.verb)
-        values = list(dict(zip(statement.keys, values, strict=True)).values())
-        for at, value in enumerate(values):
-            values[at] = value.tolist() if hasattr(value, "tolist") else value
-            is_nested = kind in _COUNTING and isinstance(value, list | tuple | dict)
-            if is_nested and f"${at + 1}" in self._text_targets(text):
-                values[at] = as_json(value)  # DuckDB would write [a] for ["a"]
+        by_key = dict(zip(statement.keys, values, strict=True))
+        values = [
+            value.tolist() if hasattr(value, "tolist") else value for value in by_key.values()
+        ]
         if kind == "SELECT" or (kind == "MULTI" and statement.is_query):
             text = f"SELECT * FROM ({text}\n) LIMIT {most}"  # noqa: S608 - else all rows are made
             if self._database.output != "rows":
@@ -177,15 +179,29 @@ class DuckDriver:
             return Fetched(columns, rows, len(rows) if kind in _COUNTING else 0)
         return Fetched(columns, rows, declared=[str(each[1]) for each in cursor.description or ()])
 
-    def _find_text_targets(self, text: str) -> set[str]:
-        """Return the placeholders that a statement stores in a text or JSON column."""
+    def _for_columns(self, statement: Statement, rows: Rows) -> tuple[Statement, Rows]:
+        """Convert what DuckDB would store as [a] for ["a"], or as the day in another time zone."""
+        keys, converted = list(statement.keys), list(map(list, rows))
+        for row in () if statement.is_query else converted:
+            for at, value in enumerate(row):
+                if isinstance(value, list | tuple | dict) or getattr(value, "tzinfo", None):
+                    type = self._targets(statement).get(f"${at}")
+                    if isinstance(value, datetime) and type == "DATE":
+                        keys[at], row[at] = f"${at}", value.date()
+                    elif not hasattr(value, "tzinfo") and type in ("VARCHAR", "JSON"):
+                        keys[at], row[at] = f"${at}", as_json(value)
+        return replace(statement, keys=tuple(keys)), converted
+
+    def _find_targets(self, statement: Statement) -> dict[str, str]:
+        """Return the type of the column that stores each placeholder, by $ and its position."""
         tables: dict[str, dict[str, str]] = {}
         for table, name, type in self.columns():
             tables.setdefault(table.lower().rpartition(".")[2], {})[name.lower()] = type
-        targets = inserted_names(text, "duckdb", tables, ())
-        return {source for source, type in targets if type in ("VARCHAR", "JSON")}
+        text = statement.with_marks(f"${at} " for at in range(len(statement.keys)))
+        return dict(inserted_names(text, "duckdb", tables, ()))
 
-    def execute_many(self, statement: Statement, rows: Sequence[Sequence[Any]]) -> int | None:
+    def execute_many(self, statement: Statement, rows: Rows) -> int | None:
+        rows = self._for_columns(statement, rows)[1]
         if (text := as_select(statement)) is None or (table := as_table(rows)) is None:
             return None
         self._kind(statement.text, statement.verb)

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Any, NamedTuple
 
-from vgd_kernel.features.sql.model import Arguments, Database, Engine, SqlError
+from vgd_kernel.features.sql.model import Arguments, Database, SqlError
 from vgd_kernel.features.sql.results import fits_float, plain
 from vgd_kernel.features.sql.statements import Script
 from vgd_kernel.model.errors import MessageError
@@ -35,7 +35,7 @@ class Incoming(NamedTuple):
         is_optional: It is a list within an object, which may be meant as a parameter; a stored
             table with its name takes precedence.
         zones: The time zones of its columns.
-        mentions: For PostgreSQL, `Script.names` of the script that reads it.
+        mentions: For a server, `Script.names` of the script that reads it.
     """
 
     name: str
@@ -45,7 +45,7 @@ class Incoming(NamedTuple):
     zones: Sequence[str] = ()
     mentions: Collection[str] = ()
 
-    def check_types(self, stored: Mapping[str, str]) -> None:
+    def check_types(self, stored: Mapping[str, str], *, casts: bool = False) -> None:
         """Raise `SqlError` if the stored type of a column would change a code, number or date."""
         types = {name.lower(): type for name, type in stored.items()}
         is_arrow = hasattr(self.data, "schema")
@@ -58,7 +58,9 @@ class Incoming(NamedTuple):
                 effect, changes = "round", lambda x: float(x) != x
             elif is_arrow and type == "BOOLEAN" and NUMERIC.match(own):  # only DuckDB converts
                 effect, changes = "store true for", lambda x: x not in (0, 1)
-            elif is_arrow and own == "TEXT" and TEMPORAL.match(type):  # 03/02/24 is in the year 3
+            elif casts and own.startswith(("DOUBLE", "DECIMAL")) and re.match(r"\w*INT\b", type):
+                effect, changes = "round", lambda x: x % 1
+            elif (casts or is_arrow) and own == "TEXT" and TEMPORAL.match(type):  # as a year
                 effect, changes = "misread", lambda x: re.match(r"\s*\d\d?\D", str(x))
             else:
                 continue
@@ -92,9 +94,10 @@ class Bound:
     tables: list[Incoming]
 
 
-def quoted(name: str) -> str:
+def quoted(name: str, dialect: str = "") -> str:
     """Quote a name as a SQL identifier."""
-    return '"' + name.replace('"', '""') + '"'
+    mark = "`" if dialect == "mysql" else '"'
+    return mark + name.replace(mark, mark * 2) + mark
 
 
 def folded(name: str) -> str:
@@ -133,7 +136,7 @@ def bind(script: Script, arguments: Any, database: Database) -> Bound:
     """
     if not isinstance(arguments, Arguments):
         return Bound(script.rows_of(arguments), [])
-    payload, engine = arguments.payload, database.engine
+    payload, dialect = arguments.payload, database.dialect
     if database.table:
         # an object of lists or tables could be one row, columns or several tables
         if isinstance(payload, Mapping) and not all(
@@ -142,18 +145,18 @@ def bind(script: Script, arguments: Any, database: Database) -> Bound:
             payload = [payload]
         if not is_table(payload):
             raise MessageError("msg.payload must be one table, a list of objects or one row.")
-        return Bound([], [_incoming(database.table, payload, engine)])
+        return Bound([], [_incoming(database.table, payload, dialect)])
     is_object = isinstance(payload, Mapping)
     tables = [
         _incoming(
-            name, value, engine, is_object and isinstance(value, list) and not arguments.has_tables
+            name, value, dialect, is_object and isinstance(value, list) and not arguments.has_tables
         )
         for name, value in (payload if is_object else {"payload": payload}).items()
         if isinstance(name, str) and name.lower() in script.sources and is_table(value)
     ]
     if tables and script.keys and not is_object and arguments.values is payload:
         raise MessageError("The SQL reads the payload as a table. Send its values in msg.params.")
-    if database.dialect == "postgresql":
+    if database.engine == "server":
         tables = [table._replace(mentions=script.names) for table in tables]
     return Bound(script.rows_of(arguments.values), tables)
 
@@ -168,16 +171,16 @@ def with_stable_types(database: Database, messages: list[Bound]) -> Database:
     return replace(database, exact_decimals=True) if has_decimals else database
 
 
-def _incoming(name: str, value: Any, engine: Engine, is_optional: bool = False) -> Incoming:
+def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) -> Incoming:
     import pyarrow
 
     try:
         arrays = _arrays(value)
-        columns = {column: _sql_type(array.type, engine) for column, array in arrays.items()}
+        columns = {column: _sql_type(array.type, dialect) for column, array in arrays.items()}
         zones = [array.type.tz for array in arrays.values() if getattr(array.type, "tz", None)]
-        if engine == "duckdb":
+        if dialect == "duckdb":
             return Incoming(name, columns, pyarrow.table(arrays), is_optional, zones)
-        cells = [_cells(column, arrays[column], type, engine) for column, type in columns.items()]
+        cells = [_cells(column, arrays[column], type, dialect) for column, type in columns.items()]
     except SqlError as error:
         if not is_optional:
             raise
@@ -217,13 +220,13 @@ def _arrays(table: Any) -> dict[str, Any]:
     return arrays
 
 
-def _sql_type(type: Any, engine: Engine) -> str:
+def _sql_type(type: Any, dialect: str) -> str:
     import pyarrow
 
     if pyarrow.types.is_decimal(type):  # tomorrow's amounts may be larger
-        if engine == "sqlite" and type.scale > 0:  # else 10.00 is an integer, and 10.00 / 4 is 2
+        if dialect == "sqlite" and type.scale > 0:  # else 10.00 is an integer, and 10.00 / 4 is 2
             return f"DECIMAL REAL(38, {type.scale})"
-        return "DECIMAL" if engine == "server" else f"DECIMAL(38, {type.scale})"
+        return "DECIMAL" if dialect == "postgresql" else f"DECIMAL(38, {type.scale})"
     if pyarrow.types.is_nested(type):
         return "JSON"
     if getattr(type, "tz", None):
@@ -231,11 +234,11 @@ def _sql_type(type: Any, engine: Engine) -> str:
     return next((name for start, name in _TYPES.items() if str(type).startswith(start)), "TEXT")
 
 
-def _cells(column: str, array: Any, type: str, engine: Engine) -> list[Any]:
+def _cells(column: str, array: Any, type: str, dialect: str) -> list[Any]:
     cells: list[Any] = array.to_pylist()
     if type == "JSON":
         return [None if cell is None else as_json(cell) for cell in cells]
-    if engine == "server" or type in ("BIGINT", "BOOLEAN", "DOUBLE PRECISION"):
+    if dialect != "sqlite" or type in ("BIGINT", "BOOLEAN", "DOUBLE PRECISION"):
         return cells
     if type.startswith("DECIMAL") and not all(map(fits_float, cells)):
         raise SqlError(

@@ -9,12 +9,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Sequence
+from datetime import datetime
 from typing import Any
 
 from vgd_kernel.features.sql.incoming import as_json
 from vgd_kernel.features.sql.statements import Statement
 
-_UNKNOWN, _TEXT, _VARCHAR, _JSON, _JSONB = 0, 25, 1043, 114, 3802  # type OIDs
+_UNKNOWN, _TEXT, _VARCHAR, _JSON, _JSONB, _DATE = 0, 25, 1043, 114, 3802, 1082  # type OIDs
 
 
 def describe(
@@ -54,7 +55,11 @@ def parameters_of(
     """Yield each placeholder's parameter number, cast and value; ``described`` is `describe`."""
     attempts = (described(statement, x, shares_all=y) for x in _oids(values) for y in (False, True))
     parameters = next(filter(None, attempts), None) or [(n, -1) for n in range(len(values))]
-    for (number, oid), value in zip(parameters, values, strict=True):
+    for (number, oid), value, before in zip(parameters, values, statement.pieces, strict=False):
+        is_stored = statement.verb == "insert" and before.rstrip().endswith(("(", ","))
+        if is_stored and oid == _DATE and isinstance(value, datetime):
+            yield number, "", value.date()  # its own day, not that in the session's zone
+            continue
         is_list = isinstance(value, list)
         is_text = all(isinstance(item, str | None) for item in (value if is_list else [value]))
         # text is also the default in SELECT :numbers, which returns an array

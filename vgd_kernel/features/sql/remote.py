@@ -18,6 +18,7 @@ from typing import Any
 import sqlalchemy
 from sqlalchemy import exc
 
+from vgd_kernel.features.sql import mysql_tables
 from vgd_kernel.features.sql.incoming import Incoming, as_json, clock_duration, folded, quoted
 from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, too_slow
 from vgd_kernel.features.sql.postgres_parameters import describe, parameters_of, takes_json
@@ -80,6 +81,8 @@ class ServerDriver:
         self._mode = ""  # MySQL's sql_mode
         self._described = lru_cache(64)(self._describe)
         self._originals: dict[tuple[int, str], str] = {}  # incoming columns by table OID and name
+        self._temporary: list[str] = []  # MySQL's rollback does not drop these tables
+        self._is_mysql = database.dialect == "mysql"
         self._kill = ""  # the statement that interrupts MySQL
         self._verbs: list[str] = []  # of the transaction so far
         self._warnings: dict[int, str] = {}  # the first of each code, since they quote values
@@ -158,7 +161,7 @@ class ServerDriver:
         self._verbs.append(statement.verb)
         if self._database.dialect == "mssql":
             return self._execute_batch(text, parameters, most)
-        is_mysql = self._database.dialect == "mysql"
+        is_mysql = self._is_mysql
         misread = _misread(statement.text, self._mode) if is_mysql else ()
         options = {"stream_results": statement.is_query}
         with connection.execute(
@@ -171,14 +174,14 @@ class ServerDriver:
                     mark = f":{key}" if isinstance(key, str) else f"? number {key + 1}"
                     fetched.warnings.add(f"The time zone of {mark} is ignored. {_NO_ZONES}")
             if result.returns_rows:
-                description = result.cursor.description if is_mysql else ()
+                description = result.cursor.description
                 fetched.columns = self._names(result, statement, fetched.warnings)
                 is_call = is_mysql and not statement.is_query  # it may have several results
                 fetched.rows = list((result.cursor if is_call else result).fetchmany(most))
                 while is_call and result.cursor.nextset():  # closing would swallow a later error
                     if result.cursor.description:
                         fetched.warnings.add(_FIRST_RESULT)
-                fetched.declared = list(_mysql_types(description, fetched.rows))
+                fetched.declared = list(_odd_types(description, fetched.rows, is_mysql=is_mysql))
         # SHOW WARNINGS would reset the counts; only PyMySQL says whether there are any
         may_warn = is_mysql and getattr(result.context.cursor, "warning_count", True)
         if may_warn and not statement.precedes_count:
@@ -257,18 +260,25 @@ class ServerDriver:
 
     def stored_name(self, name: str) -> str:
         """See `Driver`; this is the first step for each incoming table."""
-        if self._engine.driver != "psycopg":
+        if self._engine.driver != "psycopg" and not self._is_mysql:
             raise SqlError(
-                "Incoming tables require SQLite, DuckDB or PostgreSQL. On this server, use INSERT "
-                "with :name placeholders. For PostgreSQL, begin the URL with just postgresql://."
+                "Incoming tables require SQLite, DuckDB, PostgreSQL, MariaDB or MySQL. Use INSERT "
+                "with :name placeholders, or for PostgreSQL begin the URL with just postgresql://."
             )
+        query = mysql_tables.FIND_TABLE if self._is_mysql else _FIND_TABLE
         schema, _, table = name.rpartition(".")
         with self._cursor() as cursor:
-            row = cursor.execute(_FIND_TABLE, {"schema": schema, "table": table}).fetchone()
-            return row[0] if row else ""
+            cursor.execute(query, {"schema": schema, "table": table})
+            return next((row[0] for row in cursor.fetchall()), "")
 
     def load(self, table: Incoming) -> None:
         """See `Driver`; a column that the SQL names without quotes gets that spelling."""
+        if self._is_mysql:  # its table names depend on case
+            for name in {x.strip("`") for x in table.mentions}:
+                if name.lower() == table.name.lower():
+                    self._temporary.append(quoted(name, "mysql"))
+                    self.write(self._temporary[-1], table, "CREATE TEMPORARY TABLE")
+            return
         spellings = {name.lower(): folded(name) for name in table.mentions}
         unquoted = (name for name in table.columns if quoted(name) not in table.mentions)
         names = {name: spellings.get(name.lower(), name) for name in unquoted}
@@ -293,10 +303,19 @@ class ServerDriver:
     def unload(self, name: str) -> None:
         self._originals.clear()
         with self._cursor() as cursor:
-            cursor.execute(f"DROP TABLE IF EXISTS pg_temp.{quoted(folded(name))}")
+            while self._temporary:
+                cursor.execute(f"DROP TEMPORARY TABLE {self._temporary.pop()}")
+            if not self._is_mysql:
+                cursor.execute(f"DROP TABLE IF EXISTS pg_temp.{quoted(folded(name))}")
 
     def write(self, target: str, table: Incoming, create: str) -> None:
         with self._cursor() as cursor:
+            if self._is_mysql:  # CREATE would commit, even if the table exists
+                create = (
+                    "" if create.endswith("EXISTS") and self.stored_name(table.name) else create
+                )
+                mysql_tables.write(cursor, target, table, create, self._in_time(table.data))
+                return
             # an account that only appends may lack the right to create
             [existing] = cursor.execute("SELECT to_regclass(%s)", [target]).fetchone()
             if not (existing and create.endswith("IF NOT EXISTS")):
@@ -344,6 +363,9 @@ class ServerDriver:
             with connection:
                 if commit:
                     connection.commit()
+                elif self._temporary:
+                    self._temporary.clear()
+                    connection.invalidate()
 
     def columns(self) -> list[Sequence[str]]:
         try:
@@ -380,16 +402,16 @@ class ServerDriver:
         has_capitals = any(re.search(rf'[".]{folded(x)}\b', text) for x in words if x != folded(x))
         if state in _UNDEFINED_NAMES and has_capitals:
             text += " (PostgreSQL reads unquoted names as lowercase; quote tables and columns.)"
-        if re.search(r"Incorrect \w*time value: '[^']*:\d\d[.\d]*(Z|[-+][\d:]+)'", text):
+        if re.search(r"Incorrect (date|\w*time) value: '[^']*:\d\d[.\d]*(Z|[-+][\d:]+)'", text):
             text += f" {_NO_ZONES}"
-        if self._database.dialect == "mysql" and _MYSQL_COMMITS & {*self._verbs[1:]}:
+        if self._is_mysql and _MYSQL_COMMITS & {*self._verbs[1:]}:
             text += " Earlier changes were kept, because this server commits when a table changes."
         return SqlError(text)
 
     def _unreachable(self, error: exc.DBAPIError) -> SqlError:
         text, address = _one_line(error.orig), self._database.address
         if error.connection_invalidated:
-            if self._database.dialect == "mysql":
+            if self._is_mysql:
                 text += " The statement may exceed the server's max_allowed_packet."
             return SqlError(f"The connection to {address} was lost: {text}", "sql-unreachable")
         is_refusal = "FATAL" in text or any(f"({code}, " in text for code in _MYSQL_REFUSALS)
@@ -447,11 +469,16 @@ def _one_line(error: object) -> str:
     return " ".join(str(error).partition("\nLINE ")[0].split())
 
 
-def _mysql_types(description: Sequence[Any], rows: Sequence[Any]) -> Iterator[str]:
+def _odd_types(description: Sequence[Any], rows: Sequence[Any], *, is_mysql: bool) -> Iterator[str]:
     """Yield the types that differ from other databases; MariaDB reports JSON as LONGTEXT."""
     for at, (_, code, _, length, *_) in enumerate(description):
-        is_json = length >= 2**30 and any(str(row[at]).startswith(("{", "[")) for row in rows)
-        yield "JSON" if is_json else _MYSQL_TYPES.get(code) or _MYSQL_TYPES.get((code, length), "")
+        cells = (str(row[at]) for row in rows)
+        if not is_mysql:  # 1042 is PostgreSQL's CHAR(n)
+            yield "CHAR" if code == 1042 and any(x.endswith(" ") for x in cells) else ""
+        elif length >= 2**30 and any(x.startswith(("{", "[")) for x in cells):
+            yield "JSON"
+        else:
+            yield _MYSQL_TYPES.get(code) or _MYSQL_TYPES.get((code, length), "")
 
 
 def _bound(value: Any, dialect: str) -> Any:

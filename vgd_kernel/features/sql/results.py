@@ -23,6 +23,7 @@ _DIFFERENCES = {
     ("mysql", "BOOLEAN"): "0 or 1, because this server has no booleans. Convert it afterward.",
     ("mysql", "FLOAT"): "a number with only 6 digits. CAST it AS DOUBLE for all of them.",
     ("mysql", "TIME"): "a duration (seconds in rows), not a time of day. CAST it AS CHAR for that.",
+    ("postgresql", "CHAR"): "text that is padded with spaces. CAST it AS TEXT to remove them.",
     ("sqlite", "BOOLEAN"): f"0 or 1 in SQLite's rows, not as a boolean. {_USE_FRAME}",
     **{("sqlite", type): _NO_DATETIME for type in ("DATETIME", "TIMESTAMP", "TIMESTAMPTZ")},
     **{(dialect, "JSON"): _AS_TEXT for dialect in ("mysql", "sqlite", "duckdb")},

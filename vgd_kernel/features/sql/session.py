@@ -7,6 +7,7 @@ import re
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from datetime import timedelta
 from functools import lru_cache
 from itertools import takewhile, zip_longest
 from typing import Any, Protocol, TypeVar
@@ -47,6 +48,9 @@ _DELETES_AGAIN = (
     "To keep them all, move it to an sql node of its own, which runs first."
 )
 _CUT_NAME = 'Column "{name}" is named "{short}" on PostgreSQL, which keeps 63 bytes. Shorten it.'
+_NO_ZONE = 'Column "{}" keeps its clock time, but this server has no time zones. Convert it to UTC.'
+_YEARS = re.compile(r"(?i)\b(years?|months?)'|\binterval\s+\S+\s+(year|month)|\bage\s*\(")
+_YEAR_LENGTH = "An interval's year is 365 days on PostgreSQL, and 360 in DuckDB. Subtract dates."
 
 _OUTSIDE_TRANSACTIONS = frozenset({"attach", "checkpoint", "detach", "pragma", "vacuum"})
 _IRREVERSIBLE = _OUTSIDE_TRANSACTIONS | {"call", "copy", "export", "force", "import", "install"}
@@ -332,34 +336,40 @@ class Session:
     def _for_message(self, script: Script, message: Bound) -> Fetched:
         zones = {zone for table in message.tables for zone in table.zones}
         has_zone = len(zones) == 1 and not _SETS_ZONE.search(self.database.setup)
+        has_zone &= self.database.dialect != "mysql"
         in_zone = self._driver.in_zone(zones.pop()) if has_zone else contextlib.nullcontext()
         if self.database.table:
             with in_zone:  # a column without a zone gets the data's clock time
-                return self._with_cut_names(self._write(*message.tables), message)
+                return self._with_warnings(self._write(*message.tables), message)
         loaded = [table.name for table in message.tables if self._load_table(table)]
         with in_zone:
             fetched = self._for_rows(script, message.rows)
         last = script.statements[-1]
         fetched.drop_noise(summed_columns(last.text, self.database.dialect, fetched.columns))
+        rows = fetched.rows if type(fetched.rows) is list and _YEARS.search(last.text) else ()
+        if any(type(x) is timedelta and abs(x.days) >= 360 for row in rows for x in row):
+            fetched.warnings.add(_YEAR_LENGTH)
         for name in loaded:
             self._driver.unload(name)
-        return self._with_cut_names(fetched, message)
+        return self._with_warnings(fetched, message)
 
-    def _with_cut_names(self, fetched: Fetched, message: Bound) -> Fetched:
-        for table in message.tables if self.database.dialect == "postgresql" else ():
-            for name in (name for name in table.columns if len(name.encode()) > 63):
+    def _with_warnings(self, fetched: Fetched, message: Bound) -> Fetched:
+        for name, type in (pair for table in message.tables for pair in table.columns.items()):
+            if self.database.dialect == "postgresql" and len(name.encode()) > 63:
                 short = name.encode()[:63].decode(errors="ignore")
                 fetched.warnings.add(_CUT_NAME.format(name=name, short=short))
+            if self.database.dialect == "mysql" and type == "TIMESTAMPTZ":
+                fetched.warnings.add(_NO_ZONE.format(name))
         return fetched
 
     def _load_table(self, table: Incoming) -> bool:
         if self._driver.stored_name(table.name):
             if table.is_optional:
                 return False
-            schema = "public" if self.database.engine == "server" else "main"
+            schema = {"postgresql": "public", "mysql": ""}.get(self.database.dialect, "main")
             raise SqlError(
                 f'"{table.name}" is both an incoming table and a stored one. Rename the incoming '
-                f"table, or write {schema}.{table.name} to read the stored one."
+                f"table{schema and f', or write {schema}.{table.name} to read the stored one'}."
             )
         if not table.columns:
             raise SqlError(table.data if isinstance(table.data, str) else _NO_COLUMNS)
@@ -368,15 +378,22 @@ class Session:
 
     def _write(self, table: Incoming) -> Fetched:
         name = self._driver.stored_name(table.name) or table.name
-        target, if_exists = ".".join(map(quoted, name.split("."))), self.database.if_exists
+        dialect, if_exists = self.database.dialect, self.database.if_exists
+        suffix = "_vgd_new" * (dialect == "mysql" and if_exists == "replace")  # its DROP commits
+        target, filled = (
+            ".".join(quoted(part, dialect) for part in x.split(".")) for x in (name, name + suffix)
+        )
         if not table.columns:
             if if_exists != "append":
                 raise SqlError(_NO_COLUMNS)
             return Fetched()
         if if_exists == "replace":
-            self._execute(f"DROP TABLE IF EXISTS {target}")
+            self._execute(f"DROP TABLE IF EXISTS {filled}")
         create = "CREATE TABLE IF NOT EXISTS" if if_exists == "append" else "CREATE TABLE"
-        self._driver.write(target, table, create)
+        self._driver.write(filled, table, create)
+        if suffix:
+            self._execute(f"DROP TABLE IF EXISTS {target}")
+            self._execute(f"RENAME TABLE {filled} TO {target}")
         return Fetched(changed=len(table.data))
 
     def _for_rows(self, script: Script, rows: Rows) -> Fetched:

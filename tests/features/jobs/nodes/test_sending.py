@@ -208,6 +208,17 @@ async def test_tls_needs_a_trusted_certificate(
     assert mailbox.logins == [PASSWORD]
 
 
+async def test_only_a_loopback_relay_may_have_its_own_certificate(running, tls, monkeypatch):
+    with mail_server(tls_context=tls, require_starttls=True) as mailbox:
+        async with running(email(mailbox, security="none")) as send:
+            assert "choose the security Auto" in await send(payload="hello")
+        async with running(email(mailbox, security="auto")) as send:
+            assert await send(payload="hello") == ""
+            monkeypatch.setattr(mail, "is_loopback", lambda host: False)
+            assert "CERTIFICATE_VERIFY_FAILED" in await send(payload="hello")
+    assert len(mailbox.mails) == 1
+
+
 async def test_the_password_is_withheld_without_tls(running, mailbox, monkeypatch):
     async with running(email(mailbox, security="starttls")) as send:
         assert "STARTTLS extension not supported" in await send(payload="hello")

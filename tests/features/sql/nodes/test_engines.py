@@ -12,6 +12,7 @@ from postgres_server import PASSWORD
 from sql_nodes import NUMBERS, Desk, call, send_all
 from waiting import wait_until
 
+from vgd_kernel import Flow
 from vgd_kernel.features.jobs.running.folder import APPENDS, warning_of
 from vgd_kernel.features.sql.model import Database
 from vgd_kernel.features.sql.nodes.sql import Sql
@@ -176,7 +177,6 @@ def test_a_limit_on_the_number_of_parameters_is_named(desk):
     assert desk.rows("SELECT count(*) AS n FROM @ WHERE note = 'b'", setup="") == [{"n": 22_000}]
 
 
-NO_TABLES = {"mariadb": "Incoming tables require SQLite, DuckDB or PostgreSQL"}
 INCOMING = [{"Id": 1, "Qty": 3, "Größe": "S"}]
 STATEMENTS = [  # SQL, payload, rows, errors by engine
     (
@@ -199,15 +199,19 @@ STATEMENTS = [  # SQL, payload, rows, errors by engine
     ('SELECT sum(qty) AS "Total" FROM @', None, [{"Total": 11}]),
     ("SELECT id FROM @ WHERE id IN (SELECT 1 AS ID)", None, [{"id": 1}]),
     ("SELECT TOTAL AS total FROM (SELECT 1 AS TOTAL) a", None, [{"total": 1}]),
-    ("SELECT Qty FROM payload", INCOMING, [{"Qty": 3}], NO_TABLES),
-    ("SELECT Qty, sum(Id) AS n FROM payload GROUP BY 1", INCOMING, [{"Qty": 3, "n": 1}], NO_TABLES),
-    ("SELECT sum(Qty) AS n FROM payload", INCOMING, [{"n": 3}], NO_TABLES),
-    ('SELECT sum("Qty") AS n FROM payload', INCOMING, [{"n": 3}], NO_TABLES),
-    ("SELECT sum(Qty) AS qty FROM Payload", INCOMING, [{"qty": 3}], NO_TABLES),
-    ("SELECT * FROM payload p WHERE p.qty > 1 AND größe = 'S'", INCOMING, INCOMING, NO_TABLES),
-    ("SELECT Qty FROM payload UNION SELECT Qty FROM payload", INCOMING, [{"Qty": 3}], NO_TABLES),
-    ("SELECT qty FROM @ WHERE id IN (SELECT Id FROM payload)", INCOMING, [{"qty": 5}], NO_TABLES),
-    ("SELECT note FROM @ JOIN payload USING (Id)", INCOMING, [{"note": "a"}], NO_TABLES),
+    ("SELECT Qty FROM payload", INCOMING, [{"Qty": 3}]),
+    ("SELECT Qty, sum(Id) AS n FROM payload GROUP BY 1", INCOMING, [{"Qty": 3, "n": 1}]),
+    ("SELECT sum(Qty) AS n FROM payload", INCOMING, [{"n": 3}]),
+    ('SELECT sum(p."Qty") AS n FROM payload p', INCOMING, [{"n": 3}], {"mariadb": "SQL syntax"}),
+    ("SELECT count(DISTINCT s) AS n FROM payload", [{"s": "a"}, {"s": "A"}], [{"n": 2}]),
+    ("SELECT count(*) AS n FROM payload WHERE v = 'x'", pd.DataFrame({"v": [np.nan]}), [{"n": 0}]),
+    ("SELECT upper(v) AS v FROM payload", pd.DataFrame({"v": [np.nan]}), [{"v": None}]),
+    ("SELECT sum(v) AS v FROM payload", pd.DataFrame({"v": [np.nan]}), [{"v": None}]),
+    ("SELECT sum(Qty) AS qty FROM Payload", INCOMING, [{"qty": 3}]),
+    ("SELECT * FROM payload p WHERE p.qty > 1 AND größe = 'S'", INCOMING, INCOMING),
+    ("SELECT Qty FROM payload UNION SELECT Qty FROM payload", INCOMING, [{"Qty": 3}]),
+    ("SELECT qty FROM @ WHERE id IN (SELECT Id FROM payload)", INCOMING, [{"qty": 5}]),
+    ("SELECT note FROM @ JOIN payload USING (Id)", INCOMING, [{"note": "a"}]),
 ]
 
 
@@ -286,9 +290,8 @@ def test_a_column_that_changes_a_value_is_named_once(desk):
         assert [warning.split('"')[1] for warning in warnings] == list(cases)
         assert all(case[3] in text for case, text in zip(cases.values(), warnings, strict=True))
     assert warnings_of(desk, insert, [kept])[1] == []
-    if desk.engine != "mariadb":
-        [warning] = warnings_of(desk, "INSERT INTO @ (qty) SELECT qty FROM payload", [changed])[1]
-        assert '"qty" is stored as INTEGER' in warning
+    [warning] = warnings_of(desk, "INSERT INTO @ (qty) SELECT qty FROM payload", [changed])[1]
+    assert '"qty" is stored as INTEGER' in warning
 
 
 @only("duckdb", POSTGRESQL)
@@ -376,9 +379,8 @@ WRITES = [  # the rows that are appended, and the stored qty
 def test_rows_are_written_to_the_stored_table_in_any_case(desk, if_exists):
     desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (id INTEGER, qty INTEGER)"
     for rows, stored in WRITES if if_exists == "append" else WRITES[:1]:
-        check(desk, "", rows, [], NO_TABLES, table=desk.table.title(), if_exists=if_exists)
-        expected = [] if desk.engine in NO_TABLES else stored
-        assert [row["qty"] for row in desk.rows()] == expected
+        check(desk, "", rows, [], table=desk.table.title(), if_exists=if_exists)
+        assert [row["qty"] for row in desk.rows()] == stored
         desk.rows("DELETE FROM @")
 
 
@@ -390,6 +392,64 @@ def test_a_new_table_keeps_the_case_of_its_names(desk):
     assert desk.rows(f'SELECT * FROM "{name}" ORDER BY 1') == [{"Qty": 1}, {"Qty": 2}]
     errors = {"postgresql": "PostgreSQL reads unquoted names as lowercase"}
     check(desk, f"SELECT sum(Qty) AS n FROM {name}", None, [{"n": 3}], errors)
+
+
+def test_a_written_table_keeps_its_values(desk):
+    rows = [
+        {
+            "id": 2**62 + 1, "50% `a`": "ü😀\\'%s", "f": 0.1 + 0.2, "price": Decimal("19.95"),
+            "day": date(2026, 3, 29), "at": datetime.fromisoformat("2026-03-29T01:30:00.123456"),
+            "raw": b"\0\xff",
+        }
+    ]  # fmt: skip
+    for if_exists, count in (("fail", 1), ("append", 2), ("replace", 1)):
+        desk.rows("", pd.DataFrame(rows), table=f"{desk.table}_new", if_exists=if_exists)
+        assert desk.rows("SELECT * FROM @_new", output="arrow").to_pylist() == rows * count
+    assert "exists" in outcome(desk, "", rows, table=f"{desk.table}_new", if_exists="fail")
+
+
+@only(MARIADB)
+def test_a_failed_load_changes_nothing_on_mariadb(desk):
+    desk.rows("", [{"id": 1, "name": "a"}], table=f"vgd.{desk.table}", if_exists="replace")
+    many = [{"id": id} for id in range(2, 2500)]
+    for rows, if_exists, error in (
+        ([*many, {"id": float("inf")}], "replace", "inf"),
+        ([{"id": 2.5}], "append", "would round"),
+        ([{"id": "007"}], "append", "leading zeros"),
+        ([{"id": str(row["id"])} for row in many] + [{"id": "x"}], "append", "Incorrect integer"),
+    ):
+        assert error in outcome(desk, "", rows, table=desk.table, if_exists=if_exists)
+    assert desk.rows() == [{"id": 1, "name": "a"}]
+    live = desk.start("DELETE FROM @; INSERT INTO @ (id) SELECT id FROM payload")
+    assert "error" in call(live, payload=[{"other": 5}])
+    assert desk.rows("SELECT id FROM @") == [{"id": 1}]
+    assert "error" not in call(live, payload=[{"id": 5}, {"id": 6}])
+    assert desk.rows("SELECT id FROM @ ORDER BY id") == [{"id": 5}, {"id": 6}]
+
+
+@only("duckdb", POSTGRESQL, MARIADB)
+def test_a_zoned_time_is_stored_as_its_own_day(desk):
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (v DATE)"
+    frame = pd.DataFrame({"v": [ZONED] * 20})
+    check(desk, "INSERT INTO @ VALUES (:v)", frame, [], {"mariadb": "have no zone"})
+    desk.rows("INSERT INTO @ VALUES (?)", [ZONED])
+    desk.rows("INSERT INTO @ SELECT v FROM payload", frame)
+    assert "time zone" in warnings_of(desk, "", frame, table=desk.table)[1][0]
+    assert desk.rows("SELECT DISTINCT v FROM @") == [{"v": "2026-02-01"}]
+
+
+@only("duckdb", POSTGRESQL)
+def test_the_length_of_a_year_and_padding_are_named(desk):
+    [warning] = warnings_of(desk, "SELECT interval '1 year' AS v")[1]
+    assert "365 days" in warning
+    query = "SELECT 'ab'::char(5) AS a, 'ab'::char(2) AS b, interval '400 days' AS c"
+    [row], warnings = warnings_of(desk, query)
+    assert [warning.split('"')[1] for warning in warnings] == ["a"] * (row["a"] != "ab")
+
+
+def test_a_refused_statement_is_explained_in_whole_sentences():
+    with pytest.raises(FlowError, match=r'": The SQL contains BEGIN.* instead\. Change the arg'):
+        Flow().sql("BEGIN; SELECT 1")
 
 
 def test_results_come_as_a_dataframe_or_as_arrow(desk):
@@ -618,7 +678,7 @@ def test_a_float_that_becomes_text_keeps_its_digits_or_is_named(desk):
     desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (s VARCHAR(9), t TEXT)"
     frame = pd.DataFrame({"s": [4711, None], "t": "1.0"})
     insert = "INSERT INTO @ VALUES (:s, :t)"
-    for query, table in [(insert, "")] + [("", desk.table)] * (desk.engine != "mariadb"):
+    for query, table in [(insert, ""), ("", desk.table)]:
         desk.rows("DELETE FROM @")
         warnings = warnings_of(desk, query, frame, table=table)[1]
         [row] = desk.rows("SELECT max(s) AS s FROM @")
@@ -677,7 +737,7 @@ def test_mariadb_names_what_it_reads_as_text_or_as_an_escape(desk):
 @pytest.mark.parametrize(
     ("desk", "type", "kept", "changed", "insert"),
     [
-        pytest.param(*case, marks=[] if case[0] == "duckdb" else pytest.mark.needs(case[0]))
+        pytest.param(*case, marks=pytest.mark.needs(case[0]) if case[0] in TYPED[1:] else [])
         for case in (
             ("mariadb", "INT", "7", "007", "REPLACE INTO @ VALUES (:v)"),
             ("mariadb", "INT", "7", "007", "INSERT INTO @ SET v = :v"),
@@ -690,6 +750,8 @@ def test_mariadb_names_what_it_reads_as_text_or_as_an_escape(desk):
             ("postgresql", "INT[]", [1, 2], [1.5, 2.5], ""),
             ("duckdb", "INT", 1, 1.5, "INSERT INTO @ SELECT :v WHERE true"),
             ("duckdb", "DOUBLE", 2**53, 2**53 + 1, ""),
+            ("sqlite", "REAL", 2**53, 2**53 + 1, ""),
+            ("sqlite", "INT", 1.5, "007", ""),
             ("duckdb", "BOOLEAN", 1, 2, ""),
             ("duckdb", "TIMESTAMP(0)", "2026-03-01 23:59:59", "2026-03-01 23:59:59.7", ""),
         )

@@ -26,7 +26,7 @@ from vgd_kernel.model.security.guard import Reach, guard_of
 if TYPE_CHECKING:
     from vgd_kernel.features.jobs.mail import Mail, Rejection
 
-_PORTS = {"starttls": 587, "tls": 465, "none": 25}
+_PORTS = {"starttls": 587, "tls": 465, "auto": 25, "none": 25}
 _SERVER = "SMTP server"
 _THROUGH_PLATFORM = "sends email through the platform's mail server"
 
@@ -50,7 +50,8 @@ class SendEmail(NodeWithCredentials):
 
     Without a **Host**, it uses the platform's mail server (`VGD_MAIL_SERVER`), as job notifications
     do. On a hub, that is the only server allowed, and the hub's limits on recipients apply. In a
-    sandbox, allow the host, or for the platform's server the node type `send email`.
+    sandbox, allow the host, or for the platform's server the node type `send email`. The security
+    **Auto** uses STARTTLS if it is offered, and accepts any certificate from `localhost` only.
 
     **Subject** and **Message** are Mustache templates, such as `Sales for {{topic}}`. In an HTML
     message, the values are escaped.
@@ -85,7 +86,7 @@ class SendEmail(NodeWithCredentials):
             "file": hint(widget="file", section="More options"),
             "host": hint(section=_SERVER),
             "security": hint(
-                labels={"starttls": "STARTTLS", "tls": "SSL/TLS", "none": "None"},
+                labels={"starttls": "STARTTLS", "tls": "SSL/TLS", "auto": "Auto", "none": "None"},
                 section=_SERVER,
                 half=True,
             ),
@@ -106,7 +107,9 @@ class SendEmail(NodeWithCredentials):
     bcc: Addresses = text_field(title="Bcc")
     file: Text = text_field(title="Also attach a file")
     host: Text = text_field(title="Host", description="Empty: the platform's mail server.")
-    security: Literal["starttls", "tls", "none"] = Field(default="starttls", title="Security")
+    security: Literal["starttls", "tls", "auto", "none"] = Field(
+        default="starttls", title="Security"
+    )
     port: Text = text_field(title="Port", description="Empty: 587, 465 or 25.")
     sender: Addresses = text_field(title="From", description="Empty: the username.")
 
@@ -213,12 +216,10 @@ class SendEmail(NodeWithCredentials):
         guard.check_host(host, self._port())
         if "@" not in (sender := self.sender.strip() or user):
             raise FlowError("The email has no sender. Fill in From under SMTP server.")
-        is_local_tls = is_loopback(host) and self.security == "starttls"
+        is_local = is_loopback(host) and self.security in ("starttls", "none")
         return SmtpServer(
             host, self._port(), self.security, address_list(sender), user, password,
             advice="Check the SMTP server and the credentials of this node."
-            + " A relay on this machine also works with the security None." * is_local_tls
-            + " If it requires TLS with its own certificate, use VGD_MAIL_SERVER instead of Host."
-            * is_loopback(host),
+            + " For a relay on this machine, choose the security Auto." * is_local,
             plaintext_advice="Choose STARTTLS or SSL/TLS.",
         ).send  # fmt: skip

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import re
 from collections.abc import Iterator, Sequence
 from typing import Any
 
@@ -18,6 +19,8 @@ from vgd_kernel.model.runtime.platform_context import platform
 
 MAX_WAITING = 100
 """Maximum number of waiting tables per name."""
+
+_AS_TEXT = r"(?i){0}\s*(not\s+)?([=<>!|]+\s*'|in\s*\(\s*'|i?like\b)|(lower|upper|trim)\({0}"
 
 
 class InputTables:
@@ -134,6 +137,9 @@ async def typed_payload(
     """Return the payload, converting only the text columns that the SQL uses as numbers."""
 
     async def typed(frame: Any) -> Any:
+        for name in _empty_columns(frame, "f") if _is_frame(frame) else ():  # pandas' default type
+            if re.search(_AS_TEXT.format(rf'["`]?\b{re.escape(str(name))}\b["`]?'), sql):
+                frame = frame.astype({name: "string"})
         if not (names := await asyncio.to_thread(numeric_text_columns, frame)):
             return frame
         needed = set() if database.table else calculated_names(sql, database.dialect)
@@ -148,7 +154,7 @@ async def typed_payload(
     payload = msg.get("payload")
     if database.table and database.if_exists == "append" and _is_frame(payload):
         await _warn_of_untyped(ctx, payload, database.table, connection)
-    if database.dialect == "mysql" and _is_frame(payload):
+    if database.dialect == "mysql" and _is_frame(payload) and not database.table:
         payload = await _with_clock_durations(payload, sql, connection)
     if isinstance(payload, dict) and any(map(_is_frame, payload.values())):
         return {name: await typed(value) for name, value in payload.items()}
@@ -167,15 +173,21 @@ async def _with_clock_durations(frame: Any, sql: str, connection: Connection) ->
     return frame
 
 
+def _empty_columns(frame: Any, kinds: str) -> list[Any]:
+    columns = ((name, cells) for name, cells in frame.items() if cells.dtype.kind in kinds)
+    return [name for name, cells in columns if not (cells.head(1).count() or cells.count())]
+
+
 async def _warn_of_untyped(ctx: Context, frame: Any, table: str, connection: Connection) -> None:
-    """Warn if a new table gets a TEXT column only because its first rows have no value there."""
-    texts = ((name, cells) for name, cells in frame.items() if cells.dtype.kind == "O")
-    empty = [name for name, cells in texts if not (cells.head(1).count() or cells.count())]
+    """Warn if a column of a new table gets its type although the first rows have no value there."""
+    empty = _empty_columns(frame, "Of" if len(frame) else "O")
     stored = {each["name"].lower() for each in await connection.tables()} if empty else set()
     for name in empty if stored.isdisjoint((table.lower(), table.lower().split(".")[-1])) else ():
+        is_text = frame[name].dtype.kind == "O"
+        effect = "TEXT, and later numbers in it sort as text" if is_text else "numbers, not text"
         ctx.log(
-            f'Column "{name}" is empty, so a new table stores it as TEXT, and later numbers in it '
-            'sort as text. Set its type in "read table", or create the table in the setup SQL.',
+            f'Column "{name}" is empty, so a new table stores it as {effect}. Set its type in '
+            '"read table", or create the table in the setup SQL.',
             level="warn",
         )
 

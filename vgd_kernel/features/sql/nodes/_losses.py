@@ -15,8 +15,9 @@ from vgd_kernel.features.sql.statements import inserted_names
 CHECKED_ROWS = 20_000
 
 _SCALE = re.compile(r"\w*INT(?:EGER)?\b|(?:DECIMAL|NUMERIC)\(\d+, ?(\d+)\)")
-TEXT = re.compile(r"(?i)TEXT|N?(VAR)?CHAR")
+TEXT = re.compile(r"(?i)(TINY|MEDIUM|LONG)?TEXT|N?(VAR)?CHAR")
 _OTHERS = re.compile(r"DATE|TIME|YEAR|MONEY|BOOLEAN")
+_SINGLE = ("REAL", "FLOAT")
 _DIGITS = {"TIMESTAMP_S": 0, "TIMESTAMP_MS": 3}
 _REPLACED = (  # a type, the values that it replaces, and how
     ("AUTO_INCREMENT$", r"0(\.0)?$", "replaces 0 with the next number. Use other IDs"),
@@ -33,14 +34,18 @@ def losses(values: Any, sql: str, database: Database, tables: Mapping[str, Any])
     """Yield the warnings for a message; ``tables`` has the column types, by lowercase names."""
     columns = columns_of(values)
     inserted = inserted_names(sql, database.dialect, tables, list(columns))
+    adds_zero = database.engine != "server" or (database.table and database.dialect != "mysql")
     for name, type in tables.get(database.table.lower(), {}).items() or inserted:
         cells, effect = islice(columns.get(name, ()), CHECKED_ROWS), ""
-        if TEXT.match(type) and (database.table or database.engine != "server"):
+        if TEXT.match(type) and adds_zero:
             effect = _ADDS_ZERO if any(map(_is_whole_float, cells)) else ""
         elif type in ("ENUM", "SET") and database.dialect == "mysql":
             effect = _POSITIONS if any(re.fullmatch(r"[\d.]+", repr(x)) for x in cells) else ""
-        elif database.dialect != "sqlite" and (NUMERIC.match(type) or _OTHERS.match(type)):
-            effect = next(filter(None, (_effect(str(x), type, database) for x in cells)), "")
+        elif NUMERIC.match(type) or (database.dialect != "sqlite" and _OTHERS.match(type)):
+            acts_as = type
+            if database.dialect == "sqlite":  # it has neither scales nor small floats
+                acts_as = "DOUBLE" if re.search(r"(?i)REAL|FLOA|DOUB", type) else "NUMERIC"
+            effect = next(filter(None, (_effect(str(x), acts_as, database) for x in cells)), "")
         if effect:
             yield f'Column "{name}" is stored as {type}, which {effect}.'
 
@@ -88,10 +93,7 @@ def _effect(cell: str, type: str, database: Database) -> str:
     elif type.startswith("DOUBLE"):
         if re.fullmatch(r"-?\d{16,99}", cell) and float(cell) != int(cell):
             return "rounds integers of this size. Store them as BIGINT or TEXT"
-    elif (scale := _SCALE.match(type.replace("MONEY", "DECIMAL(19, 2)"))) or type in (
-        "REAL",
-        "FLOAT",
-    ):
+    elif (scale := _SCALE.match(type.replace("MONEY", "DECIMAL(19, 2)"))) or type in _SINGLE:
         with contextlib.suppress(ValueError):
             number = float(cell)
             stored = round(number, int(scale[1] or 0)) if scale else float(f"{number:.7g}")

@@ -121,13 +121,13 @@ class Sql(NodeWithCredentials):
     tables, or wire them to the input and list the names of their nodes (or their `msg.topic`) in
     **Input tables**. Further steps may follow such a node. A name that a stored table also has is
     an error. **Write to table** stores the payload in bulk instead of running SQL, and creates the
-    table if needed. Both work in SQLite, DuckDB and PostgreSQL.
+    table if needed. Both work in SQLite, DuckDB, PostgreSQL, MariaDB and MySQL.
 
     **Output**: `payload` has the rows of the last statement; `msg.sql` has `columns`, `count` and
     `changed`. In a list of rows, decimals are numbers, a `DATE` is ISO text and intervals are
     seconds. A DataFrame keeps dates, and integers beside NULLs. Its decimals are floats, unless
     they are too large for that, an incoming table has decimals, or **Exact decimals** is on.
-    If a database drops a time zone or returns another type than the others, the node warns once.
+    The node warns of common changes to values, which *SQL and models on tables* lists.
 
     **A transaction** spans all statements for one message, for a batch (when it is full, or after
     **Maximum wait**) or for a whole sequence. Messages are sent on once it is committed. When it
