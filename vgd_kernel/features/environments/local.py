@@ -98,6 +98,5 @@ class LocalEnvironments:
         return {package.name: package.version for package in lock.applicable()}
 
     async def open(self, entries: Entries, note: Note) -> Installation:
-        """See `PythonEnvironments`."""
         prepared = await self.build(await self.lock(entries, note), note)
         return await asyncio.to_thread(prepared.open)

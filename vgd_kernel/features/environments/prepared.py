@@ -141,7 +141,6 @@ class FixedEnvironment:
     digest: str
 
     async def open(self, entries: Entries, note: Callable[[str], None]) -> Installation:
-        """See `PythonEnvironments`."""
         arguments = self.cache, self.digest, needs_packages(entries)
         return await asyncio.to_thread(lambda: Prepared(*arguments).open())
 

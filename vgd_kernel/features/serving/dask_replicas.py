@@ -48,7 +48,6 @@ class DaskReplicas:
         self.running: set[DaskReplica] = set()
 
     async def start(self, version: Version) -> Replica | None:
-        """See `StartReplica`."""
         taken = {each.worker for each in self.running if each.version == version}
         workers = await self._workers(wait_s=0 if taken else WORKER_WAIT_S)
         load_by_worker = Counter(each.worker for each in self.running)
@@ -109,7 +108,6 @@ class DaskReplica:
         self._key = uuid.uuid4().hex
 
     async def run(self, rows: Rows) -> Outputs:
-        """See `Replica`."""
         outputs = await self._submit(rows, None)
         if outputs is None:
             content = await asyncio.to_thread(self._cluster.registry.read, self.version)
@@ -118,7 +116,6 @@ class DaskReplica:
         return outputs
 
     async def close(self) -> None:
-        """See `Replica`."""
         self._cluster.running.discard(self)
         with contextlib.suppress(VgdError):  # a worker that is gone has unloaded it
             await self._cluster.on_client(

@@ -79,7 +79,6 @@ class Predictor:
         return {} if self._split is None else self._split.traffic
 
     async def predict(self, data: Any, version: int = 0) -> Prediction:
-        """See `Predicting`."""
         batcher = await self.choose(version)
         rows, is_single = rows_of(plain(data), batcher.version.signature)
         return prediction_of(batcher.version, await batcher.run(rows), is_single=is_single)

@@ -34,7 +34,6 @@ class RemoteModel:
         self._session: aiohttp.ClientSession | None = None
 
     async def predict(self, data: Any, version: int = 0) -> Prediction:
-        """See `Predicting`."""
         try:
             body = msgspec.json.encode({**self._fields, "data": plain(data), "version": version})
         except (TypeError, ValueError) as error:

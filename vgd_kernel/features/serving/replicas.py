@@ -47,11 +47,9 @@ class ThreadReplica:
         return cls(await asyncio.to_thread(lambda: load(registry.read(version), recipe, features)))
 
     async def run(self, rows: Rows) -> Outputs:
-        """See `Replica`."""
         return await asyncio.get_running_loop().run_in_executor(self._thread, self._model, rows)
 
     async def close(self) -> None:
-        """See `Replica`."""
         self._thread.shutdown(wait=False, cancel_futures=True)
 
 
@@ -83,12 +81,10 @@ class SandboxReplica:
         return cls(place)
 
     async def run(self, rows: Rows) -> Outputs:
-        """See `Replica`."""
         outputs: Outputs = await self._place.call(run_model, rows)
         return outputs
 
     async def close(self) -> None:
-        """See `Replica`."""
         await self._place.close()
 
 

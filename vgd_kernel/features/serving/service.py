@@ -30,13 +30,11 @@ class RegisteredModels:
         self._receiving = threading.Lock()
 
     def names(self) -> list[str]:
-        """See `Predictions`."""
         return self._registry.names()
 
     def open(
         self, ctx: Context, model: str, where: Where, shipped: Mapping[str, Any]
     ) -> Predicting:
-        """See `Predictions`."""
         policy = policy_of(ctx)
 
         async def start(version: Version) -> Replica:
@@ -51,7 +49,6 @@ class RegisteredModels:
         return predictor
 
     def connect(self, ctx: Context, model: str, url: str, token: str) -> Predicting:
-        """See `Predictions`."""
         from vgd_kernel.features.serving.remote import RemoteModel
 
         remote = RemoteModel(model, url, token, ctx.id)
@@ -59,8 +56,6 @@ class RegisteredModels:
         return remote
 
     async def receive(self, request: Mapping[str, Any]) -> int:
-        """See `Predictions`."""
-
         def in_turn() -> int:
             with self._receiving:
                 return receive(self._registry, request)

@@ -60,8 +60,6 @@ class ConfinedConnection:
         )
 
     async def run(self, sql: str, values: Sequence[Any], ids: Sequence[str] = ()) -> list[Result]:
-        """See `Connection`."""
-
         def prepare() -> tuple[list[Any], Database]:
             script = parse_script(sql, self._database.engine)
             messages = [bind(script, each, self._database) for each in values]
@@ -75,12 +73,10 @@ class ConfinedConnection:
         )
 
     async def tables(self) -> list[dict[str, Any]]:
-        """See `Connection`."""
         async with self._lock:
             return await self._rounds(None, [])
 
     async def close(self) -> None:
-        """See `Connection`."""
         await self._place.close()
 
     async def _rounds(

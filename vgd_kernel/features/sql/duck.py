@@ -162,9 +162,7 @@ class DuckDriver:
             text = _VEC0.sub(r"CREATE TABLE \1", text, count=1)  # arrays need no extension here
         kind = self._kind(text, statement.verb)
         by_key = dict(zip(statement.keys, values, strict=True))
-        values = [
-            value.tolist() if hasattr(value, "tolist") else value for value in by_key.values()
-        ]
+        values = [x.tolist() if hasattr(x, "tolist") else x for x in by_key.values()]
         if kind == "SELECT" or (kind == "MULTI" and statement.is_query):
             text = f"SELECT * FROM ({text}\n) LIMIT {most}"  # noqa: S608 - else all rows are made
             if self._database.output != "rows":

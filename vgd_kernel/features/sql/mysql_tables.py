@@ -24,6 +24,9 @@ FIND_TABLE = """SELECT if(%(schema)s = '', table_name, concat(table_schema, '.',
 def write(cursor: Any, target: str, table: Incoming, create: str, rows: Iterator[Any]) -> None:
     """Create a table unless ``create`` is empty, and insert many rows with each statement."""
     types = {quoted(name, "mysql"): _TYPES.get(x, x) for name, x in table.columns.items()}
+    for at, (name, type) in enumerate(types.items()) if "TEMPORARY" in create else ():
+        if "TEXT" in type and (size := max((len(x[at] or "") for x in table.data), default=0)) < 99:
+            types[name] = type.replace("MEDIUMTEXT", f"VARCHAR({size + 1})")  # a join can index it
     if create:
         cursor.execute(f"{create} {target} ({', '.join(map(' '.join, types.items()))})")
     cursor.execute(f"SHOW COLUMNS FROM {target}")

@@ -311,9 +311,8 @@ class ServerDriver:
     def write(self, target: str, table: Incoming, create: str) -> None:
         with self._cursor() as cursor:
             if self._is_mysql:  # CREATE would commit, even if the table exists
-                create = (
-                    "" if create.endswith("EXISTS") and self.stored_name(table.name) else create
-                )
+                exists = create.endswith("IF NOT EXISTS") and self.stored_name(table.name)
+                create = "" if exists else create
                 mysql_tables.write(cursor, target, table, create, self._in_time(table.data))
                 return
             # an account that only appends may lack the right to create

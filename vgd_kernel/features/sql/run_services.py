@@ -2,16 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from vgd_kernel.features.sql.model import Databases
 from vgd_kernel.services.lazy_proxy import LazyProxy
-from vgd_kernel.settings import (
-    Settings,
-)
-
-if TYPE_CHECKING:
-    pass
+from vgd_kernel.settings import Settings
 
 
 def services(settings: Settings) -> dict[type, object]:

@@ -16,7 +16,6 @@ class SqlDatabases:
     def open(
         self, database: Database, ask: AskModel, policy: Policy, sandboxes: Sandboxes | None
     ) -> Connection:
-        """See `Databases`."""
         if not policy.confined:
             return ThreadedConnection(database, ask)
         if overstep := database.oversteps(policy):

@@ -176,7 +176,6 @@ class Session:
         return self._guarded(transact) or []
 
     def tables(self) -> list[dict[str, Any]]:
-        """See `Connection.tables`."""
         tables: dict[str, list[list[str]]] = {}
         for table, *column in self._guarded(self._driver.columns) or ():
             tables.setdefault(table, []).append(column)

@@ -46,8 +46,6 @@ class ThreadedConnection:
         self._last: asyncio.Future[Any] | None = None
 
     async def run(self, sql: str, values: Sequence[Any], ids: Sequence[str] = ()) -> list[Result]:
-        """See `Connection`."""
-
         def work(session: Session) -> list[Result]:
             messages = [bind(session.script(sql), each, self._database) for each in values]
             database = with_stable_types(self._database, messages)
@@ -56,11 +54,9 @@ class ThreadedConnection:
         return await self._call(work)
 
     async def tables(self) -> list[dict[str, Any]]:
-        """See `Connection`."""
         return await self._call(lambda session: session.tables())
 
     async def close(self) -> None:
-        """See `Connection`."""
         if self._thread is None:
             return
         closing = self._submit(lambda: self._session.close() if self._session else None)

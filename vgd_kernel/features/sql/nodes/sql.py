@@ -784,7 +784,6 @@ class SqlModels:
         self._service, self._choice, self._complete = service, choice, complete
 
     async def ask(self, purpose: Purpose, texts: Sequence[str]) -> list[Any]:
-        """See `vgd_kernel.features.sql.model.AskModel`."""
         answers: list[Any] = []
         for start in range(0, len(texts), MODEL_BATCH):
             some = texts[start : start + MODEL_BATCH]
