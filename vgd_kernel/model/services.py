@@ -64,7 +64,7 @@ class StepRun:
         ambiguous: For some offered values, by name, a warning to show if the notebook uses them.
         warn: Shows a warning at the step's node.
         nested_log: See `StepMemory`.
-        began_s: When the flow run began, in epoch time.
+        continued_s: When the unfinished run began that the flow run continues, in epoch time.
         is_variable: Returns whether the flow has a variable with a name.
     """
 
@@ -76,7 +76,7 @@ class StepRun:
     warn: Callable[[str], None] = lambda text: None
     nested_log: Path | None = None
     is_variable: Callable[[str], bool] = lambda name: False
-    began_s: float = float("inf")
+    continued_s: float = float("inf")
 
 
 class ConfigNodes(dict[str, Node]):

@@ -33,7 +33,7 @@ from vgd_kernel.model.document.pins import Pinned, PinReader, fires_on, pins_of,
 from vgd_kernel.model.errors import FlowError, MessageError, UnknownNodeError
 from vgd_kernel.model.message import as_given
 from vgd_kernel.model.python.environment import declarations
-from vgd_kernel.model.runtime.append_log import AppendLog
+from vgd_kernel.model.runtime.append_log import AppendLog, joined_warnings
 from vgd_kernel.model.services import RESUMED_SINCE, StepMemory
 from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord
 from vgd_kernel.model.telemetry.faults import Fault, failures, summarize
@@ -47,7 +47,7 @@ from vgd_kernel.notebook.live_debugger import LiveDebugger
 from vgd_kernel.notebook.loop import CALL_TIMEOUT_S, engine_loop
 from vgd_kernel.notebook.messages import Listener, Messages, payload_frame
 from vgd_kernel.notebook.pinning import report_pins, with_usable_pins
-from vgd_kernel.notebook.script_warnings import print_doubts, print_failures
+from vgd_kernel.notebook.script_warnings import is_step_warning, print_doubts, print_failures
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.services.inspection.node_data import NodeData, RetainedMessage
 from vgd_kernel.services.pins import read_pin
@@ -743,6 +743,10 @@ class LiveRun(ExtendedRun):
         has_ended = verdict.state in ("finished", "failed")
         return str(verdict).lower() if self._running or has_ended else "stopped"
 
+    def _step_warnings(self) -> str:
+        events = (event for event in tuple(self._events) if isinstance(event, LogRecord))
+        return joined_warnings("\n".join(e.text for e in events if is_step_warning(self._run, e)))
+
     def __repr__(self) -> str:
         counted = self._run.counters().values()
         received = sum(node.received for node in counted)
@@ -750,6 +754,7 @@ class LiveRun(ExtendedRun):
         name = json.dumps(self._run.options.name or "flow")
         left_out = sum(problem.severity == "error" for problem in self._run.problems)
         more = f"; {left_out} skipped, see flow.check()" if left_out else ""
+        more += f". {warned}" if (warned := self._step_warnings()) else ""
         counts = f"{received} message{'s' * (received != 1)}, {errors} error{'s' * (errors != 1)}"
         return f"<LiveRun {name} {self._state()}: {counts}{more}>"
 
@@ -774,7 +779,7 @@ class LiveRun(ExtendedRun):
             name,
             state=state,
             has_error=bool(about) and state not in ("degraded", "stopped"),
-            about=about,
+            about=f"{about} {self._step_warnings()}".strip(),
             columns=columns,
             rows=rows,
         )

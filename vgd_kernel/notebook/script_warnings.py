@@ -24,6 +24,12 @@ def print_doubts(name: str, document: FlowDocument, registry: Registry) -> None:
                 logger.warning('Warning in flow "%s": %s', name or "flow", problem)
 
 
+def is_step_warning(run: Run, record: LogRecord) -> bool:
+    """Return whether a workflow step has logged a warning, such as that it was reused."""
+    plan = run.plan_of(record.node) if record.level == "warn" else None
+    return bool(plan and plan.config and plan.config.spec.step)
+
+
 def print_failures(run: Run) -> None:
     """Log a warning for each skipped node now, and later for a node's first unhandled error.
 
@@ -35,12 +41,10 @@ def print_failures(run: Run) -> None:
         logger.warning('Warning in flow "%s": %s', run.options.name or "flow", failure.text)
 
     def observe(event: Event) -> None:
-        if isinstance(event, LogRecord) and run.unhandled.records.get(event.node) is event:
+        if isinstance(event, LogRecord) and (
+            run.unhandled.records.get(event.node) is event or is_step_warning(run, event)
+        ):
             warn(Failure.of_error(event))
-        elif isinstance(event, LogRecord) and event.level == "warn":
-            plan = run.plan_of(event.node)
-            if plan and plan.config and plan.config.spec.step:
-                warn(Failure.of_error(event))
 
     def warn_if_busy() -> None:
         if run.is_batch and not run.is_idle:

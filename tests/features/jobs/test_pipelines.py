@@ -7,11 +7,11 @@ import asyncio
 import json
 import os
 import random
+import re
 import secrets
 import shutil
 import signal
 import sqlite3
-import time
 from contextlib import closing
 from pathlib import Path
 from types import SimpleNamespace
@@ -831,9 +831,9 @@ def test_a_real_kernel_reports_its_files_appends_and_results(folder, monkeypatch
     with closing(Canvas(flow)) as canvas:
         changed_keys = "The result 'weeks' is passed on as JSON: keys become text."
         assert click_after("../lib/shared.py", "K = 1") == (True, ["1"], changed_keys)
-        assert click_after("other.py", "") == (False, ["1"], "")
-        assert "was reused, but raw.txt has changed" in click_after("raw.txt", "new")[2]
-        assert click_after("in.csv", "by hand") == (True, ["1"], changed_keys)
+        assert click_after("other.py", "")[:2] == (False, ["1"])
+        assert click_after("raw.txt", "new")[:2] == (True, ["1"])
+        assert click_after("in.csv", "by hand")[:2] == (True, ["1"])
         has_run, rows, warnings = click_after("../lib/shared.py", "K = 22")
         assert (has_run, rows) == (True, ["1", "22"])
         assert "same data to all.csv" in warnings
@@ -858,9 +858,7 @@ def mended(folder, in_process, monkeypatch):
             in_process(target, folder / "runs/1", "1", None, {})
         (folder / "z.broken").unlink()
         executed(folder)
-        time.sleep(0.02)  # file times are coarse
         change()
-        time.sleep(0.02)
         if way == "retry":
             (history,) = histories_of(folder, "runs/1").values()
             failed = SimpleNamespace(folder="runs/1", files=files_of(folder / "runs/1"))
@@ -877,33 +875,22 @@ BOTH_WAYS = pytest.mark.parametrize("way", ["resume", "retry"])
 
 
 @BOTH_WAYS
-def test_what_later_steps_wrote_is_no_change(folder, mended, way):
-    assert mended(way, lambda: None) == (["z"], "")
+def test_a_run_names_what_it_reused_and_repeated(folder, mended, way):
+    ran, warning = mended(way, lambda: None)
+    assert ran == ["z"]
+    assert re.findall(r"(\w)\.ipynb was reused from \d{4}-", warning) == ["a", "b"]
+    assert re.findall(r"(\w)\.ipynb ran again", warning) == ["z"]
+    assert warning.count("Input files") == warning.count("Run all") == 1
+    assert warning_of(folder / "runs/1") == ""
     (history,) = histories_of(folder, "runs/2").values()
     states = {id: node["state"] for id, node in StoredRun.open(history).nodes.items()}
     assert states == {"a": "reused", "b": "reused", "z": "succeeded"}
 
 
 @BOTH_WAYS
-def test_a_new_file_is_named_in_the_warning_of_the_run(folder, mended, way):
-    ran, warning = mended(way, (folder / "in/feb.csv").touch)
-    assert ran == ["z"]
-    assert warning.count("a.ipynb was reused, but feb.csv has changed") == 1
-
-
-@BOTH_WAYS
-def test_a_step_runs_again_if_its_database_was_overwritten(folder, mended, monkeypatch, way):
-    code = (
-        "import sqlite3\nc = sqlite3.connect('s.db')\nc.execute('pragma user_version=5')\nc.close()"
-    )
-    monkeypatch.setitem(globals(), "STEP", STEP + code)
-    write_step(folder, "b")
-
-    def by_hand():
-        with closing(sqlite3.connect(folder / "s.db")) as connection:
-            connection.execute("pragma user_version=1")
-
-    assert mended(way, by_hand)[0] == ["b", "z"]
+def test_a_finished_step_that_runs_again_is_named_too(folder, mended, way):
+    ran, warning = mended(way, lambda: write_step(folder, "b", version=1))
+    assert ran == re.findall(r"(\w)\.ipynb ran again", warning) == ["b", "z"]
     copies = [file.relative_to(folder / "runs/2") for file in files_of(folder / "runs/2")]
     assert [str(copy.parent) for copy in copies if copy.stem != "a"] == ["b", "z"]
 
@@ -912,36 +899,78 @@ def test_a_step_runs_again_if_its_database_was_overwritten(folder, mended, monke
 def test_the_warnings_of_a_step_are_those_of_the_run(folder, mended, way):
     warning = mended(way, lambda: None, sise=1)[1]
     assert warning.count("a.ipynb has no parameter 'sise'") == 1
-    assert warning_of(folder / "runs/1") == warning
+    assert warning_of(folder / "runs/1") in warning
 
 
-@BOTH_WAYS
-def test_a_file_outside_the_folder_is_named_if_the_code_names_it(folder, mended, monkeypatch, way):
-    (inbox := folder.with_name(f"{folder.name}-inbox")).mkdir()
-    monkeypatch.setitem(globals(), "STEP", f"{STEP}pattern = '../{inbox.name}/*.csv'")
+def test_a_run_shows_that_it_repeated_or_reused_a_step(folder, in_process):
     write_step(folder, "a")
-    assert "a.ipynb was reused, but feb.csv has" in mended(way, (inbox / "feb.csv").touch)[1]
+    flow, shown = Flow("ledger"), []
+    flow.notebook("a.ipynb", reuse="always")
+    (folder / "a.broken").touch()
+    for _ in range(3):
+        with flow.run() as run:
+            assert run.wait(PATIENCE_S)
+            shown.append(re.findall("ran again|was reused", repr(run) + run._repr_html_()))
+        (folder / "a.broken").unlink(missing_ok=True)
+    assert shown == [[], ["ran again"] * 2, ["was reused"] * 2]
 
 
-@BOTH_WAYS
-def test_a_step_runs_again_if_the_failed_one_changed_its_database(folder, mended, monkeypatch, way):
-    code = "import sqlite3, time\ntime.sleep(0.02)\nc = sqlite3.connect('s.db')\n"
-    code += "c.execute('pragma user_version=%d' % ord({name!r}))\nc.close()"
-    monkeypatch.setitem(globals(), "STEP", code + STEP)
-    for name in "bz":
-        write_step(folder, name)
-    assert mended(way, lambda: None)[0] == ["b", "z"]
+def test_a_notebook_job_that_is_tried_again_says_so(folder, in_process):
+    write_step(folder, "a")
+    for resume in (None, "1"):
+        run_real_job(folder / "a.ipynb", folder / "runs/1", "1", resume, {})
+        assert ("a.ipynb ran again" in warning_of(folder / "runs/1")) == bool(resume)
+
+
+READING_STEP = """
+import os, pathlib, shutil, sqlite3, pandas as pd
+data = pathlib.Path.cwd().parent / "data"
+print("first", file=open("executed.log", "a"), flush=True)
+pd.read_csv(data / "a.csv"), pd.read_excel(data / "a.xlsx"), pd.read_parquet(data / "a.parquet")
+pd.read_sql("select * from t", sqlite3.connect(data / "a.db")).to_parquet(data / "out.parquet")
+list((data / "raw").glob("*.csv"))
+shutil.rmtree(data / "parts", ignore_errors=True)
+os.makedirs(data / "parts")
+"""
 
 
 @pytest.mark.long
-def test_a_step_that_appended_before_it_failed_warns_when_it_runs_again(folder, monkeypatch):
-    flow, logs = Flow("ledger"), []
-    flow.notebook("t.ipynb")
-    for ending in ("1 / 0", "", ""):
-        code = f"with open('history.csv', 'a') as file: file.write('1')\n{ending}"
-        monkeypatch.setitem(globals(), "STEP", code)
-        write_step(folder, "t")
-        with flow.run() as run:
-            assert run.wait(PATIENCE_S)
-            logs.append(" ".join(line.text for line in run.logs()))
-    assert ["appended to history.csv" in text for text in logs] == [False, True, False], logs
+@pytest.mark.timeout(900)
+def test_a_step_runs_again_if_data_that_it_used_has_changed(folder, monkeypatch):
+    import pandas as pd
+
+    for name in ("data/raw", "work"):
+        (folder / name).mkdir(parents=True)
+    monkeypatch.chdir(work := folder / "work")
+    monkeypatch.setattr("vgd_kernel.app.runtime_services", equipment.runtime_services.__wrapped__)
+    write_step(work, "last")
+    monkeypatch.setitem(globals(), "STEP", READING_STEP)
+    write_step(work, "first")
+    (work / "last.broken").touch()
+    data, flow = folder / "data", Flow("reading")
+    flow.notebook("first.ipynb").notebook("last.ipynb")
+    database = sqlite3.connect(data / "a.db")
+    database.execute("pragma journal_mode=wal")
+    writers = [
+        lambda table: table.to_csv(data / "a.csv"),
+        lambda table: table.to_excel(data / "a.xlsx"),
+        lambda table: table.to_parquet(data / "a.parquet"),
+        lambda table: table.to_sql("t", database, if_exists="replace"),
+        lambda table: table.to_parquet(data / "out.parquet"),
+        lambda table: table.to_csv(data / f"raw/{table.v[0]}.csv"),
+        lambda table: table.to_csv(data / "parts/left.csv"),
+    ]
+    for write in writers[:-1]:
+        write(pd.DataFrame({"v": [1]}))
+
+    def runs_again():
+        assert "last.ipynb" in canvas.click()[0]
+        return "first" in executed(work)
+
+    with closing(Canvas(flow)) as canvas, closing(database):
+        assert runs_again()
+        (data / "other.csv").touch()
+        assert not runs_again()
+        for number, write in enumerate(writers):
+            write(pd.DataFrame({"v": [number + 2]}))
+            assert runs_again(), number

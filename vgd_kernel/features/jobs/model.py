@@ -311,7 +311,7 @@ class JobRun(_Part):
         results: Values that it recorded.
         error: Why it failed or was skipped; while it waits, the previous attempt's error.
         interruption: Which attempts a stopping server interrupted, and what happened next.
-        warning: Which files may have duplicate rows from an earlier attempt.
+        warning: Which steps were reused or repeated, and other doubts about the results.
         progress: The progress of an active run.
         undelivered: Why a notification has not reached every recipient, by its ``to``.
     """

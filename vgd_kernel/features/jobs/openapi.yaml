@@ -746,7 +746,7 @@ components:
         results: {type: object}
         warnings: *warnings
         error: {type: string}
-        warning: {type: string, description: Which files may have duplicate rows from an earlier attempt. Omitted if none.}
+        warning: {type: string, description: Doubts about the results such as reused or repeated steps. Omitted if none.}
         interruption: {type: string, description: "Which attempts a stopping server interrupted, and what happened next. Omitted if there are none."}
         undelivered: {type: object, additionalProperties: {type: string}, description: "The reason for each failed notification, keyed by its `to`. Omitted if there are none."}
         progress:

@@ -112,6 +112,11 @@ def add_warning(folder: Path, text: str) -> None:
         file.write(f"{text}\n".encode())
 
 
+def joined_warnings(lines: str) -> str:
+    """Return warnings as one line. A line that several of them share follows the last one."""
+    return " ".join(reversed(dict.fromkeys(reversed(lines.splitlines()))))
+
+
 def warn_of_repeat(ctx: Context, effect: str) -> None:
     """Record a node's lasting effect in a job; warn if an earlier attempt had one too."""
     with contextlib.suppress(PlatformError, KeyError):  # the run has no log

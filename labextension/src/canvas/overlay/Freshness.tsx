@@ -9,7 +9,7 @@ import { useEditor, useLive } from '../context.js';
 const TITLES = {
   stale: 'This node or an upstream node has changed since the last run. Run the flow to update it.',
   reused:
-    'The cached result was reused because the node’s settings, input, and files have not changed.'
+    'An earlier result was reused. The data that a notebook reads may have changed unnoticed, unless it is in Input files. Run all repeats everything.'
 };
 
 /** The marks are about runs in the kernel, so a deployment shows none. */

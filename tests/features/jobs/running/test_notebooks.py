@@ -191,9 +191,8 @@ async def test_a_forgotten_tag_is_reported_if_a_value_comes_in(notebooks, report
 
 def test_a_folder_that_a_result_names_must_keep_its_listing(report):
     (parts := report.with_name("parts")).mkdir()
-    os.utime(parts, (0, 0))
     run = cache.CachedRun(report, {"folder": "parts", "here": "."}, 0.0, 1.0)
-    run = cache.with_files(run, report, (), NO_GUARD, {})
+    run = cache.with_files(run, report, (), NO_GUARD)
     report.with_name("other.csv").touch()
     assert run.changed_file() == ""
     (parts / "total.csv").touch()
@@ -203,15 +202,6 @@ def test_a_folder_that_a_result_names_must_keep_its_listing(report):
 def test_a_script_that_the_code_names_must_be_unchanged(report):
     write(report, "!python prep.py")
     (script := report.with_name("prep.py")).touch()
-    run = cache.with_files(cache.CachedRun(report, {}, 0.0, 1.0), report, (), NO_GUARD, {})
+    run = cache.with_files(cache.CachedRun(report, {}, 0.0, 1.0), report, (), NO_GUARD)
     script.write_text("fixed = True")
     assert run.changed_file() == "prep.py"
-
-
-@pytest.mark.parametrize("is_repeat", [False, True])
-def test_the_appends_of_a_successful_run_are_named_only_to_its_repetition(report, is_repeat):
-    (ledger := report.with_name("all.csv")).write_text("1")
-    (used := report.with_name(".used")).write_text(json.dumps({str(ledger): None}))
-    runs = cache.NotebookCache(report.parent)
-    runs.note_appends(report, used, has_failed=False)
-    assert ("appended to all.csv" in runs.take_appends(report, is_repeat=is_repeat)) == is_repeat

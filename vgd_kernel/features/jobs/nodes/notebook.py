@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
@@ -32,9 +31,6 @@ from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.guard import Reach, guard_of
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, NotebookRunner, StepRun
 
-_CLOCK_TICK_S = 0.004
-"""File times lag behind the clock by up to this."""
-
 
 class Notebook(Node):
     """Runs a Jupyter notebook with papermill, in its own process.
@@ -51,10 +47,10 @@ class Notebook(Node):
     `vgd_kernel.result(name, value)`, `run` its executed copy (`output`), its `duration` in seconds
     and whether it was `cached`, `steps` the results of every notebook so far, by node.
 
-    **After a failure**, *Run* and a resumed job reuse a notebook's run if its cells, parameters,
-    input files and local modules have not changed, the files that it wrote or named in its results
-    are as it left them, and no earlier step has run again. A missing notebook or a failed cell
-    raises an error that a *catch* node can handle.
+    **After a failure**, *Run* and a resumed job reuse a notebook's run, with a warning, unless its
+    code, its parameters or a file that it is known to use has changed, or an earlier step has run
+    again. List other data in *Input files*. A missing notebook or a failed cell raises an error
+    that a *catch* node can handle.
 
     **In a sandboxed flow** the kernel has the flow's paths, no network and no other processes, and
     `runs/` is in the output folder. The sandbox's limits on time, CPU time and memory apply to each
@@ -136,7 +132,7 @@ class Notebook(Node):
         sandboxed: dict[str, Any] = {"guard": guard} if guard.is_active else {}
         memory = memory_of(ctx)
         resumed, continued, oldest = ctx.env(RESUMED_SINCE), memory.continued_s, memory.oldest_s
-        began_s = time.time() - _CLOCK_TICK_S
+        unfinished_s = continued if resumed is UNDEFINED else float(resumed)
         is_continued = resumed is UNDEFINED and continued is not None
 
         def since() -> float | None:
@@ -172,7 +168,7 @@ class Notebook(Node):
                         may_repeat=self.reuse == "always" or not is_continued,
                         ambiguous=ambiguous_results(ctx, msg),
                         warn=lambda text: ctx.log(text, level="warn", msg=msg),
-                        began_s=began_s,
+                        continued_s=unfinished_s or float("inf"),
                         nested_log=memory.nested_log,
                         is_variable=lambda name: ctx.env(name) is not UNDEFINED,
                     ),

@@ -22,7 +22,8 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.features.jobs.run_history.graph import Graph, storable
 from vgd_kernel.features.jobs.run_history.stored import StoredRun, is_whole, why_not_whole
-from vgd_kernel.features.jobs.running.cache import CachedRun, NotebookCache
+from vgd_kernel.features.jobs.running.cache import CachedRun, NotebookCache, reuse_warning
+from vgd_kernel.features.jobs.running.folder import repeat_warning
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import SENDER, clone
@@ -145,12 +146,14 @@ class Retry:
         plan.note += f" Not run again: {self._names(effects[:8])}." if effects else ""
         if files := sorted({name for id in skipped for name in self._changed_files(id)}):
             plan.warnings.append(f"Changed since, but not read again: {', '.join(files[:8])}.")
-        plan.warnings += filter(
-            None, (run.warning() for id in skipped for run in self._runs(id)[1])
-        )
         plan.note = " ".join([plan.note, *plan.warnings])
         for id in filter(new.is_step, skipped):
             plan.warnings += self._stored.nodes[id]["warnings"]
+            begun = [run.begun for run in self._runs(id)[1]] or [self._stored.index["started"]]
+            plan.warnings.append(reuse_warning(new.name(id), min(begun)))
+        for id in sorted(plan.repeated):
+            if notebook := new.notebook(id, self._folder):
+                plan.warnings.append(repeat_warning(notebook.name))
         return plan
 
     def _resume(self, plan: RetryPlan, id: str) -> None:
@@ -249,12 +252,10 @@ class Retry:
 
     def _runs(self, id: str) -> tuple[str, list[CachedRun]]:
         """Return `NotebookCache.latest` for a finished notebook node."""
-        notebook, index = self._new.notebook(id, self._folder), self._stored.index
+        notebook = self._new.notebook(id, self._folder)
         if notebook is None or not self._has_run(id) or "flow_run" not in self._stored.nodes[id]:
             return "", []
-        return NotebookCache(notebook.parent).latest(
-            notebook, (index["started"], index["finished"])
-        )
+        return NotebookCache(notebook.parent).latest(notebook)
 
     def _why_outdated(self, id: str) -> str:
         """Return why the files of a finished notebook may not be as it left them."""

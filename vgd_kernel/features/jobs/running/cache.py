@@ -5,10 +5,8 @@ timestamp do not. The cache is in ``runs/cache`` next to the notebook, one small
 entry is invalid without its executed copy.
 
 A notebook's files are as its latest run left them. So ``NAME.ipynb.latest`` lists the keys that
-the notebook's latest flow run used; its other entries are *superseded*.
-
-An entry is touched whenever a step of the flow run that uses it ends. So a file that is newer than
-the entry was not written by that pipeline.
+the notebook's latest flow run used; its other entries are *superseded*. A listed key without an
+entry belongs to an attempt that did not finish.
 """
 
 from __future__ import annotations
@@ -21,22 +19,25 @@ import threading
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.running.folder import RUNS, USED
-from vgd_kernel.features.jobs.running.nearby import change_times
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.security.guard import Guard
 from vgd_kernel.model.services import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
-from vgd_kernel.system.files import atomic_writer, file_stamp, read_json_object
+from vgd_kernel.system.files import atomic_writer, file_stamp
 from vgd_kernel.system.live_files import file_digest, is_side_file
 
 _FLOW_MIME = "application/vnd.visualgriddev.flow+json"
 
 MAX_ENTRIES = 1000
 """Maximum cached runs per folder."""
+
+MAX_HASHED_BYTES = 50_000_000
+"""A larger file that a step has used is compared by its size and time."""
 
 _RECORDING = threading.Lock()
 
@@ -51,6 +52,7 @@ _SCRIPT = re.compile(r"(?<![\w./-])[\w./-]+\.(?:py|sh|R)\b")  # as in !python pr
 _JSON_TEXT = re.compile(r'"(?:[^"\\]|\\.)*"')
 _BYTECODE = re.compile(r"__pycache__.([^.]+)\..*")
 _FOREIGN = re.compile(r"\.\w|(proc|sys|\w+-packages|python3\S+|vgd_kernel|runs|appends\.jsonl)$")
+_NO_DATA = re.compile(r"\.|(runs|__pycache__|.*\.(ipynb|py|flow\.json|log))$")
 _SUFFIXES = (".py", ".ipynb", ".R", ".sh", ".flow.json")
 
 
@@ -63,10 +65,7 @@ class CachedRun:
         results: What it recorded.
         begun: When, in seconds since the epoch.
         duration_s: How long it took.
-        files: The stamps of the files that it wrote, imported or named in its results.
-        read: Those of other files that it read; later steps may change them, so that only warns.
-        made: The other files in its folder that changed while it ran.
-        changed: The files in its folder that have changed since, but not through its pipeline.
+        files: The stamps of the files and folders that it is known to have used, at its end.
     """
 
     output: Path
@@ -74,9 +73,6 @@ class CachedRun:
     begun: float
     duration_s: float
     files: dict[str, str] = field(default_factory=dict)
-    read: dict[str, str] = field(default_factory=dict)
-    made: list[str] = field(default_factory=list)
-    changed: list[str] = field(default_factory=list)
 
     @property
     def id(self) -> str:
@@ -85,25 +81,32 @@ class CachedRun:
 
     def changed_file(self) -> str:
         """Return the name of a file that is not as this run left it; else nothing."""
-        made = (path for path in self.made if path in self.changed or not Path(path).exists())
-        return next((Path(path).name for path in (*_differing(self.files), *made)), "")
-
-    def warning(self) -> str:
-        """Return the warning for its reuse, if files that it may have read have changed."""
-        names = [
-            *dict.fromkeys(Path(path).name for path in (*_differing(self.read), *self.changed))
-        ]
-        if not names:
-            return ""
-        files = ", ".join(names[:5]) + (f" and {len(names) - 5} more" if names[5:] else "")
-        return (
-            f"{self.output.name} was reused, but {files} {'have' if names[1:] else 'has'} changed. "
-            "If the notebook reads such a file, add it to Input files and run again."
-        )
+        changed = (Path(path) for path, stamp in self.files.items() if _stamp(Path(path)) != stamp)
+        return next((path.name for path in changed), "")
 
 
-def _differing(stamps: Mapping[str, str]) -> list[str]:
-    return [path for path in stamps if str(file_stamp(Path(path))) != stamps[path]]
+def reuse_warning(name: str, begun_s: float) -> str:
+    """Return the warning that a step was reused. Its second line is the same for all steps."""
+    moment = datetime.fromtimestamp(begun_s).astimezone()
+    return (
+        f"{name} was reused from {moment:%Y-%m-%d %H:%M:%S %Z}.\n"
+        "Data that a reused step read may have changed unnoticed, unless it is in the step's Input "
+        'files. To repeat everything, click Run all, or start a new run without reuse="always".'
+    )
+
+
+def _stamp(path: Path) -> str:
+    """Return a text that changes with a file's content, or with the data files in a folder."""
+    with suppress(OSError):
+        if path.is_dir():
+            files = (each for each in sorted(path.iterdir()) if not _NO_DATA.match(each.name))
+            listing = repr([(each.name, file_stamp(each)) for each in files])
+            return hashlib.sha256(listing.encode()).hexdigest()
+        if path.is_file() and path.stat().st_size <= MAX_HASHED_BYTES:
+            return file_digest(path)
+        if path.is_file():
+            return str((file_stamp(path), file_stamp(Path(f"{path}-wal"))))
+    return ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,10 +116,12 @@ class Use:
     Attributes:
         is_repeated: This flow run has already used it.
         is_superseded: The notebook has since run with other inputs.
+        follows_attempt: It last ran in an attempt that failed, was interrupted or is continued.
     """
 
     is_repeated: bool
     is_superseded: bool
+    follows_attempt: bool
 
 
 class NotebookCache:
@@ -134,72 +139,41 @@ class NotebookCache:
             return None
         return run if run.begun >= since and run.output.is_file() else None
 
-    def check(
-        self, key: str, run: CachedRun, notebook: Path, own: tuple[float, float]
-    ) -> CachedRun:
-        """Return a run with its ``changed`` files; its pipeline was at work during ``own``."""
-        stamp = file_stamp(self._folder / f"{key}.json")
-        since_s = (stamp[1] / 1e9 if stamp else run.begun) + 1e-6  # times are rounded
-        times = change_times(notebook).items()
-        new = (path for path, at in times if at > since_s and not own[0] <= at <= own[1])
-        return replace(run, changed=sorted({*run.changed, *new}))
+    def use(self, notebook: Path, key: str, flow_run: str, continued_s: float) -> Use:
+        """Record that a flow run needs a notebook's run with a key, and return its earlier uses.
 
-    def note_overwritten(self, key: str, notebook: Path) -> None:
-        """Record which of an entry's own files a step that has just failed has changed."""
-        if run := self.find(key, 0):
-            changed = self.check(key, run, notebook, (0, 0)).changed
-            if own := {*changed} & {*run.made}:
-                self.keep(key, replace(run, changed=sorted({*run.changed, *own})))
-
-    def note_appends(self, notebook: Path, report: Path, *, has_failed: bool) -> None:
-        """Record the data files to which a run has appended, from its report of files."""
-        used = json.loads(report.read_bytes()) if report.is_file() else {}
-        files = change_times(notebook) if None in used.values() else ()
-        if names := [Path(path).name for path in files if used.get(path, False) is None]:
-            self._folder.mkdir(parents=True, exist_ok=True)
-            record = json.dumps({"names": names, "has_failed": has_failed})
-            (self._folder / f"{notebook.name}.appended").write_bytes(record.encode())
-
-    def take_appends(self, notebook: Path, *, is_repeat: bool) -> str:
-        """Return a warning if the next run repeats the appends of the last one, and forget them."""
-        record = read_json_object(file := self._folder / f"{notebook.name}.appended")
-        file.unlink(missing_ok=True)
-        if not record or not (is_repeat or record.get("has_failed")):
-            return ""
-        names = ", ".join(record["names"])
-        return f"An earlier attempt of {notebook.name} appended to {names}. Check for duplicates."
-
-    def touch(self, key: str) -> None:
-        """Record that the files as they are now are the work of the entry's pipeline."""
-        with suppress(OSError):
-            os.utime(self._folder / f"{key}.json")
-
-    def use(self, notebook: Path, key: str, flow_run: str) -> Use:
-        """Record that a flow run needs a notebook's run with a key, and return its earlier uses."""
+        ``continued_s`` is when the work began that the flow run continues.
+        """
         file = self._folder / f"{notebook.name}.latest"
         with _RECORDING:
             try:
                 latest = json.loads(file.read_text(encoding="utf-8"))
                 keys, before = list(latest["keys"]), list(latest["before"])
+                follows = bool(latest.get("follows_attempt"))
                 if latest["run"] != flow_run:
                     keys, before = [], keys
+                    follows = file.stat().st_mtime >= continued_s or not all(map(self._has, before))
             except FileNotFoundError:  # earlier versions did not record this
-                keys, before = [], [key]
+                keys, before, follows = [], [key], False
             except (OSError, ValueError, KeyError, TypeError):
-                keys, before = [], []
-            use = Use(key in keys, key not in keys and key not in before)
+                keys, before, follows = [], [], False
+            has_failed = key in keys and not self._has(key)
+            use = Use(key in keys, key not in keys and key not in before, follows or has_failed)
             keys = list(dict.fromkeys([*keys, key]))[-MAX_ENTRIES:]
+            latest = {"run": flow_run, "keys": keys, "before": before, "follows_attempt": follows}
             file.parent.mkdir(parents=True, exist_ok=True)
             with atomic_writer(file, preserve=False, sync=False) as stream:
-                stream.write(json.dumps({"run": flow_run, "keys": keys, "before": before}).encode())
+                stream.write(json.dumps(latest).encode())
         return use
 
-    def latest(self, notebook: Path, own: tuple[float, float]) -> tuple[str, list[CachedRun]]:
+    def _has(self, key: str) -> bool:
+        return (self._folder / f"{key}.json").is_file()
+
+    def latest(self, notebook: Path) -> tuple[str, list[CachedRun]]:
         """Return the ID of the last flow run that needed a notebook, if known, and its runs."""
         try:
             latest = json.loads((self._folder / f"{notebook.name}.latest").read_bytes())
-            runs = {key: run for key in latest["keys"] if (run := self.find(key, 0))}
-            return latest["run"], [self.check(key, runs[key], notebook, own) for key in runs]
+            return latest["run"], [run for key in latest["keys"] if (run := self.find(key, 0))]
         except (OSError, ValueError, KeyError, TypeError):
             return "", []
 
@@ -273,32 +247,22 @@ def files_in_key(notebook: Path, inputs: Sequence[str]) -> list[Path]:
     return [*map(notebook.parent.joinpath, code), *declared]
 
 
-def with_files(
-    run: CachedRun, notebook: Path, inputs: Sequence[str], guard: Guard, before: Mapping[str, float]
-) -> CachedRun:
-    """Return a run that has just ended, with the files that it has used beyond its key.
-
-    ``before`` has the `change_times` from its start.
-    """
+def with_files(run: CachedRun, notebook: Path, inputs: Sequence[str], guard: Guard) -> CachedRun:
+    """Return a run that has just ended, with the files that it has used beyond its key."""
     report, folder = run.output.with_name(USED), notebook.parent
-    used = json.loads(report.read_bytes()) if report.is_file() else {}
-    texts = _JSON_TEXT.findall(json.dumps(list(run.results.values())))
-    used |= dict.fromkeys(map(json.loads, texts), True)
-    scripts = _SCRIPT.findall("\n".join(code_of(read_notebook(notebook))))
-    used |= dict.fromkeys(scripts, True)
-    covered, run = {notebook, *files_in_key(notebook, inputs)}, replace(run, files={}, read={})
-    covered -= {*map(folder.joinpath, scripts)}  # a retry from a node computes no key
-    for name, is_output in used.items():
-        path = folder / _BYTECODE.sub(r"\1.py", name)
-        skip = path in covered or any(map(_FOREIGN.match, {*path.parts} - {*folder.parts}))
-        skip |= is_output is None  # a log
-        skip |= not is_output and os.path.isdir(path)  # noqa: PTH112 - any text
-        skip |= folder.is_relative_to(os.path.normpath(path))  # it holds the runs too
-        if not skip and os.path.exists(path) and guard.allows_path(path):  # noqa: PTH110 - any text
-            stamps = run.files if is_output or path.name.endswith(_SUFFIXES) else run.read
-            stamps[str(path)] = str(file_stamp(path))
-    made = (path for path, at in change_times(notebook).items() if at != before.get(path))
-    return replace(run, made=[path for path in made if used.get(path, False) is False])
+    used = json.loads(report.read_bytes()) if report.is_file() else []
+    texts = map(json.loads, _JSON_TEXT.findall(json.dumps(list(run.results.values()))))
+    paths = {folder / _BYTECODE.sub(r"\1.py", name) for name in used}
+    paths |= {*map(folder.joinpath, texts)} - {folder}
+    paths -= {notebook, *files_in_key(notebook, inputs)}
+    paths |= {*map(folder.joinpath, _SCRIPT.findall("\n".join(code_of(read_notebook(notebook)))))}
+    files = {}
+    for path in sorted(paths):
+        is_foreign = any(map(_FOREIGN.match, {*path.parts} - {*folder.parts}))
+        is_foreign |= Path(os.path.normpath(path)) in folder.parents
+        if not is_foreign and os.path.exists(path) and guard.allows_path(path):  # noqa: PTH110 - any text
+            files[str(path)] = _stamp(path)
+    return replace(run, files=files)
 
 
 def _matches(notebook: Path, pattern: str) -> list[Path]:

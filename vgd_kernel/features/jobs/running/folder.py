@@ -9,7 +9,14 @@ from pathlib import Path
 
 from vgd_kernel.features.jobs.running.results import RESULTS
 from vgd_kernel.features.jobs.running.written import WRITTEN
-from vgd_kernel.model.runtime.append_log import UNKNOWN, WARNINGS, last_attempt, read_writes, store
+from vgd_kernel.model.runtime.append_log import (
+    UNKNOWN,
+    WARNINGS,
+    joined_warnings,
+    last_attempt,
+    read_writes,
+    store,
+)
 from vgd_kernel.services.run_record import HISTORY, RECORD, read_record
 from vgd_kernel.system.process import last_lines
 
@@ -24,7 +31,7 @@ APPENDS = "appends.jsonl"
 """The file with the `AppendLog` of a run."""
 
 USED = "used.json"
-"""The file that says of each file that a step's kernel has opened whether it was written."""
+"""The file that lists the files and folders that a step's kernel has used."""
 
 RETRIED = "retried"
 """The folder, in the history of a retry, with the history of the run that it continues."""
@@ -98,7 +105,15 @@ def begin_appends(folder: Path, *, is_incomplete: bool = False) -> None:
 def warning_of(folder: Path) -> str:
     """Return the warnings of a run, such as about files that may have duplicate rows."""
     file = folder / WARNINGS
-    return " ".join(dict.fromkeys(file.read_text("utf-8").splitlines())) if file.is_file() else ""
+    return joined_warnings(file.read_text("utf-8")) if file.is_file() else ""
+
+
+def repeat_warning(name: str) -> str:
+    """Return the warning that a notebook runs again after an earlier attempt."""
+    return (
+        f"{name} ran again. What its earlier attempt wrote (files, database rows) was not undone; "
+        "check for duplicates and leftovers."
+    )
 
 
 def last_line(folder: Path) -> str:

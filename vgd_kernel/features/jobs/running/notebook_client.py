@@ -43,21 +43,42 @@ if module := sys.modules.get("vgd_kernel.notebook.job_flows"):
 
 _WATCH_FILES = """
 import os, sys
-files = sys.vgd_files = {}
+files, expanduser = set(), os.path.expanduser
+sys.vgd_files = files
+
+def note(path):
+    if isinstance(path, (str, os.PathLike)) and len(files) < 100_000:
+        try:
+            files.add(os.path.abspath(os.fsdecode(path)))
+        except OSError:  # the working directory is gone
+            pass
 
 def hear(event, arguments):
-    if (is_moved := event == "os.rename") or event == "open":
-        if isinstance(path := arguments[is_moved], (str, os.PathLike)) and len(files) < 100_000:
-            path = os.path.abspath(os.fsdecode(path))
-            is_written = is_moved or bool(arguments[2] & (os.O_WRONLY | os.O_RDWR))
-            is_log = not is_moved and arguments[2] & os.O_APPEND
-            files[path] = files.get(path) if is_log else files.get(path) or is_written
+    if event == "shutil.rmtree" or (event == "open" and not arguments[2] & os.O_APPEND):
+        note(arguments[0])
+    elif event == "os.rename":
+        note(arguments[1])
+    elif event == "sqlite3.connect":
+        note(os.fsdecode(arguments[0]).removeprefix("file:").partition("?")[0])
+    elif event in ("os.scandir", "os.listdir"):
+        if "importlib" not in sys._getframe(1).f_code.co_filename:
+            note(arguments[0] or ".")
+
+def expand(path):
+    expanded = expanduser(path)
+    if sys._getframe(1).f_globals.get("__name__", "").startswith(("pyarrow", "polars")):
+        note(expanded)
+    return expanded
 
 sys.addaudithook(hear)
+os.path.expanduser = expand
 """
-"""Notes whether Python wrote each file that it opened; None for logs. See also `nearby`."""
+"""Notes the files and folders that a step uses, except logs and what imports search.
 
-_USED_FILES = "__import__('IPython').display.JSON(__import__('sys').vgd_files.copy())"
+Arrow and Polars open files without an audit event, but pass their paths to ``expanduser``.
+"""
+
+_USED_FILES = "__import__('IPython').display.JSON(list(__import__('sys').vgd_files))"
 
 MERGED_CHARACTERS = 64_000
 """Consecutive prints are merged into outputs of this size; each output costs a dict."""

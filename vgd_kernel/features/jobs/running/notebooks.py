@@ -7,7 +7,6 @@ import os
 import secrets
 import shutil
 import time
-from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -19,23 +18,23 @@ from vgd_kernel.engine.execution.sandbox_guard import PolicyGuard
 from vgd_kernel.engine.reporting.tracer import current_trace
 from vgd_kernel.features.jobs.kernel_launcher import rules_for
 from vgd_kernel.features.jobs.model import Progress
-from vgd_kernel.features.jobs.running import JobRunner, Outcome
+from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.cache import (
-    MAX_ENTRIES,
     CachedRun,
     NotebookCache,
+    Use,
     key_of,
+    reuse_warning,
     with_files,
 )
 from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
 from vgd_kernel.features.jobs.running.folder import (
     NOTEBOOK_VARIABLE,
     RUNS,
-    USED,
     new_folder,
+    repeat_warning,
     step_folder,
 )
-from vgd_kernel.features.jobs.running.nearby import change_times
 from vgd_kernel.features.jobs.running.notebook_parameters import (
     notebook_parameters,
     read_notebook,
@@ -77,7 +76,7 @@ class Notebooks:
         self._due_parameter = environment.get(DUE_PARAMETER_VARIABLE, "")
         self._slots: WeakKeyDictionary[asyncio.AbstractEventLoop, asyncio.Semaphore]
         self._slots = WeakKeyDictionary()
-        self._used: deque[tuple[str, NotebookCache, str, Path]] = deque(maxlen=MAX_ENTRIES)
+        self._repeated: dict[Path, str] = {}  # the flow run that was last warned of each
 
     async def run(
         self,
@@ -116,22 +115,17 @@ class Notebooks:
         key = await asyncio.to_thread(
             key_of, notebook, values, inputs, self._due_time, step.lineage
         )
-        before = await asyncio.to_thread(_reusable, cache, notebook, key, step, since, guard)
-        try:
-            if (result := before) is None:
-                take_appends = partial(cache.take_appends, notebook, is_repeat=since is not None)
-                if text := await asyncio.to_thread(take_appends):
-                    step.warn(text)
-                times = await asyncio.to_thread(change_times, notebook)
-                result = await self._execute(notebook, values, report, guard, runs, step)
-                result = await asyncio.to_thread(with_files, result, notebook, inputs, guard, times)
-            elif text := await asyncio.to_thread(result.warning):
-                step.warn(text)
-            await asyncio.to_thread(cache.keep, key, result)
-            self._used.append((step.flow_run, cache, key, notebook))
-        finally:
-            if before is None and step.flow_run:
-                await asyncio.to_thread(self._touch, step.flow_run, has_failed=result is None)
+        use = await asyncio.to_thread(cache.use, notebook, key, step.flow_run, step.continued_s)
+        before = await asyncio.to_thread(_reusable, cache, use, key, step, since, guard)
+        if (result := before) is not None:
+            step.warn(reuse_warning(notebook.name, result.begun))
+        else:
+            if use.follows_attempt and self._repeated.get(notebook) != step.flow_run:
+                self._repeated[notebook] = step.flow_run
+                step.warn(repeat_warning(notebook.name))
+            result = await self._execute(notebook, values, report, guard, runs, step)
+            result = await asyncio.to_thread(with_files, result, notebook, inputs, guard)
+        await asyncio.to_thread(cache.keep, key, result)
         if output is not None:
             await asyncio.to_thread(_copy, result.output, output)
         if self._job is not None:
@@ -149,14 +143,6 @@ class Notebooks:
         show(text)
         if self._job is not None:
             add_warning(self._job, redact(text))
-
-    def _touch(self, flow_run: str, *, has_failed: bool) -> None:
-        """Keep what a step has just written from counting as a change for the steps before it."""
-        for run, cache, key, notebook in self._used.copy():
-            if run == flow_run:
-                if has_failed:  # its next attempt must not find what it has left half done
-                    cache.note_overwritten(key, notebook)
-                cache.touch(key)
 
     def _values(
         self, notebook: Path, explicit: Mapping[str, Any], offered: Mapping[str, Any]
@@ -210,7 +196,6 @@ class Notebooks:
                 traced["sandbox"] = rules
             own = runs / notebook.name
             folder = step_folder(self._job, notebook) if self._job else new_folder(own)
-            outcome: Outcome | None = None
             try:
                 outcome = await self._runner.run(
                     notebook,
@@ -224,9 +209,6 @@ class Notebooks:
             except TargetError as error:
                 raise await asyncio.to_thread(_with_copy, error, notebook, folder) from None
             finally:
-                if not guard.is_active:  # a sandboxed notebook can write the report
-                    note = partial(NotebookCache(runs).note_appends, notebook, folder / USED)
-                    await asyncio.to_thread(note, has_failed=outcome is None)
                 file = (step.nested_log or folder / WARNINGS).with_name(WARNINGS)
                 if file.is_file():
                     step.warn(" ".join(file.read_text("utf-8").splitlines()))
@@ -236,19 +218,15 @@ class Notebooks:
 
 
 def _reusable(
-    cache: NotebookCache, notebook: Path, key: str, step: StepRun, since: float | None, guard: Guard
+    cache: NotebookCache, use: Use, key: str, step: StepRun, since: float | None, guard: Guard
 ) -> CachedRun | None:
     """Return the earlier run that stands for this one; if there is none, remove its entry."""
-    use = cache.use(notebook, key, step.flow_run)
     is_valid = (step.is_memoized or not use.is_superseded) and (
         step.may_repeat or not use.is_repeated
     )
     run = cache.find(key, since) if since is not None and is_valid else None
-    if run is not None:
-        run = cache.check(key, run, notebook, (step.began_s, time.time()))
-        run = replace(run, changed=[path for path in run.changed if guard.allows_path(Path(path))])
-    # a sandboxed notebook can write entries
-    if run is None or not guard.allows_path(run.output) or run.changed_file():
+    paths = [run.output, *map(Path, run.files)] if run else []  # a sandboxed notebook can set them
+    if run is None or not all(map(guard.allows_path, paths)) or run.changed_file():
         cache.forget(key)
         return None
     return run

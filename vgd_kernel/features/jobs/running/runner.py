@@ -30,6 +30,7 @@ from vgd_kernel.features.jobs.running.folder import (
     SECRETS_VARIABLE,
     begin_appends,
     files_of,
+    repeat_warning,
 )
 from vgd_kernel.features.jobs.running.kernels import kernel_of
 from vgd_kernel.features.jobs.running.node_types import text_for_worker
@@ -45,7 +46,7 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.python.environment import Entries, declarations
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.runtime.append_log import UNKNOWN, store
+from vgd_kernel.model.runtime.append_log import UNKNOWN, add_warning, store
 from vgd_kernel.model.security.literal_secrets import reference_to
 from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, RESUMED_SINCE
 from vgd_kernel.model.telemetry.tracing import TRACE_VARIABLE
@@ -266,6 +267,8 @@ def _prepare(
     record = {"run": run, "target": str(target), "parameters": values, "started": started,
               "since": since or started, "origins": origins, "retried": retried or ""}  # fmt: skip
     write_record(folder, record)
+    if output is not None and (resume or fills):
+        add_warning(folder, repeat_warning(target.name))
     begin_appends(folder, is_incomplete=bool(resume and not earlier) or not all(repeated[2:]))
     return _Prepared(folder, output, task, environment, record, entries)
 
