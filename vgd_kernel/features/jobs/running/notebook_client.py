@@ -53,29 +53,40 @@ def note(path):
         except OSError:  # the working directory is gone
             pass
 
+def caller():
+    frame = sys._getframe(1)
+    while frame := frame.f_back:
+        name = str(frame.f_globals.get("__name__")).removeprefix("_frozen_")
+        if name.partition(".")[0] not in ("pathlib", "glob"):
+            return name
+    return ""
+
 def hear(event, arguments):
-    if event == "shutil.rmtree" or (event == "open" and not arguments[2] & os.O_APPEND):
+    if event == "open":
+        if not arguments[2] & os.O_APPEND and not os.path.isdir(arguments[0]):
+            note(arguments[0])
+    elif event == "shutil.rmtree":
         note(arguments[0])
     elif event == "os.rename":
         note(arguments[1])
     elif event == "sqlite3.connect":
         note(os.fsdecode(arguments[0]).removeprefix("file:").partition("?")[0])
     elif event in ("os.scandir", "os.listdir"):
-        if "importlib" not in sys._getframe(1).f_code.co_filename:
+        if not caller().startswith(("importlib", "vgd_kernel.notebook", "vgd_kernel.engine")):
             note(arguments[0] or ".")
 
 def expand(path):
     expanded = expanduser(path)
-    if sys._getframe(1).f_globals.get("__name__", "").startswith(("pyarrow", "polars")):
+    if path != "~" and caller().startswith(("pandas", "pyarrow", "polars")):
         note(expanded)
     return expanded
 
 sys.addaudithook(hear)
 os.path.expanduser = expand
 """
-"""Notes the files and folders that a step uses, except logs and what imports search.
+"""Notes the files and folders that a step uses, except logs and searches for code.
 
-Arrow and Polars open files without an audit event, but pass their paths to ``expanduser``.
+Arrow and Polars open files without an audit event; they and pandas pass paths to ``expanduser``.
 """
 
 _USED_FILES = "__import__('IPython').display.JSON(list(__import__('sys').vgd_files))"
