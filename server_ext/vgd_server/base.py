@@ -15,14 +15,12 @@ from pydantic import BaseModel, ConfigDict, ValidationError
 from tornado import web
 
 from vgd_kernel.app import Platform
-from vgd_kernel.model.checks.secrets import refuse_masks
 from vgd_kernel.model.errors import (
     FlowError,
     FlowInvalidError,
     NodeConfigError,
     VgdError,
 )
-from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.rights import PERMISSIONS
 from vgd_kernel.model.security.redaction import REDACTED
 from vgd_kernel.model.units.times import parse_duration
@@ -132,10 +130,9 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
             ]
             text = "; ".join(f'field "{p["field"]}": {p["text"]}' for p in problems)
             raise BodyError(f"Invalid request: {text}.", problems) from None
-        if getattr(self, str(self.request.method).lower()).permission.endswith(":change"):
-            refuse_masks(FlowDocument(getattr(body, "flow", [])))
-            if REDACTED in str(body.model_dump(include={"parameters", "notify"})):
-                raise BodyError(f"A parameter or URL contains {REDACTED}. Enter its value.", [])
+        is_change = getattr(self, str(self.request.method).lower()).permission.endswith(":change")
+        if is_change and REDACTED in str(body.model_dump(include={"parameters", "notify"})):
+            raise BodyError(f"A parameter or URL contains {REDACTED}. Enter its value.", [])
         return body
 
     def query_number(

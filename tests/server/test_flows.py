@@ -120,7 +120,10 @@ async def test_a_viewer_s_masked_copy_does_not_replace_the_values(call):
     revision = (await put(body={"flow": flow("north7")}, expect=201))["revision"]
     await put(body={"flow": flow("[secret]"), "revision": revision}, expect=400)
     assert (await call("GET", "/flows/{path}", path="a.flow.json"))["flow"] == flow("north7")
-    await call("PUT", "/deployments/{name}", name="a", body={"flow": flow("[secret]")}, expect=400)
+    deploy = partial(call, "PUT", "/deployments/{name}")
+    await deploy(name="a", body={"flow": flow("north7")}, expect=201)
+    await deploy(name="a", body={"flow": flow("[secret]")}, expect=400)
+    await deploy(name="on-purpose", body={"flow": flow("[secret]")}, expect=201)
     for fields in ({"parameters": {"k": "[secret]"}}, {"notify": [{"to": "http://a/[secret]"}]}):
         answer = await call("POST", "/jobs", body={"target": "a.flow.json", **fields}, expect=400)
         assert "contains [secret]" in str(answer)

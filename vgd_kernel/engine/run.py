@@ -65,7 +65,6 @@ from vgd_kernel.engine.scheduling.watchdog import Watch
 from vgd_kernel.engine.state.change_tracker import Persister
 from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.engine.state.custody import Custody
-from vgd_kernel.model.checks.secrets import refuse_masks
 from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.document.expand import Container
 from vgd_kernel.model.document.queue_limits import QueueLimit, QueuePolicy
@@ -857,7 +856,6 @@ async def start(
     Raises:
         FlowInvalidError: With ``options.strict``, there is an error; nothing runs.
     """
-    refuse_masks(document)
     options = options or RunOptions()
     if options.services.get(Policy, TRUSTED).confined:
         registry = registry.without_folder()

@@ -17,6 +17,7 @@ from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.security.confinement_rules import refused_nodes
+from vgd_kernel.model.security.hidden_values import refuse_masked_copy
 from vgd_kernel.system import process
 from vgd_server.access import allowed
 from vgd_server.base import Body, BodyError, VGDHandler
@@ -140,7 +141,7 @@ class FlowHandler(VGDHandler):
         document = FlowDocument(body.flow)
         exists = await ensure_async(self.contents_manager.file_exists(path))
         if exists:
-            await self._check_overwrite(path, body.revision)
+            await self._check_overwrite(path, document, body.revision)
         document = await self._secretless(document, path)
         model = {"type": "file", "format": "text", "content": document.to_json()}
         await ensure_async(self.contents_manager.save(model, path))
@@ -154,7 +155,7 @@ class FlowHandler(VGDHandler):
         self.set_status(204)
         self.finish()
 
-    async def _check_overwrite(self, path: str, revision: str | None) -> None:
+    async def _check_overwrite(self, path: str, new: FlowDocument, revision: str | None) -> None:
         try:
             old = await self._load(path)
         except FlowError:
@@ -165,6 +166,7 @@ class FlowHandler(VGDHandler):
                 f"{revision or 'a new file'}. Someone else has saved it. Reload it and repeat "
                 "your change."
             )
+        refuse_masked_copy(new, old)
 
     async def _load(self, path: str) -> FlowDocument:
         """Return a flow file; one that another program has written may hold literal secrets."""

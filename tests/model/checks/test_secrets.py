@@ -2,12 +2,6 @@
 
 import pytest
 
-from vgd_kernel.engine import start
-from vgd_kernel.model.checks.secrets import refuse_masks
-from vgd_kernel.model.errors import FlowInvalidError
-from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.registry import installed
-
 SECRET = "hunter2-and-more"
 
 
@@ -72,11 +66,3 @@ def test_what_only_speaks_of_secrets_is_no_finding(findings, entry):
 @pytest.mark.timeout(10)
 def test_a_picture_in_a_field_takes_no_time(findings):
     assert findings("secret", node(picture="iVBOR" * 80_000)) == []
-
-
-@pytest.mark.asyncio
-async def test_a_masked_copy_does_not_start_but_notes_may_mention_the_mask():
-    refuse_masks([node(name="[secret]", info="[secret]"), node("comment", text="[secret]")])
-    masked = node("tab", env=[{"name": "TENANT", "type": "str", "value": "[secret]"}])
-    with pytest.raises(FlowInvalidError, match="hidden from a viewer"):
-        await start(FlowDocument([masked]), installed())

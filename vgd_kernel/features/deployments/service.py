@@ -65,6 +65,7 @@ from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.python.environment import declarations
 from vgd_kernel.model.registry import installed
+from vgd_kernel.model.security.hidden_values import refuse_masked_copy
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.confinement.access import Access
@@ -311,6 +312,7 @@ class Deployments:
                 origin = None
             if name in self._catalog:
                 last = await self.revision(name, self._catalog.get(name).row.revision)
+                refuse_masked_copy(entries, last.flow)
                 placement = last.placement if placement is None else placement
                 environment = last.environment if environment is None else environment
                 origin = last.origin if origin is None else origin.after(last.origin)

@@ -9,11 +9,11 @@ environments and code. It also finds URLs with a password, and the tokens and ra
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from vgd_kernel.model.checks.view import Entry, View, make_problem
-from vgd_kernel.model.errors import FlowInvalidError, Problem
+from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.security.literal_secrets import (
     LITERAL_TYPES,
@@ -59,16 +59,24 @@ _LOGINS = (
     re.compile(r"[?&](?:sig=|(?:x-\w+-)?signature=|key=(?=[\w-]{20}))([\w%+/=-]+)", re.IGNORECASE),
 )
 _KEY_NAME = re.compile(r"(?:(?:secret|access|account)_?key|cookie)$", re.IGNORECASE)
-_NOT_SETTINGS = DOCUMENT_FIELDS | {"name", "label", "info"}
 
 
 def check_secrets(view: View) -> Iterator[Problem]:
     """Yield a problem for each field that holds a secret in plain text."""
     for entry in view.document:
-        yield from _masks(entry)
         seen: set[str] = set()
         for field, what in _entry(entry):
-            if field not in seen:
+            if what == REDACTED:
+                yield make_problem(
+                    entry,
+                    field,
+                    f"{REDACTED} replaces a secret that was removed when the flow was saved",
+                    "the secret",
+                    "Enter it again, preferably as an environment variable: ${NAME}.",
+                    code="secret",
+                    severity="error",
+                )
+            elif field not in seen:
                 seen.add(field)
                 yield make_problem(
                     entry,
@@ -79,20 +87,6 @@ def check_secrets(view: View) -> Iterator[Problem]:
                     "if the file has been shared.",
                     code="secret",
                 )
-
-
-def refuse_masks(entries: Iterable[Entry]) -> None:
-    """Raise `FlowInvalidError` if a flow has masks in place of values, as a viewer's copy does."""
-    if problems := tuple(problem for entry in entries for problem in _masks(entry)):
-        raise FlowInvalidError(problems)
-
-
-def _masks(entry: Entry) -> Iterator[Problem]:
-    seen = f"{REDACTED} replaces a value that was hidden from a viewer or removed on saving"
-    action = "Enter it again, or get the flow from someone who can edit it."
-    for field, value in entry.items():
-        if field not in _NOT_SETTINGS and REDACTED in str(value) and entry["type"] != "comment":
-            yield make_problem(entry, field, seen, "", action, code="secret", severity="error")
 
 
 def _entry(entry: Entry) -> Iterator[tuple[str, str]]:
@@ -146,6 +140,9 @@ def _named_pair(item: Mapping[str, Any], field: str) -> Iterator[tuple[str, str]
 
 
 def _by_form(text: str, name: str) -> Iterator[str]:
+    if REDACTED in text:
+        yield REDACTED
+        return
     yield from (what for what, _ in secrets_by_value(text, name))
     for match in _URL.finditer(text):
         if looks_secret(match[1]):

@@ -10,10 +10,12 @@ from __future__ import annotations
 import contextlib
 import json
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from vgd_kernel.model.checks.secrets import secrets_in_text
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.security.literal_secrets import (
     Replace,
     is_secret_name,
@@ -142,6 +144,22 @@ def masked_value(place: str, value: Any, replace: Replace = lambda *_: REDACTED)
     for secret in sorted(set(secrets_in_text(text)), key=len, reverse=True):
         text = text.replace(secret, replace("secret", secret))
     return text
+
+
+def refuse_masked_copy(new: Iterable[Entry], old: Iterable[Entry]) -> None:
+    """Raise `FlowError` if a flow has masks where the version that it replaces has hidden values.
+
+    Elsewhere, the mask is ordinary text: a flow may write it on purpose.
+    """
+    earlier = {entry["id"]: dict(entry) for entry in old}
+    for entry in new:
+        before = earlier.get(entry["id"], {})
+        is_new_mask = REDACTED in str(entry) and REDACTED not in str(before)
+        if is_new_mask and map_values(before, masked_value) != before:
+            raise FlowError(
+                f'"{entry.get("name") or entry["id"]}" has {REDACTED} in place of a value, so this '
+                "is a viewer's copy. Download the flow again, and repeat your change."
+            )
 
 
 def _is_harmless(name: str, text: str) -> bool:

@@ -98,10 +98,3 @@ async def test_the_flows_stop_and_start(server):
     await server.press()
     status, found = await server.ask("POST", "/flows/state", {"state": "pause"})
     assert (status, found["code"]) == (400, "invalid_run_state")
-
-
-async def test_a_masked_copy_is_refused(server):
-    before = server.runtime.entries
-    status, answer = await server.ask("POST", "/flows", with_rule(before, "[secret]"))
-    assert (status, server.runtime.entries) == (400, before)
-    assert "hidden from a viewer" in answer["message"]

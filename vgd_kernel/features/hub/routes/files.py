@@ -15,9 +15,7 @@ from vgd_server.people import person_of
 from vgd_kernel.features.hub.group_files import GroupFiles
 from vgd_kernel.features.hub.spaces.entry import GROUP
 from vgd_kernel.features.jobs.extension import saving
-from vgd_kernel.model.checks.secrets import refuse_masks
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.secrets.secret_store import flow_in
 
 
 class FileBody(Body):
@@ -63,7 +61,6 @@ class FileHandler(_Handler):
     async def put(self, path: str) -> None:
         """Save a file, in place of one that is there."""
         files, body = self.files(), self.body(FileBody)
-        refuse_masks(flow_in(body.content, Path(path)))
         content = await self.settings["vgd_intake"].take_out_of_file(body.content, path)
         async with saving(self, path):
             saved = await asyncio.to_thread(files.write, path, content)

@@ -24,7 +24,6 @@ from vgd_kernel.features.nodered.runtime.events import RuntimeEvents
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
 from vgd_kernel.features.nodered.runtime.typed_secrets import as_credentials, runs_on_node_red
 from vgd_kernel.features.nodered.runtime.vault import Vault
-from vgd_kernel.model.checks.secrets import refuse_masks
 from vgd_kernel.model.errors import FlowInvalidError, FlowSyntaxError, VgdError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import Registry
@@ -243,8 +242,7 @@ class Runtime:
         before, secrets = self._flows, self.credentials.copy()
         try:
             checked = accepted(entries)
-            refuse_masks(checked)
-        except (FlowSyntaxError, FlowInvalidError) as error:
+        except FlowSyntaxError as error:
             raise RefusedError(str(error)) from None
         if credentials:
             secrets.replace(self.vault.open(dict(credentials))[0])
@@ -422,8 +420,7 @@ class Runtime:
             if persister is not None:
                 await persister.end()
             self.events.refused(error.problems)
-            why = " because strict mode is on" if options.strict else ""
-            logger.error("The flows were not started%s:\n%s", why, error)
+            logger.error("The flows were not started because strict mode is on:\n%s", error)
             return
         self.last_run = self.run
         self.events.log_problems(self.run.problems)
