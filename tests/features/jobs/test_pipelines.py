@@ -206,13 +206,15 @@ class Pipeline:
         self.history.append(way)
         self.can_retry = self.can_retry and way.startswith("run")  # only the last job is retried
         if way.startswith("run"):
-            has_succeeded = not self.canvas.click(full=way == "run all")
+            errors = self.canvas.click(full=way == "run all")
+            self.history += errors
+            has_succeeded = not errors
         else:
             has_succeeded = self._job(way)
         ran = executed(self.folder)
         self.history.append(f"ran {ran}: {has_succeeded}")
         assert len(ran) == len(set(ran)), self.history
-        assert has_succeeded or any(self.folder.glob("*.broken")), self.history
+        assert has_succeeded or any(self.folder.glob("*.broken")), "\n".join(self.history)
         if has_succeeded:
             outputs = {name: (self.folder / name).read_text() for name in self.inputs}
             assert outputs == {name: self.clean_output(name) for name in self.inputs}, self.history

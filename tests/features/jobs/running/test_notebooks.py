@@ -205,3 +205,10 @@ def test_a_script_that_the_code_names_must_be_unchanged(report):
     run = cache.with_files(cache.CachedRun(report, {}, 0.0, 1.0), report, (), NO_GUARD)
     script.write_text("fixed = True")
     assert run.changed_file() == "prep.py"
+
+
+def test_an_entry_that_a_parallel_step_removes_does_not_fail_a_step(report, monkeypatch):
+    monkeypatch.setattr(Path, "glob", lambda folder, pattern: [folder / "removed.json"])
+    known = cache.NotebookCache(report.parent)
+    known.keep("key", cache.CachedRun(report, {"total": 3}, 1.0, 1.0))
+    assert known.find("key", 0).results == {"total": 3}

@@ -188,8 +188,11 @@ class NotebookCache:
         (self._folder / f"{key}.json").write_text(
             json.dumps(entry) + "\n", encoding="utf-8", newline="\n"
         )
-        files = sorted(self._folder.glob("*.json"), key=lambda file: file.stat().st_mtime)
-        for old in files[:-MAX_ENTRIES]:
+        times = {}
+        for file in self._folder.glob("*.json"):
+            with suppress(FileNotFoundError):  # a step that runs in parallel has removed its entry
+                times[file] = file.stat().st_mtime
+        for old in sorted(times, key=times.__getitem__)[:-MAX_ENTRIES]:
             old.unlink(missing_ok=True)
 
 
