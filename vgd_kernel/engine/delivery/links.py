@@ -7,10 +7,12 @@ also be the unique name of a link in node on the same tab, or else outside of su
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from itertools import chain
 from typing import Any
 
 from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.planning.compile import Plan
+from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.js.values import to_text, truthy
 from vgd_kernel.model.message import Message
@@ -83,13 +85,7 @@ class Links:
 
 def catches_may_return(plan: Plan) -> bool:
     """Return whether wires lead from a catch node to a link out node in return mode."""
-    ahead = [id for id, node in plan.nodes.items() if node.type == "catch"]
-    reached = set(ahead)
-    while ahead:
-        node = plan.nodes[ahead.pop()]
-        if node.type == "link out" and node.entry.get("mode") == "return":
-            return True
-        fresh = {id for wires in node.wires for id in wires} - reached
-        reached |= fresh
-        ahead += fresh
-    return False
+    catches = (id for id, node in plan.nodes.items() if node.type == "catch")
+    reached = reachable(catches, lambda id: chain(*plan.nodes[id].wires))
+    nodes = (plan.nodes[id] for id in reached)
+    return any(node.type == "link out" and node.entry.get("mode") == "return" for node in nodes)

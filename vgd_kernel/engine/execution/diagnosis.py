@@ -9,7 +9,7 @@ from typing import Any
 from vgd_kernel.engine.execution.world import World
 from vgd_kernel.engine.reporting.readiness import is_source
 from vgd_kernel.model.catalog.community import Guest
-from vgd_kernel.model.document.wiring import wires_of
+from vgd_kernel.model.document.wiring import reachable, wires_of
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.python.code_analysis import with_import_advice
 from vgd_kernel.model.telemetry.faults import Fault
@@ -134,11 +134,8 @@ def _reached(
     entries: Mapping[str, Mapping[str, Any]], starts: Iterable[str], stops: Collection[str]
 ) -> list[str]:
     """Return the IDs of the nodes reachable by wires, nearest first, not passing ``stops``."""
-    ordered = [id for id in starts if id in entries]
-    seen = set(ordered)
-    for id in ordered:
-        for _, target in () if id in stops else wires_of(entries[id]):
-            if target in entries and target not in seen:
-                seen.add(target)
-                ordered.append(target)
-    return ordered
+
+    def targets(id: str) -> list[str]:
+        return [] if id in stops else [to for _, to in wires_of(entries[id]) if to in entries]
+
+    return reachable((id for id in starts if id in entries), targets)

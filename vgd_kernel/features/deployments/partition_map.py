@@ -27,7 +27,13 @@ from typing import Any
 from vgd_kernel.model.distribution.placement import Placement, placement_of
 from vgd_kernel.model.document.expand import LISTENERS, expand
 from vgd_kernel.model.document.graphs import cut_graphs
-from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES, is_node, links_of, wires_of
+from vgd_kernel.model.document.wiring import (
+    STRUCTURAL_TYPES,
+    is_node,
+    links_of,
+    reachable,
+    wires_of,
+)
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import has_role
 
@@ -157,12 +163,7 @@ class PartitionMap:
 
     def _downstream(self, start: str) -> set[str]:
         """Return a node and all nodes downstream of it."""
-        reached, waiting = {start}, [start]
-        while waiting:
-            new = {target for _, target in self.steps[waiting.pop()]} - reached
-            reached |= new
-            waiting += new
-        return reached
+        return set(reachable([start], lambda id: (target for _, target in self.steps[id])))
 
     def _pull_junctions(self, nodes: Iterable[Entry]) -> None:
         sources: dict[str, list[str]] = {e["id"]: [] for e in nodes if e["type"] == "junction"}
@@ -171,12 +172,8 @@ class PartitionMap:
                 if target in sources:
                     sources[target].append(source)
         for junction in sources:
-            reached, waiting = {junction}, [junction]
-            while waiting:
-                new = set(sources[waiting.pop()]) - reached
-                reached |= new
-                waiting += new & sources.keys()
-            homes = {self._home[id] for id in reached - sources.keys()}
+            reached = reachable([junction], lambda id: sources.get(id, ()))
+            homes = {self._home[id] for id in reached if id not in sources}
             if len(homes) == 1:
                 self._home[junction] = homes.pop()
 

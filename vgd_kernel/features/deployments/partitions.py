@@ -26,7 +26,7 @@ from vgd_kernel.model.catalog.type_names import FLOW_WIDE
 from vgd_kernel.model.distribution.placement import Placement, placement_of
 from vgd_kernel.model.distribution.wires import WIRE_OUT
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
-from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES, is_node
+from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES, is_node, reachable
 from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import has_role, has_type
@@ -306,14 +306,6 @@ def _with_loops(crossings: list[Crossing]) -> Iterator[Crossing]:
     onward: dict[str, set[str]] = {}
     for crossing in crossings:
         onward.setdefault(crossing.origin, set()).add(crossing.to)
-    reached: dict[str, set[str]] = {}
-    for start in onward:
-        visited: set[str] = set()
-        waiting = [start]
-        while waiting:
-            new = onward.get(waiting.pop(), set()) - visited
-            visited |= new
-            waiting += new
-        reached[start] = visited
+    reached = {id: reachable(onward[id], lambda id: onward.get(id, ())) for id in onward}
     for crossing in crossings:
         yield replace(crossing, looped=crossing.origin in reached.get(crossing.to, ()))

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.checks.reachability import steps_of
 from vgd_kernel.model.checks.view import Entry, View, make_problem
+from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.errors import Problem
 
 
@@ -32,12 +33,7 @@ def _silent_tools(view: View) -> Iterator[Problem]:
     steps = steps_of(view) if tools else {}
     returns = {e["id"] for e in view.of_type("link out") if e.get("mode") == "return"}
     for tool in tools:
-        reached, ahead = {tool["id"]}, [tool["id"]]
-        while ahead:
-            fresh = set(steps.get(ahead.pop(), ())) - reached
-            reached |= fresh
-            ahead += fresh
-        if not reached & returns:
+        if returns.isdisjoint(reachable([tool["id"]], lambda id: steps.get(id, ()))):
             seen, expected = (
                 "The tool never returns a response",
                 "a connection to a link out node in return mode",

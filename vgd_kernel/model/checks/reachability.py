@@ -14,7 +14,7 @@ from typing import Any
 from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.document.cases import cases_of, find_node
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
-from vgd_kernel.model.document.wiring import links_of, wires_of
+from vgd_kernel.model.document.wiring import links_of, reachable, wires_of
 from vgd_kernel.model.errors import NodeConfigError, Problem, UnknownNodeError
 
 
@@ -36,14 +36,7 @@ def check_reach(view: View) -> Iterator[Problem]:
 
 def _reached(view: View) -> set[str]:
     steps = steps_of(view)
-    waiting = [*_sources(view), *_test_inputs(view)]
-    reached = set(waiting)
-    while waiting:
-        for target in steps.get(waiting.pop(), ()):
-            if target not in reached:
-                reached.add(target)
-                waiting.append(target)
-    return reached
+    return set(reachable([*_sources(view), *_test_inputs(view)], lambda id: steps.get(id, ())))
 
 
 def _sources(view: View) -> Iterator[str]:

@@ -17,6 +17,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from vgd_kernel.model.document.layout import place
+from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.python.cell_names import CellNames, Definition, names_of
@@ -220,14 +221,7 @@ def _resolve(units: Sequence[_Unit], number: int, owners: Mapping[str, int | Def
 
 def _before(units: Sequence[_Unit], number: int) -> set[int]:
     """Return all direct and indirect upstream units of a unit."""
-    upstream: set[int] = set()
-    waiting = [*units[number].takes.values()]
-    while waiting:
-        source = waiting.pop()
-        if source not in upstream:
-            upstream.add(source)
-            waiting += units[source].takes.values()
-    return upstream
+    return set(reachable(units[number].takes.values(), lambda each: units[each].takes.values()))
 
 
 def _route_variable(

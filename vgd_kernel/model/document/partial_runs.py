@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Literal
 
 from vgd_kernel.model.document.pins import pins_of
-from vgd_kernel.model.document.wiring import links_of, wires_of
+from vgd_kernel.model.document.wiring import links_of, reachable, wires_of
 from vgd_kernel.model.flow import FlowDocument
 
 Part = Literal["this", "from", "to"]
@@ -44,13 +44,13 @@ def nodes_of(document: FlowDocument, node: str, part: Part) -> set[str]:
         return {node}
     onward = _onward(document)
     if part == "from":
-        return _reached(onward, node, ends=())
+        return set(reachable([node], lambda id: onward.get(id, ())))
     backward: dict[str, set[str]] = {}
     for source, targets in onward.items():
         for target in targets:
             backward.setdefault(target, set()).add(source)
-    pinned = [entry["id"] for entry in document if pins_of(entry) is not None]
-    return _reached(backward, node, ends=pinned)
+    pinned = {entry["id"] for entry in document if pins_of(entry) is not None}
+    return set(reachable([node], lambda id: () if id in pinned else backward.get(id, ())))
 
 
 def starts_of(document: FlowDocument, nodes: Iterable[str]) -> list[str]:
@@ -71,15 +71,3 @@ def _onward(document: FlowDocument) -> dict[str, set[str]]:
     for source, targets in links_of(document).items():
         onward[source] |= {target for target in targets if target in document}
     return onward
-
-
-def _reached(steps: Mapping[str, set[str]], start: str, *, ends: Iterable[str]) -> set[str]:
-    reached, waiting, last = {start}, [start], set(ends)
-    while waiting:
-        id = waiting.pop()
-        if id in last:
-            continue
-        new = steps.get(id, set()) - reached
-        reached |= new
-        waiting += new
-    return reached

@@ -10,7 +10,13 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
-from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES, links_of, returns, wires_of
+from vgd_kernel.model.document.wiring import (
+    STRUCTURAL_TYPES,
+    links_of,
+    reachable,
+    returns,
+    wires_of,
+)
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.python.environment import declarations, python_sources
 
@@ -43,13 +49,8 @@ def outdated(before: Definitions, now: Definitions) -> set[str]:
     for id, (_, sources) in now.items():
         for source, _ in sources:
             dependents.setdefault(source, []).append(id)
-    pending = [id for id in now if before.get(id) != now[id]]
-    ids = set(pending)
-    while pending:
-        new = set(dependents.get(pending.pop(), ())) - ids
-        ids |= new
-        pending += new
-    return ids
+    changed = (id for id in now if before.get(id) != now[id])
+    return set(reachable(changed, lambda id: dependents.get(id, ())))
 
 
 def has_results(entry: Mapping[str, Any]) -> bool:

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Any, TypeVar
 
 from vgd_kernel.model.flow import FlowDocument
 
 STRUCTURAL_TYPES = frozenset({"tab", "group", "subflow"})
 """The types of entries that are not nodes."""
+
+T = TypeVar("T")
 
 
 def is_structural(type_name: str) -> bool:
@@ -29,6 +31,18 @@ def wires_of(entry: Mapping[str, Any]) -> Iterator[tuple[int, str]]:
         for target in targets if isinstance(targets, list) else ():
             if isinstance(target, str):
                 yield port, target
+
+
+def reachable(starts: Iterable[T], following: Callable[[T], Iterable[T]]) -> list[T]:
+    """Return the starts and all that ``following`` leads to, each once and the nearest first."""
+    ordered = list(dict.fromkeys(starts))
+    visited = set(ordered)
+    for source in ordered:
+        for target in following(source):
+            if target not in visited:
+                visited.add(target)
+                ordered.append(target)
+    return ordered
 
 
 def in_input_order(

@@ -16,6 +16,7 @@ from copy import copy
 from dataclasses import dataclass, replace
 from typing import Any, Literal
 
+from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import has_role
 from vgd_kernel.model.revisions.wires import Wire, wires_in
@@ -237,13 +238,11 @@ class Rewiring:
 
 def _reached(starts: Iterable[str], wires: Collection[Wire], through: Collection[str]) -> set[str]:
     """Return the starts and all nodes behind them, passing only through the given nodes."""
-    reached, waiting = set[str](), list(starts)
-    while waiting:
-        if (id := waiting.pop()) not in reached:
-            reached.add(id)
-            if id in through:
-                waiting += [wire.target for wire in wires if wire.source == id]
-    return reached
+
+    def targets(id: str) -> list[str]:
+        return [wire.target for wire in wires if wire.source == id] if id in through else []
+
+    return set(reachable(starts, targets))
 
 
 def contracted(wires: set[Wire], steps: set[str]) -> set[Wire]:

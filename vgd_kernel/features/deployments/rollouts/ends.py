@@ -11,7 +11,7 @@ from pydantic import BaseModel
 from vgd_kernel.features.deployments.partition_map import texts_of
 from vgd_kernel.features.deployments.rollouts.split_plan import mention, running_nodes
 from vgd_kernel.model.document.expand import LISTENERS
-from vgd_kernel.model.document.wiring import wires_of
+from vgd_kernel.model.document.wiring import reachable, wires_of
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import has_type
 
@@ -62,13 +62,8 @@ class _Graph:
         return self._after(id for id, entry in self.nodes.items() if is_start(entry))
 
     def _after(self, ids: Iterable[str]) -> set[str]:
-        reached: set[str] = set()
-        waiting = list(ids)
-        while waiting:
-            new = self._next[waiting.pop()] - reached
-            reached |= new
-            waiting += new
-        return reached
+        targets = [to for id in ids for to in self._next[id]]
+        return set(reachable(targets, self._next.__getitem__))
 
     def _is_end(self, id: str) -> bool:
         """Debug nodes come and go, so the node before one is an end, too; so is an aggregator."""

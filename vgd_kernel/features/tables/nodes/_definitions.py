@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from functools import cache
 from types import ModuleType
 
+from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.python.syntax import parse_python
 
 
@@ -17,11 +18,8 @@ def definitions(lines: Sequence[str], *modules: ModuleType) -> list[str]:
     nodes = list(ast.walk(parse_python("\n".join(lines))))
     calls = [node.func for node in nodes if isinstance(node, ast.Call)]
     calls += [node.value for node in nodes if isinstance(node, ast.keyword)]  # passed functions
-    needed, ahead = set(), [call.id for call in calls if isinstance(call, ast.Name)]
-    while ahead:
-        if (name := ahead.pop()) in known and name not in needed:
-            needed.add(name)
-            ahead += known[name][1]
+    called = (call.id for call in calls if isinstance(call, ast.Name))
+    needed = set(reachable(called, lambda name: known[name][1] if name in known else ()))
     return list(dict.fromkeys(text for name, (text, _) in known.items() if name in needed))
 
 
