@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from typing import Any
 
 logger = logging.getLogger(__name__)
@@ -57,6 +57,13 @@ async def cancel_and_wait(*tasks: asyncio.Future[Any] | None, ignore_errors: boo
         await asyncio.gather(*started, return_exceptions=True)
     elif started:
         await asyncio.wait(started)
+
+
+async def wait_for_event(event: asyncio.Event, limit_s: float | None) -> None:
+    """Wait until an event is set or the time is up, whichever comes first."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(limit_s):
+            await event.wait()
 
 
 @asynccontextmanager

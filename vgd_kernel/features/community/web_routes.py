@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import suppress
 from typing import Any
 
 from vgd_kernel.features.community.web import Relay
@@ -15,6 +14,7 @@ from vgd_kernel.model.net.http import AsgiApp, HttpRoute, HttpServer
 from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.routes import below
+from vgd_kernel.system.tasks import wait_for_event
 
 logger = logging.getLogger(__name__)
 
@@ -32,8 +32,7 @@ class _Starting:
 
     async def __call__(self, scope: Any, receive: Receive, send: Send) -> None:
         if not self._has_started.is_set():
-            with suppress(TimeoutError):
-                await asyncio.wait_for(self._has_started.wait(), START_S)
+            await wait_for_event(self._has_started, START_S)
         await self._relay(scope, receive, send)
 
 

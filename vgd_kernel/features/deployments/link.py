@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import math
 import ssl
 import time
@@ -22,7 +21,7 @@ from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard
 from vgd_kernel.services.network.tunnel import Streams, enter_tunnel, open_tunnel
 from vgd_kernel.services.security.handshake_errors import JOIN, tls_reason
 from vgd_kernel.system.rpc import PendingRequests
-from vgd_kernel.system.tasks import awake_timeout, cancel_and_wait
+from vgd_kernel.system.tasks import awake_timeout, cancel_and_wait, wait_for_event
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.uplinks import DialedDevice
@@ -328,9 +327,7 @@ class Link:
             return
         pace = PACES[self.card.uplink]
         self._ordered.clear()
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(max(usual_s, pace.beat_s, pace.report_s * until_report)):
-                await self._ordered.wait()
+        await wait_for_event(self._ordered, max(usual_s, pace.beat_s, pace.report_s * until_report))
 
     def take_turn(self, key: str) -> bool:
         """Return whether a periodic request is due; it always is, except for an idle device."""

@@ -6,7 +6,7 @@ import asyncio
 import logging
 import sqlite3
 from collections.abc import Callable, Mapping
-from contextlib import closing, suppress
+from contextlib import closing
 from dataclasses import asdict, dataclass
 from typing import Any
 
@@ -17,6 +17,7 @@ from vgd_kernel.services.libp2p_peers import update_peer
 from vgd_kernel.services.nodejs.process import Launch, NodeProcess
 from vgd_kernel.system.process import Restarts
 from vgd_kernel.system.rpc import PendingRequests
+from vgd_kernel.system.tasks import wait_for_event
 
 logger = logging.getLogger(__name__)
 
@@ -115,8 +116,7 @@ class RunningPeer:
                 with closing(identity.hold):
                     await self._run(launch, identity)
                 delay_s = restarts.failed()
-            with suppress(TimeoutError):
-                await asyncio.wait_for(self._leaving.wait(), delay_s)
+            await wait_for_event(self._leaving, delay_s)
 
     async def _run(self, launch: Launch, identity: Identity) -> None:
         if self._leaving.is_set():

@@ -19,7 +19,7 @@ from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.addresses import choose_identity, local_address
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
-from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet, wait_for_event
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.uplinks import Uplinks
@@ -254,9 +254,7 @@ class MeshDirectory:
                     tasks.spawn(self._fetch(key, workers[key]))
                 self._cards = {key: self._cards.get(key) for key in workers}
                 on_cards([card for card in self._cards.values() if card is not None])
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(self._every_s):
-                        await self._changed.wait()
+                await wait_for_event(self._changed, self._every_s)
         finally:
             unsubscribe()
             await tasks.close()

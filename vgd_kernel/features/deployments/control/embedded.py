@@ -32,7 +32,7 @@ from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.process import Process, last_lines, runs, start
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.signals import KILL, send_signal
-from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet, wait_for_event
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.trust import Trust
@@ -136,9 +136,7 @@ class EmbeddedCluster:
 
     async def open_dashboard(self) -> str:
         """Return the dashboard's base URL; see `Dashboard.open`."""
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(START_LIMIT_S):
-                await self._may_spawn.wait()
+        await wait_for_event(self._may_spawn, START_LIMIT_S)
         if self._dashboard is None:
             raise PlatformError("The Dask scheduler is not running yet. Try again.")
         return await self._dashboard.open()
@@ -236,9 +234,7 @@ class EmbeddedCluster:
             if self._attempts[name] > 1:
                 self._failures[name] = await asyncio.to_thread(self._describe_failure, name)
             if short_lives:
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(backoff_s(short_lives, 0.25, MAX_PAUSE_S)):
-                        await self._closing.wait()
+                await wait_for_event(self._closing, backoff_s(short_lives, 0.25, MAX_PAUSE_S))
 
     def _describe_failure(self, name: str) -> str:
         log, cause = self._log_file(name), ""

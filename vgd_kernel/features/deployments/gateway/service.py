@@ -38,7 +38,7 @@ from vgd_kernel.services.network.http_server import equip, root_of
 from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.tunnel import Tunnel, UnreachableError, refuse
 from vgd_kernel.system.http import origin_of
-from vgd_kernel.system.tasks import TaskSet, every
+from vgd_kernel.system.tasks import TaskSet, every, wait_for_event
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.catalog import Catalog
@@ -527,8 +527,7 @@ class Gateway:
             is_coming = any(copy.phase not in ("failed", "stopped") for copy in self._copies(name))
             if not is_coming or loop.time() >= deadline or not self._table.find(scope, name):
                 return await refuse(scope, send, 503, f'The deployment "{name}" is not running.')
-            with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(changed.wait(), deadline - loop.time())
+            await wait_for_event(changed, deadline - loop.time())
 
     def _candidates(self, row: Row, scope: Any) -> list[Copy]:
         """Return the replicas that serve a route, in the order in which to try them."""

@@ -23,7 +23,7 @@ from vgd_kernel.features.deployments.mesh.roster import Member
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.cluster.mesh_config import MeshSettings, join_address
 from vgd_kernel.system.files import write_private
-from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet, wait_for_event
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.mesh.node import Mesh
@@ -107,9 +107,7 @@ class Discovery:
                 self._hurried.clear()
                 pause_s = RETRY_S[0] if self._scan() else ROUND_S / 2
                 await asyncio.sleep(PAUSE_S)
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(pause_s):
-                        await self._hurried.wait()
+                await wait_for_event(self._hurried, pause_s)
         finally:
             await self._tasks.close()
 

@@ -13,7 +13,7 @@ from zeroconf import DNSQuestionType, IPVersion, ServiceStateChange, Zeroconf
 from zeroconf.asyncio import AsyncServiceBrowser, AsyncServiceInfo, AsyncZeroconf
 
 from vgd_kernel.services.cluster.mesh_config import join_address
-from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet, wait_for_event
 
 SERVICE = "_vgd._tcp.local."
 
@@ -85,8 +85,7 @@ async def find_join_ports(
             discovered.set()
 
     async with _browsing(host, fingerprint, on_service):
-        with contextlib.suppress(TimeoutError):
-            await asyncio.wait_for(discovered.wait(), limit_s)
+        await wait_for_event(discovered, limit_s)
     return list(dict.fromkeys(addresses))
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 from collections.abc import Mapping
 from dataclasses import replace
@@ -14,6 +13,7 @@ from vgd_kernel.features.deployments.partitions import Crossing
 from vgd_kernel.features.deployments.replicas import deployment_of, replica_of
 from vgd_kernel.features.deployments.wires import Exchange, Peer, RunWires
 from vgd_kernel.features.deployments.wires.lane import when_all
+from vgd_kernel.system.tasks import wait_for_event
 
 Json = dict[str, Any]
 
@@ -76,9 +76,7 @@ class HostedWires:
         lanes = [lane for wire in self.wires.all() for lane in wire.lanes]
         waits = when_all((it.when_settled for it in lanes if it.outlet.is_open), settled.set)
         if waits:
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(SETTLE_LIMIT_S):
-                    await settled.wait()
+            await wait_for_event(settled, SETTLE_LIMIT_S)
 
 
 def peers_of(rows: list[Any]) -> list[Peer | None]:

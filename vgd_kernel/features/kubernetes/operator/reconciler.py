@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import hashlib
 import hmac
 import logging
@@ -38,6 +37,7 @@ from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import NodeConfigError, ServerError
 from vgd_kernel.services.security.certificates import key_to_pem, make_request, new_key, to_pem
 from vgd_kernel.system.retry import backoff_s
+from vgd_kernel.system.tasks import wait_for_event
 
 FINALIZER = "visualgriddev.io/deployment"
 
@@ -118,9 +118,7 @@ class Reconciler:
                 self._deployer.retry()
                 await self._report_failure(error)
             await asyncio.sleep(backoff_s(max(0, failures - 1), GATHER_S, MAX_PAUSE_S))
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(0 if failures else self._poll_s - GATHER_S):
-                    await self._woken.wait()
+            await wait_for_event(self._woken, 0 if failures else self._poll_s - GATHER_S)
 
     async def _pass(self, resource: Json) -> None:
         finalizers = resource["metadata"].get("finalizers", [])

@@ -21,6 +21,7 @@ from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.system.process import Restarts, describe_exit, kill_group, start
+from vgd_kernel.system.tasks import wait_for_event
 
 logger = logging.getLogger(__name__)
 
@@ -142,8 +143,7 @@ class Child:
             when = f"in {delay_s:g} s" if delay_s else "now"
             text = f"Process {self.number} {ending}; its flows will restart {when}"
             self._parent.observe(LogRecord("error", "", text, "", time.time()))  # editors show it
-            with suppress(TimeoutError):
-                await asyncio.wait_for(self._leaving.wait(), delay_s)
+            await wait_for_event(self._leaving, delay_s)
 
     async def _run(self) -> str:
         """Run one process until it exits, and describe its exit."""
