@@ -5,8 +5,8 @@ from __future__ import annotations
 import contextlib
 import logging
 from collections import defaultdict
-from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Literal, Protocol
+from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from vgd_kernel.features.deployments.errors import UnknownDeploymentError
 from vgd_kernel.features.healing.incidents import Incident, Json
@@ -14,6 +14,7 @@ from vgd_kernel.features.healing.incidents import Incident, Json
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.service import Deployments
     from vgd_kernel.features.healing.dead_letters import DeadLetterQueues
+    from vgd_kernel.features.monitoring.alerts import Alerts
 
 RECENT_S = 3600.0
 """How long a deployment's description mentions its last action."""
@@ -22,25 +23,6 @@ _PREDICTED = frozenset({"memory", "disk", "cpu"})
 _MILD = frozenset({"backlog", "crowded", "slow", "poison"})
 
 logger = logging.getLogger(__name__)
-
-
-class Alerts(Protocol):
-    """The part of `vgd_kernel.features.monitoring.alerts` that healing uses."""
-
-    def note(
-        self,
-        name: str,
-        summary: str,
-        *,
-        flow: str,
-        severity: Literal["warning", "critical", "info"],
-        description: str,
-        labels: Mapping[str, str],
-    ) -> object:
-        """Fire an alert."""
-
-    def resolve(self, name: str, *, flow: str, labels: Mapping[str, str]) -> object:
-        """Resolve an alert."""
 
 
 class IncidentReporter:

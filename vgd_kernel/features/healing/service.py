@@ -27,7 +27,7 @@ from vgd_kernel.features.healing.monitor import Monitor
 from vgd_kernel.features.healing.outlook import SERIES, Outlook, add_predictions, look_ahead
 from vgd_kernel.features.healing.readings import Observation
 from vgd_kernel.features.healing.remedies import Remedies
-from vgd_kernel.features.healing.reporter import Alerts, IncidentReporter
+from vgd_kernel.features.healing.reporter import IncidentReporter
 from vgd_kernel.features.healing.settings import HealingSettings
 from vgd_kernel.features.healing.steps import choose
 from vgd_kernel.model.errors import VgdError
@@ -38,6 +38,7 @@ if TYPE_CHECKING:
     from vgd_kernel.features.deployments.service import Deployments
     from vgd_kernel.features.deployments.store.state import StateTable
     from vgd_kernel.features.healing.store import HealingTables
+    from vgd_kernel.features.monitoring.alerts import Alerts
     from vgd_kernel.features.monitoring.collector import Collector
     from vgd_kernel.features.monitoring.series.store import SeriesStore
 

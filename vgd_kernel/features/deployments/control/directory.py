@@ -6,7 +6,7 @@ import asyncio
 import logging
 import pickle
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.services.cluster.card import CARD_KEY, WorkerCard, read_cards
 from vgd_kernel.services.cluster.dask_import import import_distributed
@@ -18,13 +18,6 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 
 OnCards = Callable[[list[WorkerCard]], None]
-
-
-class Directory(Protocol):
-    """A source of the current list of workers."""
-
-    async def run(self, on_cards: OnCards) -> None:
-        """Report all cards now and whenever they may have changed, until canceled."""
 
 
 class CardMerger:
@@ -48,7 +41,7 @@ class CardMerger:
 
 
 class DaskDirectory:
-    """A `Directory` that polls a Dask scheduler."""
+    """Polls a Dask scheduler for the current list of workers."""
 
     def __init__(self, scheduler: str, *, every_s: float, identity: Identity | None = None) -> None:
         """Poll the scheduler every ``every_s`` seconds; over TLS if there is an identity."""
@@ -64,7 +57,10 @@ class DaskDirectory:
         self._refusals.append((card, reason))
 
     async def run(self, on_cards: OnCards) -> None:
-        """See `Directory`. An unreachable scheduler changes nothing: links detect lost workers."""
+        """Report all cards now and whenever they may have changed, until canceled.
+
+        An unreachable scheduler changes nothing: links detect lost workers.
+        """
         distributed = await asyncio.to_thread(import_distributed)
         arguments = None
         if self._identity is not None:
