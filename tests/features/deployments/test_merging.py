@@ -13,17 +13,17 @@ def frame(*events, **nodes):
 
 def test_counters_of_a_node_in_several_copies_are_added():
     merger, busy = FrameMerger(), {"fill": "red", "shape": "dot", "text": "busy"}
-    merger.frame("f", frame(a=node(1, 1), b=node(5)), {"a", "b"})
-    found = merger.frame("f#1", frame(a=node(2, 0, 3, status=busy), wire=node(9)), {"a", "b"})
+    merger.frames([("f", frame(a=node(1, 1), b=node(5)))], {"a", "b"})
+    found = merger.frames([("f#1", frame(a=node(2, 0, 3, status=busy), wire=node(9)))], {"a", "b"})
     assert found["nodes"] == {"a": node(3, 1, 3, status=busy)}
     merger.keep({"f#1"})
-    assert merger.frame("f#1", frame(a=node(4, 4)), {"a"})["nodes"] == {"a": node(4, 4)}
+    assert merger.frames([("f#1", frame(a=node(4, 4)))], {"a"})["nodes"] == {"a": node(4, 4)}
 
 
 def test_a_value_that_is_shown_in_part_is_found_in_its_copy():
     merger = FrameMerger()
     refs = [
-        merger.frame(copy, frame({"kind": "debug", "ref": 7}), set())["events"][0]["ref"]
+        merger.frames([(copy, frame({"kind": "debug", "ref": 7}))], set())["events"][0]["ref"]
         for copy in ("f", "f/part")
     ]
     assert refs[0] != refs[1]
@@ -38,14 +38,14 @@ def measured(rate, p99_us):
 
 def test_rates_of_a_node_are_added_and_its_longest_times_count():
     merger = FrameMerger()
-    merger.frame("f", measured(2.5, 9.0), {"a"})
-    (found,) = merger.frame("f#1", measured(1.5, 20.0), {"a"})["metrics"].values()
+    merger.frames([("f", measured(2.5, 9.0))], {"a"})
+    (found,) = merger.frames([("f#1", measured(1.5, 20.0))], {"a"})["metrics"].values()
     assert (found["rate"], found["p50_us"], found["p99_us"]) == (4.0, 3.0, 20.0)
     assert found["ports"] == [{"wires": ["b"], "sent": 10, "bytes": 200, "rate": 4.0}]
 
 
 def test_the_engines_of_all_partitions_are_shown():
     merger, python, node_red = FrameMerger(), {"engine": "python"}, {"engine": "node-red"}
-    merger.frame("a", {"engines": {"one": node_red}}, ())
-    frame = merger.frame("b", {"engines": {"one": python, "two": node_red}}, ())
+    merger.frames([("a", {"engines": {"one": node_red}})], ())
+    frame = merger.frames([("b", {"engines": {"one": python, "two": node_red}})], ())
     assert frame["engines"] == {"one": node_red, "two": node_red}

@@ -10,7 +10,7 @@ from docs.tables import anchor, code, heading, table
 
 from vgd_kernel import Flow
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, SUFFIX, attribute_name, method_of_type
+from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, SUFFIX, attribute_name, methods
 from vgd_kernel.model.builder.parameters import ANNOTATIONS
 from vgd_kernel.model.builder.signatures import OPTIONS
 from vgd_kernel.model.catalog.palette import palette
@@ -43,7 +43,8 @@ def picture(name: str) -> str:
 
 def method_name(type: str) -> str:
     """Return the name of the method of a flow that adds a node type."""
-    return attribute_name(method_of_type(installed(), type), FLOW_ATTRIBUTES)
+    name = next((name for name, each in methods(installed()).items() if each == type), None)
+    return attribute_name(name, FLOW_ATTRIBUTES)
 
 
 def index(kinds: Sequence[Mapping[str, Any]]) -> str:

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.planner import DASK, IN_FOLDER
-from vgd_kernel.model.catalog.community import Guest, GuestTypes
+from vgd_kernel.model.catalog.community import Guest
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import Registry, installed
 
@@ -47,16 +47,15 @@ def modules_of(link: Link, packages: Iterable[str]) -> frozenset[str]:
 class NpmPackages:
     """The npm packages on a worker, and the installations in progress."""
 
-    def __init__(self, guests: Callable[[], GuestTypes] = lambda: installed().guests) -> None:
-        self._guests = guests
+    def __init__(self) -> None:
         self._installing: dict[tuple[str, str], asyncio.Future[None]] = {}
 
     def versions(self) -> Mapping[str, str]:
-        return self._guests().versions()
+        return installed().guests.versions()
 
     def modules(self) -> list[str]:
         """Return the Node.js pseudo-module if Node.js is available."""
-        return [NODEJS] if self._guests().can_run() else []
+        return [NODEJS] if installed().guests.can_run() else []
 
     async def bring(self, packages: Mapping[str, str]) -> dict[str, Any]:
         """Start or continue installing missing packages; return ``done`` and ``progress``.
@@ -67,7 +66,7 @@ class NpmPackages:
         for name, version in packages.items():
             key = name, version
             if key not in self._installing and self.versions().get(name) != version:
-                work = asyncio.to_thread(self._guests().bring, name, version)
+                work = asyncio.to_thread(installed().guests.bring, name, version)
                 self._installing[key] = asyncio.ensure_future(work)
             if (installing := self._installing.get(key)) is not None:
                 await asyncio.wait([installing], timeout=POLL_S)

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Literal, get_args
+from typing import Literal
 
 from vgd_kernel.features.healing.incidents import LOOP, Action, Incident, Key, Step, Subject
 from vgd_kernel.features.healing.settings import HealingSettings
 
 Mode = Literal["allow", "ask", "rehearse", "forbid"]
-MODES: tuple[Mode, ...] = get_args(Mode)
 
 ANY = "*"
 

@@ -56,14 +56,12 @@ class Survey:
         folder: Path,
         *,
         servers: Callable[[], Iterable[Mapping[str, Any]]] = tuple,
-        clock: Callable[[], float] = time.time,
     ) -> None:
         """``folder`` is the state folder; ``servers`` lists the server group, if there is one."""
         self.snapshot = MeshSnapshot(0.0)
         self._deployments = deployments
         self._history = History(folder / FILE)
         self._servers = servers
-        self._clock = clock
         self._version = ""
         self._reports: dict[str, tuple[float, Report, dict[str, float]]] = {}  # by address
         self._ids: dict[str, str] = {}  # see `SnapshotBuilder.add_report`
@@ -101,7 +99,7 @@ class Survey:
         snapshot: MeshSnapshot | None = await self._read(lambda: self._history.at(time_s))
         if snapshot is None:
             since = (await self.timeline())["since"]
-            first = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(since or self._clock()))
+            first = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(since or time.time()))
             raise FlowError(
                 f"There is no mesh snapshot that old. Choose a time after {first}. Snapshots are "
                 "retained for a day."
@@ -166,7 +164,7 @@ class Survey:
         controller, cluster = self._deployments.controller, self._deployments.cluster
         mesh: Mesh | None = getattr(cluster, "mesh", None)
         members = {} if mesh is None else _members(mesh)
-        builder = SnapshotBuilder(self.snapshot, self._clock())
+        builder = SnapshotBuilder(self.snapshot, time.time())
         own = self._add_servers(builder, mesh)
         for link in controller.links.values():
             member = members.get(f"worker/{link.card.name}")

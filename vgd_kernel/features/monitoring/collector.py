@@ -38,17 +38,9 @@ class Collector:
         latest: The last snapshot; an empty one before the first.
     """
 
-    def __init__(
-        self,
-        interval_s: float = 5.0,
-        *,
-        clock: Callable[[], float] = time.time,
-        monotonic: Callable[[], float] = time.monotonic,
-    ) -> None:
+    def __init__(self, interval_s: float = 5.0) -> None:
         self.interval_s = interval_s
-        self.latest = Snapshot(clock(), ())
-        self._clock = clock
-        self._monotonic = monotonic
+        self.latest = Snapshot(time.time(), ())
         self._sources: list[Source] = []
         self._subscribers: list[Subscriber] = []
         self._differences = Differences()
@@ -75,15 +67,15 @@ class Collector:
 
     async def _run(self) -> None:
         while True:
-            began_s = self._monotonic()
+            began_s = time.monotonic()
             await self.collect()
-            spent_s = self._monotonic() - began_s
+            spent_s = time.monotonic() - began_s
             await asyncio.sleep(max(self.interval_s - spent_s, self.interval_s / 5))
 
     async def collect(self) -> Snapshot:
         """Make one snapshot and hand it to the subscribers, in their order."""
         async with self._lock:
-            time_s, now_s = self._clock(), self._monotonic()
+            time_s, now_s = time.time(), time.monotonic()
             samples = await self.samples()
             elapsed_s = 0.0 if self._collected_s is None else now_s - self._collected_s
             self._collected_s = now_s
@@ -120,9 +112,8 @@ ANSWER_LIMIT_S = 3.0
 class ClusterSamples:
     """The source of samples for all deployments and workers; it starts no worker."""
 
-    def __init__(self, deployments: Deployments, *, answer_limit_s: float = ANSWER_LIMIT_S) -> None:
+    def __init__(self, deployments: Deployments) -> None:
         self._deployments = deployments
-        self._answer_limit_s = answer_limit_s
 
     async def __call__(self) -> list[Sample]:
         links = tuple(self._deployments.controller.links.values())
@@ -162,7 +153,7 @@ class ClusterSamples:
         controller, card = self._deployments.controller, link.card
         worker = {"worker": card.name}
         try:
-            async with asyncio.timeout(self._answer_limit_s):
+            async with asyncio.timeout(ANSWER_LIMIT_S):
                 reading = await link.poll("measure")
         except (VgdError, TimeoutError) as error:
             logger.debug("%s did not report its metrics: %r", card.name, error)

@@ -70,11 +70,6 @@ def type_of_method(registry: Registry, name: str) -> str | None:
     return _spellings(registry).get(name)
 
 
-def method_of_type(registry: Registry, type: str) -> str | None:
-    """Return the method that adds a type; None for a type that the palette does not offer."""
-    return next((name for name, each in methods(registry).items() if each == type), None)
-
-
 def resolve_type(registry: Registry, name: str) -> str:
     """Return the type for a type name, palette name, alias or method name.
 

@@ -166,11 +166,6 @@ class NodeProcess:
         self._is_flush_due = False
         self._calls.flush()
 
-    @property
-    def unsent_bytes(self) -> int:
-        """The size of the queued calls that Node.js has not read."""
-        return self._calls.unsent_bytes
-
     def read(self, is_reading: bool) -> None:
         """Pause or resume reading; a paused process blocks once its buffer is full."""
         if is_reading != self._is_reading and not self.ended.done():

@@ -255,14 +255,6 @@ class FrameMerger:
         self._metrics: dict[str, dict[str, Json]] = {}
         self._engines: dict[str, dict[str, Json]] = {}
 
-    def frame(self, copy: str, frame: Json, nodes: Collection[str]) -> Json:
-        """Merge one replica's frame, and return the frame for the deployment.
-
-        Args:
-            nodes: The IDs of the flow's visible nodes; empty if none is hidden.
-        """
-        return self.frames([(copy, frame)], nodes)
-
     def frames(self, frames: Sequence[tuple[str, Json]], nodes: Collection[str]) -> Json:
         """Return the frames of several replicas as one, which sums up each node only once."""
         merged: Json = {}

@@ -347,7 +347,6 @@ def _drop_empty_rows(cells: Cells, reading: Reading) -> None:
     for array in arrays[1:]:
         is_filled = pc.or_(is_filled, array.is_valid())
     if count(is_filled) < len(is_filled):
-        reading.has_empty_rows = True
         cells.rows = pc.indices_nonzero(is_filled).to_numpy() + cells.rows[0]
         for column, array in zip(cells.columns, arrays, strict=True):
             setattr(column, "values" if column.texts is None else "texts", array.filter(is_filled))

@@ -43,8 +43,8 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
     repeated = list(map(list, rows[header.start : header.end])) if width > 1 else []
     for number, row in enumerate(body[: len(body) - footer], header.end + 1):
         if not (row and row[0] != "" and not str(row[0]).isspace()) and not filled(row):
-            reading.has_empty_rows = True
-        elif row in repeated:
+            continue  # an empty row
+        if row in repeated:
             reading.notes.append(f"Row {number} repeats the header and was skipped.")
             reading.irregularity = "its header is repeated"
         else:
@@ -119,5 +119,3 @@ def describe(
         reading.arguments |= {"header": None, "names": names}
     if any(map(filled, rows[len(rows) - footer :])):
         reading.arguments["skipfooter"] = footer
-    elif footer and any(rows[len(rows) - footer :]):
-        reading.has_empty_rows = True

@@ -139,7 +139,6 @@ class Reading:
         arguments: Arguments for pandas' reader of the format.
         outline: The rows around the data of a text or sheet.
         irregularity: Why no plain pandas call gives the same table; empty if one does.
-        has_empty_rows: Empty rows between data rows were skipped.
         is_cut: Reading stopped at `Options.most_rows`.
         files: The names of the files that were read.
     """
@@ -153,7 +152,6 @@ class Reading:
     arguments: dict[str, Any] = field(default_factory=dict)
     outline: Outline = field(default_factory=Outline)
     irregularity: str = ""
-    has_empty_rows: bool = False
     is_cut: bool = False
     files: list[str] = field(default_factory=list)
 
