@@ -14,9 +14,9 @@ from vgd_kernel import Flow
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.audit.chain import first_break
 from vgd_kernel.features.audit.log import AuditLog
+from vgd_kernel.features.deployments.bundle_manager import BundleTable
 from vgd_kernel.features.deployments.rollouts.outcomes import Outcome
 from vgd_kernel.features.deployments.service import Deployments
-from vgd_kernel.features.deployments.store.bundles import BundleTable
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
 from vgd_kernel.features.deployments.store.replicas import CopyTable
@@ -33,8 +33,7 @@ from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.notices import NoticeTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.store.triggers import JobFileTable, JobMessageTable
-from vgd_kernel.features.monitoring.alerts import Alerts
-from vgd_kernel.features.monitoring.store import AlertTable
+from vgd_kernel.features.monitoring.alerts import Alerts, AlertTable
 from vgd_kernel.features.upgrades.service import Upgrades
 from vgd_kernel.model import installed
 from vgd_kernel.model.net.mqtt import MqttMessage

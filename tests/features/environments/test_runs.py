@@ -8,8 +8,8 @@ from wheels import wheel
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.features.deployments.bundle_manager import CHUNK_BYTES, BundleTable
 from vgd_kernel.features.deployments.partitions import cut
-from vgd_kernel.features.deployments.store.bundles import CHUNK_BYTES, BundleTable
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.environments.bundles import requirements_of
 from vgd_kernel.features.environments.cache import Cache

@@ -8,8 +8,7 @@ from waiting import until
 
 from vgd_kernel.features.jobs.delivery import NotificationSender
 from vgd_kernel.features.jobs.settings import ScheduleSettings
-from vgd_kernel.features.monitoring.alerts import Alerts
-from vgd_kernel.features.monitoring.store import AlertTable
+from vgd_kernel.features.monitoring.alerts import Alerts, AlertTable
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.store import Store
 from vgd_kernel.services.telemetry.config import TelemetrySettings

@@ -23,14 +23,14 @@ from vgd_kernel.engine.execution.diagnosis import follows_untaken_branch
 from vgd_kernel.engine.execution.graph_steps import GraphSteps
 from vgd_kernel.engine.execution.sandbox_guard import guard_for
 from vgd_kernel.engine.execution.shared_state import CooperationMixin, SharedRunState
-from vgd_kernel.engine.execution.upstream import is_working, upstream_of
 from vgd_kernel.engine.execution.world import Closer, World
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.timers import QueuedCall
+from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
 from vgd_kernel.model.distribution.placement import placement_of
-from vgd_kernel.model.document.wiring import in_input_order
+from vgd_kernel.model.document.wiring import in_input_order, wires_of
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.llm.streaming import Pieces
 from vgd_kernel.model.message import READ_FROM, Message, clone, clone_value
@@ -463,3 +463,36 @@ def senders(nodes: Mapping[str, NodePlan], id: str) -> list[tuple[str, str]]:
     order = nodes[id].entry.get("order") if id in nodes else None
     ids = in_input_order(ids, {each: node.entry for each, node in nodes.items()}, order)
     return [(each, nodes[each].name) for each in ids]
+
+
+def upstream_of(world: World, id: str) -> dict[str, UpstreamNode]:
+    """Return a node and all that lead to it. This scans all wires, so it suits slow nodes only."""
+    plans, entries, left_out = world.plan.nodes, world.plan.flow.nodes, diagnosis.left_out(world)
+    senders: dict[str, list[str]] = {}
+    for sender, entry in entries.items():
+        for target in dict.fromkeys(target for _, target in wires_of(entry)):
+            senders.setdefault(target, []).append(sender)
+    nodes: dict[str, UpstreamNode] = {}
+    pending = [id]
+    while pending:
+        if (id := pending.pop()) not in nodes:
+            config = plans[id].config if id in plans else None
+            enabled = sorted(s for s in senders.get(id, ()) if s in plans or s in left_out)
+            label = node_label(entries[id], type(config) if config and config.spec.step else None)
+            disabled = (node_label(entries[s], None) for s in {*senders.get(id, ())} - {*enabled})
+            nodes[id] = UpstreamNode(
+                label, config, tuple(enabled), id in senders, id in left_out, (*sorted(disabled),)
+            )
+            pending += enabled
+    return nodes
+
+
+def is_working(world: World, ids: Collection[str]) -> bool:
+    """Return whether any message is queued or paused, or one of some nodes has a task or timer."""
+    nodes = {world.nodes[id] for id in ids if id in world.nodes}
+    return (
+        bool(world.queue.pending)
+        or world.holds_messages()
+        or not nodes.isdisjoint(world.activity.working_owners())
+        or world.timers.is_pending({node.fire for node in nodes if node.fire is not None})
+    )

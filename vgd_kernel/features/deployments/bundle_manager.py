@@ -8,7 +8,6 @@ from pathlib import Path
 
 from vgd_kernel.engine.execution.sandbox_guard import PolicyGuard
 from vgd_kernel.features.deployments.link import Link
-from vgd_kernel.features.deployments.store.bundles import BundleTable
 from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.features.environments.bundles import (
     Bundle,
@@ -25,6 +24,7 @@ from vgd_kernel.features.environments.uv import PackageError
 from vgd_kernel.model.python.environment import Entries
 from vgd_kernel.services.cluster.card import ENVIRONMENTS
 from vgd_kernel.services.store import Store
+from vgd_kernel.system.sqlite import Database
 
 
 class BundleManager:
@@ -95,3 +95,35 @@ class BundleManager:
                     await send_file(link, file, each, note, names[each])
                 else:
                     await send_wheel(link, bundle.lock, each, self._cache, note)
+
+
+# The table of revisions' locks, modules and files, so that backups and all servers have them.
+
+CHUNK_BYTES = 256 << 10
+"""Several servers replicate each transaction as one request of limited size."""
+
+
+class BundleTable:
+    """Files by their hashes. A file's first chunk is written last, and marks it as complete."""
+
+    def __init__(self, database: Database) -> None:
+        self._database = database
+
+    def _owners(self, digest: str) -> list[str]:
+        query = "SELECT deployment FROM bundle_file WHERE digest = ? AND start = 0"
+        return [name for (name,) in self._database.read(query, (digest,))]
+
+    def put(self, deployment: str, digest: str, data: bytes) -> None:
+        """Keep a file until a deployment is removed."""
+        if deployment in self._owners(digest):
+            return
+        for start in reversed(range(0, len(data) or 1, CHUNK_BYTES)):
+            row = digest, deployment, start, data[start : start + CHUNK_BYTES]
+            with self._database.transaction() as connection:
+                connection.execute("INSERT OR REPLACE INTO bundle_file VALUES (?, ?, ?, ?)", row)
+
+    def get(self, digest: str) -> bytes | None:
+        query = "SELECT data FROM bundle_file WHERE digest = ? AND deployment = ? ORDER BY start"
+        for owner in self._owners(digest):
+            return b"".join(data for (data,) in self._database.read(query, (digest, owner)))
+        return None

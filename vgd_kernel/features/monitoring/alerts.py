@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import json
 import logging
 import secrets
 import sqlite3
@@ -25,10 +26,10 @@ from vgd_kernel.features.monitoring.alerting.alert import (
 from vgd_kernel.features.monitoring.alerting.grouping import AlertGrouper
 from vgd_kernel.features.monitoring.alerting.state import AlertState
 from vgd_kernel.features.monitoring.rule_files import BUILTIN, RuleFiles
-from vgd_kernel.features.monitoring.store import AlertTable
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.services.telemetry.config import TelemetrySettings
 from vgd_kernel.services.telemetry.snapshot import Snapshot
+from vgd_kernel.system.sqlite import Database
 from vgd_kernel.system.tasks import TaskSet
 
 Json = dict[str, Any]
@@ -41,6 +42,22 @@ MAX_QUEUED = 20
 _BROKEN_RULES = "VgdAlertRulesBroken"
 
 logger = logging.getLogger(__name__)
+
+
+class AlertTable:
+    """Reads and writes the JSON document with the state of alerts."""
+
+    def __init__(self, database: Database) -> None:
+        self._database = database
+
+    def read(self) -> dict[str, Any] | None:
+        """Return the document, None when none was written yet."""
+        rows = self._database.read("SELECT body FROM alerting")
+        return dict(json.loads(rows[0][0])) if rows else None
+
+    def write(self, document: dict[str, Any]) -> None:
+        with self._database.transaction() as connection:
+            connection.execute("REPLACE INTO alerting VALUES (1, ?)", (json.dumps(document),))
 
 
 class Alerts:

@@ -9,12 +9,11 @@ from vgd_kernel.app import Hooks, Platform
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.jobs.delivery import NotificationSender
 from vgd_kernel.features.jobs.settings import ScheduleSettings
-from vgd_kernel.features.monitoring.alerts import Alerts
+from vgd_kernel.features.monitoring.alerts import Alerts, AlertTable
 from vgd_kernel.features.monitoring.collector import ClusterSamples, Collector
 from vgd_kernel.features.monitoring.series.overview import overview_now
 from vgd_kernel.features.monitoring.series.recorder import Recorder
 from vgd_kernel.features.monitoring.settings import SeriesSettings
-from vgd_kernel.features.monitoring.store import AlertTable
 
 
 def setup(platform: Platform) -> Hooks:
