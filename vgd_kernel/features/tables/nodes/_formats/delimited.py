@@ -213,7 +213,7 @@ def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> 
     cells = Cells(columns, range(header.end + 1, header.end + 1 + len(arrays[0])))
     if is_in_doubt:
         cells.total = (header.end + 1 + len(arrays[0]), last[len(last) - footer])
-    _drop_empty_rows(cells, reading)
+    _drop_empty_rows(cells)
     return cells
 
 
@@ -339,7 +339,7 @@ def _has_row(columns: list[Column], row: list[str]) -> bool:
     return True
 
 
-def _drop_empty_rows(cells: Cells, reading: Reading) -> None:
+def _drop_empty_rows(cells: Cells) -> None:
     arrays = [each.values if each.texts is None else each.texts for each in cells.columns]
     if not all(array.null_count for array in arrays):
         return
