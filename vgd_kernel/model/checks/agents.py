@@ -33,7 +33,8 @@ def _silent_tools(view: View) -> Iterator[Problem]:
     steps = steps_of(view) if tools else {}
     returns = {e["id"] for e in view.of_type("link out") if e.get("mode") == "return"}
     for tool in tools:
-        if returns.isdisjoint(reachable([tool["id"]], lambda id: steps.get(id, ()))):
+        reached = reachable([tool["id"]], lambda id: steps.get(id, ()))
+        if returns.isdisjoint(reached):
             seen, expected = (
                 "The tool never returns a response",
                 "a connection to a link out node in return mode",
