@@ -75,7 +75,6 @@ MAX_EVENTS = 10_000
 messages are large; see `vgd_kernel.engine.debugging.buffers`."""
 
 _BY_STATE_FILE: WeakValueDictionary[Path, LiveRun] = WeakValueDictionary()
-"""The runs of this process that persist their state, by state file."""
 
 PostFrame = Callable[[dict[str, Any]], None]
 State = str | Path | Mapping[str, Any] | None

@@ -22,7 +22,6 @@ Refuse = Callable[[str, Message], None]
 """Takes the ID of a node that is not running, and a message for it."""
 
 Nodes = Mapping[str, "RunningNode"]
-"""Running nodes by id."""
 
 LISTENERS = frozenset({"catch", "complete", "link in", "status"})
 """No wire leads to these nodes, yet their messages come from inside the flow."""

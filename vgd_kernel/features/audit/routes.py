@@ -18,7 +18,6 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import FlowDocument
 
 MAX_ENTRIES = 10_000
-"""The maximum number of entries in a response."""
 
 
 def query_of(handler: web.RequestHandler) -> ChangeQuery:

@@ -12,7 +12,6 @@ from vgd_kernel.features.backup.manifest import ARCHIVE_NAME
 from vgd_kernel.services.states.discovery import DATABASE
 
 STAGE = ".vgd-restoring"
-"""The staging folder of a restore."""
 
 _RUNTIME_FILES = frozenset({
     "lock.sqlite", "pid", "scratch", "seat-lock.sqlite", "server.json", "servers", "slowed.json",

@@ -38,7 +38,6 @@ from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import has_role
 
 MAIN = "main"
-"""The name of the default partition."""
 
 Entry = Mapping[str, Any]
 

@@ -13,7 +13,6 @@ from vgd_kernel.features.mesh.snapshot import Level, MeshSnapshot
 from vgd_kernel.system.sqlite import opened
 
 RETENTION_S = 24 * 3600.0
-"""The retention period."""
 
 MAX_BYTES = 200_000_000
 """The total size limit. A snapshot of 200 machines is 15 kB, and a quiet day has 1,440."""

@@ -20,13 +20,11 @@ from vgd_kernel.system.process import parent_watch, spawn, wait_or_kill
 from vgd_kernel.system.retry import backoff_s
 
 POLL_S = 0.2
-"""The process polling interval."""
 
 STOP_LIMIT_S = 3.0
 """The time for etcd to transfer its leadership and exit."""
 
 MAX_PAUSE_S = 5.0
-"""The maximum restart backoff."""
 
 MAX_LOG_BYTES = 5_000_000
 """A longer log is truncated; etcd reports a missing member every few seconds."""

@@ -10,7 +10,6 @@ PAGE_SUFFIX = ".report.html"
 """Suffix by which JupyterLab and job notifications recognize a report page."""
 
 PDF_SUFFIX = ".report.pdf"
-"""Suffix of a report's PDF version."""
 
 REPORT_MIME = "application/vnd.vgd.report+json"
 """MIME type of the display that points to a page: ``{"path": …, "name": …, "title": …}``."""

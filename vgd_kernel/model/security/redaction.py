@@ -16,7 +16,6 @@ from collections.abc import Iterable, Iterator
 from urllib.parse import quote, quote_plus
 
 REDACTED = "[secret]"
-"""The replacement for a secret."""
 
 SHORTEST = 8
 """The minimum length of a redacted secret. Shorter strings match too much other text."""

@@ -28,7 +28,6 @@ _DIGITS = re.compile(r"[0-9]+\Z")
 
 
 ADVICE = 'expected a path such as payload.items[0]["a name"]. Fix the path.'
-"""The advice for an invalid path."""
 
 _AFTER_DOT = re.compile(r"[a-zA-Z0-9$_]")
 _AFTER_BRACKET = re.compile(r"[\"'0-9]")
@@ -57,7 +56,6 @@ Key = str | int | Reference
 """One step of a path."""
 
 Path = tuple[Key, ...]
-"""A parsed path."""
 
 
 def _error(text: str, *, prefix: str = "Invalid property expression: ") -> ThrownError:

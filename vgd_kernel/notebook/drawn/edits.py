@@ -40,7 +40,6 @@ class Edit:
 
 
 Edits = dict[str, Edit]
-"""Edits by the ids that their nodes have."""
 
 
 def redrawn(

@@ -46,7 +46,6 @@ RESTART_S = 1.0
 """Delay before reloading code that runs without input messages."""
 
 STOP_S = 3.0
-"""Timeout for the node's stop code."""
 
 DISPLAY_TYPES = frozenset({"text/plain", "image/png", "image/jpeg", PLOTLY})
 """Allowed MIME types. HTML, SVG and scripts would run with the viewer's permissions."""

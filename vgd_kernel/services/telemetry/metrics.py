@@ -79,7 +79,6 @@ _TABLE = (
 )  # fmt: skip
 
 METRICS: Mapping[str, Metric] = {metric.name: metric for metric in _TABLE}
-"""Every metric by name."""
 
 _BY_SAMPLE = {
     metric.name + suffix: metric

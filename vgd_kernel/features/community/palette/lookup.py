@@ -23,7 +23,6 @@ MAX_PACKAGES = 30
 """The most packages that can be looked up or installed in one request."""
 
 MAX_SEARCH_LENGTH = 200
-"""The maximum length of a search string."""
 
 NO_SEARCH = (
     "This registry does not support search, so weekly downloads are unavailable and only "

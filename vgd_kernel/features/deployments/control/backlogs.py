@@ -35,7 +35,6 @@ from vgd_kernel.services.cluster.card import WorkerCard
 Json = dict[str, Any]
 
 POLL_S = 1.0
-"""The interval for polling a worker."""
 
 BUSY_POLL_S = 0.05
 """The interval while one of its backlogs is being sent, because a wire may be waiting for it."""

@@ -278,4 +278,3 @@ def twin_of(function: JavaScriptFunction) -> SidecarFunction:
 TwinOf = Callable[[JavaScriptFunction], SidecarFunction]
 
 _SHARED: dict[str, SharedSidecar] = {}
-"""Sidecars by run ID."""
