@@ -38,9 +38,17 @@ class Collector:
         latest: The last snapshot; an empty one before the first.
     """
 
-    def __init__(self, interval_s: float = 5.0) -> None:
+    def __init__(
+        self,
+        interval_s: float = 5.0,
+        *,
+        clock: Callable[[], float] = time.time,
+        monotonic: Callable[[], float] = time.monotonic,
+    ) -> None:
         self.interval_s = interval_s
-        self.latest = Snapshot(time.time(), ())
+        self.latest = Snapshot(clock(), ())
+        self._clock = clock
+        self._monotonic = monotonic
         self._sources: list[Source] = []
         self._subscribers: list[Subscriber] = []
         self._differences = Differences()
@@ -67,15 +75,15 @@ class Collector:
 
     async def _run(self) -> None:
         while True:
-            began_s = time.monotonic()
+            began_s = self._monotonic()
             await self.collect()
-            spent_s = time.monotonic() - began_s
+            spent_s = self._monotonic() - began_s
             await asyncio.sleep(max(self.interval_s - spent_s, self.interval_s / 5))
 
     async def collect(self) -> Snapshot:
         """Make one snapshot and hand it to the subscribers, in their order."""
         async with self._lock:
-            time_s, now_s = time.time(), time.monotonic()
+            time_s, now_s = self._clock(), self._monotonic()
             samples = await self.samples()
             elapsed_s = 0.0 if self._collected_s is None else now_s - self._collected_s
             self._collected_s = now_s
