@@ -77,7 +77,6 @@ def make_services(settings: Settings) -> Mapping[type, Any]:
 
 
 def sandbox_site(settings: Settings) -> SandboxSite:
-    """Return the home directories and the state that the settings name."""
     state = (
         user_state_folder(),
         secrets_folder(settings).parent,
@@ -109,7 +108,6 @@ def _sidecars(settings: Settings) -> Sidecars:
 
 
 def _sandboxes(settings: Settings) -> Sandboxes:
-    """Return the service that runs Python in sandboxed workers."""
     from vgd_kernel.services.confinement.service import ForkedSandboxes
 
     service = ForkedSandboxes(whole_environment(), bubblewrap=settings.sandbox.sandbox_bubblewrap)

@@ -137,7 +137,6 @@ def _described(module: ModuleType) -> str:
 
 
 def report(error: VgdError | FeatureError, *, as_json: bool) -> None:
-    """Print an error to standard error, as text or as one JSON object."""
     if as_json:
         problems: list[dict[str, Any]] = []
         if isinstance(error, (FlowInvalidError, NodeConfigError)):
@@ -149,7 +148,6 @@ def report(error: VgdError | FeatureError, *, as_json: bool) -> None:
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run one subcommand and return the exit code."""
     if argv is None:
         use_utf8_streams()
         defer_iri_grammar()

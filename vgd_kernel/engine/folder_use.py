@@ -145,7 +145,6 @@ class FolderUse:
         return work if self._entered is None else self._entered.stepping(work)
 
     def close(self) -> None:
-        """Release the run's modules and patches."""
         if self._folder is not None:
             self._folder.close()
         if self._holds_patches:

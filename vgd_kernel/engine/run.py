@@ -157,7 +157,6 @@ class Run:
             options.persister.begin(self._world.contexts)
 
     def _make_queue(self, plan: Plan, ids: Iterator[str], call_soon: Callable[..., Any]) -> None:
-        """Create the scheduler, the queue limits and the lineage tracker."""
         options = self.options
         self._limits = Limits(
             plan.flow,
@@ -618,7 +617,6 @@ class Run:
 
     @property
     def queued(self) -> int:
-        """The number of queued messages and due timers."""
         return self._scheduler.pending
 
     @cached_property
@@ -637,7 +635,6 @@ class Run:
 
     @property
     def handled(self) -> int:
-        """The total number of messages and timers handled."""
         return self._scheduler.handled - self._barriers.passed - self.burst_end.passed
 
     @property

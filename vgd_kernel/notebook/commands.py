@@ -26,8 +26,6 @@ OWN_LOOP = frozenset({"ca", "test"})
 
 
 class Commands:
-    """Runs ``%vgd`` commands for one IPython shell."""
-
     WITH_SPACE: tuple[str, ...] = ()
     """Commands whose method handles ``--space``; with that option the others go to the server."""
 

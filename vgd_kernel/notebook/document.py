@@ -54,8 +54,6 @@ class DocumentFlow(Flow):
 
 
 class DocumentSession:
-    """The canvas backend of one document, and the pages that have it open."""
-
     def __init__(self, path: str, renamed: Callable[[DocumentSession, str], None]) -> None:
         """Start with an empty flow. ``renamed`` is called when the document's path changes."""
         self.flow = DocumentFlow(

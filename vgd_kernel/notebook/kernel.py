@@ -46,7 +46,6 @@ class VgdKernelApp(IPKernelApp):
 
 
 def launch() -> None:
-    """Run the kernel until it is shut down."""
     defer_iri_grammar()  # or the first figure, which nbformat validates, would wait for it
     import_module("jsonschema")  # now, so that user code never sees the stub
     VgdKernelApp.launch_instance(kernel_class=VgdKernel)

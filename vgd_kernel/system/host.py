@@ -46,7 +46,6 @@ def is_root() -> bool:
 
 
 def usable_cores() -> int:
-    """Return the number of cores that this process may run on."""
     if hasattr(os, "sched_getaffinity"):
         return len(os.sched_getaffinity(0))
     return os.cpu_count() or 1

@@ -189,7 +189,6 @@ class RateLimiter:
         return max(0.0, slots[0] - now_s) if len(slots) == self._per_minute else 0.0
 
     def count(self, client: str, now_s: float) -> None:
-        """Record a request that was admitted."""
         clients = self._free_at
         slots = clients.pop(client, None) or deque(maxlen=self._per_minute)
         if self._strict:

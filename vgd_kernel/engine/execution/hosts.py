@@ -108,14 +108,12 @@ class Hosts:
         return self._host.admit(node.plan.config, ctx)
 
     def changed(self) -> None:
-        """Notify the host that a start or deployment has started all its nodes."""
         if self._host is None and self.standing_packages():
             self._host = self._registry.guests.host(self)
         if self._host is not None:
             self._host.changed()
 
     def watching_changed(self) -> None:
-        """Notify the host that taps, observers or hooks have changed."""
         if self._host is not None:
             self._host.watching_changed()
 

@@ -99,7 +99,6 @@ class NodeContext(CooperationMixin):
             self._world.send_all(self._node, iter(msgs))
 
     def done(self, msg: Message) -> None:
-        """Report that a message has been fully handled."""
         reports = self._world.reports
         if reports.completed is not None:
             reports.completed(self._node, msg, None)
@@ -108,7 +107,6 @@ class NodeContext(CooperationMixin):
             reports.routing.complete(self._node, msg)
 
     def done_all(self, msgs: Iterable[Message]) -> None:
-        """Report that messages have been fully handled."""
         reports = self._world.reports
         if reports.completed is not None or self.id in reports.routing.completes:
             for msg in msgs:
@@ -313,7 +311,6 @@ class NodeContext(CooperationMixin):
 
     @property
     def has_room(self) -> bool:
-        """Whether the flow can take more messages."""
         return self._world.limits.has_room(self.flow_id)
 
     async def room(self) -> None:

@@ -48,7 +48,6 @@ class FlowAccount:
 
     @property
     def bytes(self) -> int:
-        """The total estimated memory usage."""
         return self.queued_bytes + self.context_bytes
 
     def to_json(self) -> dict[str, Any]:

@@ -128,8 +128,6 @@ class Tracer:
     # called for each message
 
     def receiving(self, node: RunningNode, target: Target) -> Target:
-        """Wrap a node's target so that it records spans."""
-
         def handle(msg: Any) -> None:
             if TRACE_KEY in msg:
                 self._handle(node, target, msg)

@@ -75,7 +75,6 @@ class Samples:
 
     @property
     def mean_bytes(self) -> float:
-        """Mean size of the measured messages, 0 when there are none."""
         return self.bytes / self.sized if self.sized else 0.0
 
 

@@ -62,7 +62,6 @@ class NodeTimer:
         self.handle: TimerHandle | None = None
 
     def ring(self) -> None:
-        """Queue the call when the timer fires."""
         if self._rearm is None:
             self.inbox.deliver(self)
             self._timers.remove(self)

@@ -205,8 +205,6 @@ def _has_changed(file: IO[bytes], before: os.stat_result) -> bool:
 
 
 class _Packer:
-    """Puts the contents into a tar file."""
-
     def __init__(
         self,
         tar: tarfile.TarFile,

@@ -24,8 +24,6 @@ logger = logging.getLogger(__name__)
 
 
 class ProcessMeter:
-    """Measures the current process's CPU load and memory."""
-
     def __init__(self) -> None:
         self._process = psutil.Process()
         self._at, self._busy_s = time.monotonic(), time.process_time()

@@ -120,7 +120,6 @@ class DeviceRecord:
 
     @property
     def problem(self) -> str:
-        """A warning about the device's identity, or an empty string."""
         if self.clones:
             sources = ", ".join(sorted(set(self.clones.values())))
             return f"A clone with this device's identity was refused at {sources}. {REMEDY}"

@@ -70,8 +70,6 @@ class ClonesHandler(_Handler):
 
 
 class DeviceWatch(StoredWatch):
-    """Describes changes of a device for the audit log."""
-
     async def read(self, key: str) -> dict[str, Any] | None:
         """Return what requests can change."""
         try:

@@ -67,8 +67,6 @@ class _Memory:
 
 
 class Analysis:
-    """Detects symptoms in successive rounds."""
-
     def __init__(self) -> None:
         self._memories: dict[str, _Memory] = {}
         self._lasted: dict[Key, tuple[int, float]] = {}

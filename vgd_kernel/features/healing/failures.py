@@ -34,8 +34,6 @@ FIRST_FAILURES = 20
 
 
 class Failures:
-    """The errors and dead letters of one run."""
-
     def __init__(
         self, letters: deque[Json] | None = None, on_lost: Callable[[], None] = lambda: None
     ) -> None:

@@ -153,7 +153,6 @@ class Action:
 
     @property
     def is_pending(self) -> bool:
-        """Whether it has not been applied yet."""
         return self.state in ("proposed", "rehearsed", "planned")
 
     def to_json(self, *, is_open: bool) -> Json:

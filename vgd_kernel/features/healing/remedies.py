@@ -32,7 +32,6 @@ class Remedies:
         self._growing = asyncio.Lock()
 
     async def carry_out(self, flow: str, action: Action) -> Json:
-        """Apply an action, and return the data that `undo` needs."""
         step, args = action.step, action.step.args
         self._leave_rollout(flow)
         match step.remedy:

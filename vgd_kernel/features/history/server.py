@@ -11,7 +11,6 @@ from vgd_kernel.features.jobs.service import Schedule
 
 
 def setup(platform: Platform) -> Hooks:
-    """Provide `JobHistories` and `MessageHistory`."""
     messages = MessageHistory(platform[Deployments], platform.store[MessageHistoryTable])
     runs = JobHistories(platform[Schedule], platform.root, platform.secrets)
     platform.provide(job_histories=runs, message_history=messages)

@@ -50,8 +50,6 @@ class Report(msgspec.Struct):
 
 
 class SnapshotBuilder:
-    """Builds a snapshot, carrying over state from the previous one."""
-
     def __init__(self, before: MeshSnapshot, time: float) -> None:
         self._before = {machine.id: machine for machine in before.machines}
         self._time = time

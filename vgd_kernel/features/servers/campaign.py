@@ -78,7 +78,6 @@ class Campaign:
 
     @property
     def leader_name(self) -> str:
-        """The current leader's name; empty if none is known."""
         if (term := self.term) is not None:
             return self._name if term.is_held else ""
         name = self._election.leader(boot_clock())

@@ -67,7 +67,6 @@ class Gate:
         )
 
     async def close(self) -> None:
-        """Stop listening, and abort open connections."""
         if self._listener is not None:
             self._listener.close()
         await self._tasks.close()

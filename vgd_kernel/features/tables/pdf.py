@@ -45,7 +45,6 @@ class PdfError(PlatformError):
 
 
 def find_browser() -> str:
-    """Return the path of the browser that prints; empty when there is none."""
     return next(filter(None, map(shutil.which, BROWSERS)), "")
 
 

@@ -82,8 +82,6 @@ class State(msgspec.Struct):
 
 
 class Versions:
-    """The installed versions in one worker's data directory."""
-
     def __init__(self, home: Path) -> None:
         self.folder = home / "versions"
         self.report_file = self.folder / "report.json"

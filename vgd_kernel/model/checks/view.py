@@ -39,7 +39,6 @@ class View:
         return (entry for entry in self.document if self.runs(entry))
 
     def of_type(self, type_name: str) -> Iterator[Entry]:
-        """Yield the enabled nodes of a built-in type."""
         return (entry for entry in self.running() if has_type(entry, type_name))
 
     def with_role(self, role: Role) -> Iterator[Entry]:

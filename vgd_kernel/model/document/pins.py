@@ -234,7 +234,6 @@ def truncation_of(pin: Pin) -> str:
 
 
 def check_pins(view: View) -> Iterator[Problem]:
-    """Yield a warning for each pinned node."""
     for entry in view.running():
         pin = pins_of(entry)
         if pin is None:

@@ -205,8 +205,6 @@ class HttpRoute:
 
 
 class MessageSocket(Protocol):
-    """An open WebSocket, at either end."""
-
     def send(self, data: str | bytes) -> None:
         """Queue a message; does nothing when the socket is closed."""
 

@@ -141,5 +141,4 @@ def zone_name(zone: tzinfo) -> str:
 
 
 def local_time(epoch_s: float) -> str:
-    """Format an epoch time in the local zone, as commands print it."""
     return f"{datetime.fromtimestamp(epoch_s).astimezone():%Y-%m-%d %H:%M:%S}"

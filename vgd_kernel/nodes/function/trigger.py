@@ -242,8 +242,6 @@ class _Running:
 
 
 class Topics:
-    """A trigger node's active timers, one per topic."""
-
     def __init__(self, plan: Plan, ctx: Context) -> None:
         self._plan = plan
         self._ctx = ctx

@@ -87,7 +87,6 @@ class TcpIn(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill in the defaults of older flows."""
         entry = {"topic": None, **raw}
         server = entry.get("server", "server")
         entry["server"] = "server" if server is True or server == "server" else "client"

@@ -80,7 +80,6 @@ class TcpOut(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill in the defaults of older flows."""
         kind = raw.get("beserver") or "client"
         known = kind if kind in ("client", "reply") else "server"
         return {**raw, "beserver": known}

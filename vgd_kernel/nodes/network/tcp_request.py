@@ -104,7 +104,6 @@ class TcpRequest(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill in the defaults of older flows."""
         entry = {**raw, "out": raw.get("out") or "time", "ret": raw.get("ret") or "buffer"}
         entry["splitc"] = " " if raw.get("splitc") == " " else raw.get("splitc", "0")
         return entry
@@ -187,8 +186,6 @@ class _Client:
 
 
 class Requests:
-    """A tcp request node's connections, by host and port."""
-
     def __init__(self, ctx: Context, choices: ResponseOptions, tls: Tls | None) -> None:
         self._ctx = ctx
         self._choices = choices

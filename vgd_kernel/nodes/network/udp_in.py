@@ -61,7 +61,6 @@ class UdpIn(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill in the defaults of older flows."""
         entry = dict(raw)
         entry["ipv"] = entry.get("ipv") or "udp4"
         entry["multicast"] = "true" if entry.get("multicast") in (True, "true") else "false"

@@ -71,7 +71,6 @@ class UdpOut(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill in the defaults of older flows."""
         entry = {**raw, "ipv": raw.get("ipv") or "udp4"}
         known = entry.get("multicast")
         entry["multicast"] = known if known in ("broad", "multi") else "false"

@@ -59,7 +59,6 @@ class WebsocketClient(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill in the defaults of older flows."""
         return {**raw, "headers": raw.get("headers") or []}
 
     @property

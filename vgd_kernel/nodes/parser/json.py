@@ -76,7 +76,6 @@ class Json(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill in the defaults of older flows."""
         entry = {key: value for key, value in raw.items() if value or key != "property"}
         return {**entry, "action": entry.get("action") or ""}
 

@@ -109,7 +109,6 @@ class Split(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill in the defaults of older flows."""
         entry = {k: v for k, v in raw.items() if v or k not in ("property", "spltType")}
         return {**entry, "splt": raw.get("splt") or ("" if entry.get("spltType") else "\\n")}
 

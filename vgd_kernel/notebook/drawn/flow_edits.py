@@ -88,8 +88,6 @@ class FlowEdits:
 
 
 def edit_questions(flow: Flow) -> dict[str, Ask]:
-    """Return the request handlers for a flow's canvas changes."""
-
     def drawn() -> EditTracker:
         flow.take_edits()
         if flow._tracker is None:

@@ -109,7 +109,6 @@ class Supervisor:
     # jobs
 
     def _add(self, kind: int, value: dict[str, Any], ticket: Ticket) -> None:
-        """Queue a job for the next `flush`."""
         number = next(self._numbers) % (_OPENING - 1) + 1
         try:
             frame = self._codec.write(kind, number, value)

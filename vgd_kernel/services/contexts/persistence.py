@@ -154,7 +154,6 @@ class StatePersister:
         return self._custody is not None and self._custody.is_on
 
     def begin(self, contexts: Contexts) -> None:
-        """Start tracking changes in these contexts."""
         self._contexts = contexts
         self._ledger = self._open(contexts, self._initial)
         self._initial = {}

@@ -28,8 +28,6 @@ class Cancellable(Protocol):
 
 
 class Watchdog:
-    """Tracks the deadlines of the calls in progress."""
-
     def __init__(self) -> None:
         self._active: dict[Cancellable, float] = {}
         self._ending = threading.Lock()

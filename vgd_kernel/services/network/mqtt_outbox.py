@@ -147,7 +147,6 @@ class Outbox:
                 yield packet
 
     def received(self, number: int) -> None:
-        """Record the PUBREC of a QoS 2 message."""
         sent = self._sent.get(number)
         if sent is not None:
             sent.awaits = "completed"

@@ -177,7 +177,6 @@ def report(client: Client, deployment: dict[str, Any], arguments: argparse.Names
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the subcommand, and print the resulting status."""
     with server() as client:
         if arguments.verb == "history":
             _print_history(client.history(arguments.name, days=arguments.days), arguments.json)

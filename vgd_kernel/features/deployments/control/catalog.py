@@ -231,7 +231,6 @@ class Catalog:
         )
 
     def forget(self, name: str) -> None:
-        """Drop a deployment that was removed."""
         del self._specs[name]
         self.splits.pop(name, None)
         self.stagings.pop(name, None)

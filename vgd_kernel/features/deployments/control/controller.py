@@ -443,7 +443,6 @@ class Controller:
         return handled
 
     def forget(self, name: str) -> None:
-        """Stop a deployment that was removed."""
         self._wirer.forget(name)
         self.backlogs.forget(name)
         self.post(Forget(name))

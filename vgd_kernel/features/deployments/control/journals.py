@@ -130,7 +130,6 @@ class Journals:
         return self._journals.get(name)
 
     def forget(self, name: str) -> None:
-        """Drop the journal of a deployment that was removed."""
         self._journals.pop(name, None)
 
     async def run(self) -> None:

@@ -142,7 +142,6 @@ class PlacementMachine:
         return item.copies.get(id) if item is not None else None
 
     def copies_on(self, address: str) -> Iterator[Copy]:
-        """Yield the replicas that are assigned to a worker."""
         card = self.workers.get(address)
         for item in self.items.values():
             yield from (copy for copy in item.planned if copy.address == address)

@@ -67,8 +67,6 @@ class Forget:
 
 @dataclass(frozen=True, slots=True)
 class Relabeled:
-    """The labels of a worker, connected or not, have changed."""
-
     card: WorkerCard
 
 
@@ -187,8 +185,6 @@ class Started:
 
 @dataclass(frozen=True, slots=True)
 class Reported:
-    """The faults of a running replica have changed."""
-
     name: str
     epoch: int
     faults: tuple[Fault, ...]

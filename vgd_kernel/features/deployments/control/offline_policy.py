@@ -112,7 +112,6 @@ class OfflinePolicy:
         return not ended or (bool(terms.card.home) and self._choose(copy, None) == "here")
 
     def forget(self, id: str) -> None:
-        """Drop a replica of a removed deployment."""
         self._terms.pop(id, None)
 
 

@@ -143,7 +143,6 @@ class ReplicaRouter:
         await asyncio.gather(*itertools.starmap(toggle, self._links(name).items()))
 
     def forget(self, name: str) -> None:
-        """Drop the state of a removed deployment."""
         self._mergers.pop(name, None)
 
     def _is_single(self, name: str) -> bool:

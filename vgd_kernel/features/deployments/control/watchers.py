@@ -21,8 +21,6 @@ REMOVED: Frame = {
 
 
 class Watchers:
-    """The frame queues of each deployment's subscribers."""
-
     def __init__(self, on_change: Callable[[str, bool], None]) -> None:
         """``on_change`` gets a name and True for each new watcher, or False after the last."""
         self._on_change = on_change

@@ -114,7 +114,6 @@ class WiringPublisher:
             logger.warning("Cannot connect the wires of %s: %s", copy.id, error)
 
     def forget(self, name: str) -> None:
-        """Drop the state of a removed deployment."""
         self._sent = {
             key: sent for key, sent in self._sent.items() if deployment_of(key[0]) != name
         }

@@ -439,7 +439,6 @@ class Gateway:
         return self.origin + qualified_prefix(name)
 
     def describe(self, name: str) -> Addresses:
-        """Return a deployment's URLs, with notes and faults."""
         addresses = Addresses()
         rows = [
             r for r in self._table.rows if r.deployment == name and r.is_wanted and r.route.kind

@@ -149,7 +149,6 @@ class Mesh:
         return sorted((m for m in members if role in (None, m.role)), key=lambda m: m.name)
 
     def leader(self) -> Member | None:
-        """Return the server that leads, None when none is reached."""
         return self.roster.leader(time.monotonic())
 
     def subscribe(self, changed: Callable[[], None]) -> Callable[[], None]:

@@ -57,12 +57,10 @@ class OutcomeHistory:
         return [outcomes[-1] for outcomes in self._outcomes.values()]
 
     def append(self, outcome: Outcome) -> None:
-        """Add the outcome of a newly stored revision."""
         self._spend(outcome.flow)
         self._outcomes.setdefault(outcome.flow, []).append(outcome)
 
     def forget(self, name: str) -> None:
-        """Drop a deployment that was removed."""
         self._outcomes.pop(name, None)
         self._watches.pop(name, None)
         self._unwritten = {key: o for key, o in self._unwritten.items() if key[0] != name}

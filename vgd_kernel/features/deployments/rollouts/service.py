@@ -456,7 +456,6 @@ class Rollouts:
         )
 
     def forget(self, name: str) -> None:
-        """Drop a deployment that was removed."""
         self._history.forget(name)
         self._monitors.pop(name, None)
         self._resumed.discard(name)

@@ -67,7 +67,6 @@ class DashboardHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandle
         return self._source.protocol
 
     def open(self, *arguments: str) -> None:
-        """Start relaying upstream frames."""
         super().open(*arguments)
         self._pump = asyncio.get_running_loop().create_task(relay(self._source, self))
 

@@ -172,8 +172,6 @@ class RollbackHandler(VGDHandler):
 
 
 class DeploymentWatch(StoredWatch):
-    """Describes changes of deployments for the audit log."""
-
     async def begin(self) -> None:
         """Read the deployment; a promotion changes that of the stage."""
         if self.subject.action == "promoted":

@@ -202,7 +202,6 @@ class PageProxy(websocket.WebSocketHandler):
         return self._source.protocol
 
     def open(self, *arguments: str, **named: str) -> None:
-        """Start relaying upstream frames."""
         self._pump = asyncio.get_running_loop().create_task(relay(self._source, self))
 
     async def on_message(self, message: str | bytes) -> None:

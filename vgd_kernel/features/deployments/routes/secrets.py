@@ -19,7 +19,6 @@ class SecretWatch(StoredWatch):
         return {name: Hidden(value) for name, value in (stored or {}).get(key, {}).items()}
 
     async def change(self, after: Facts | None) -> dict[str, Any]:
-        """Return the change, labeled with the node's name and ID."""
         change = await super().change(after)
         table = (await self.handler.platform()).store[DeploymentTable]
         name = await asyncio.to_thread(_name_of_node, table, self.key)

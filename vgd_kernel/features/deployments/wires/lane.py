@@ -186,7 +186,6 @@ class Lane:
         self.owner.refused(reason)
 
     def dispatch(self, event: Event) -> None:
-        """Apply an event to the outlet, and execute its effects."""
         if self._is_closed:
             return
         if self.outlet.is_open:

@@ -161,7 +161,6 @@ class Endpoint:
             channel.write({"shutdown": True})
 
     async def close(self) -> None:
-        """Close every connection and stop listening."""
         if self._listener is not None:
             self._listener.close()
         for channel in tuple(self._channels):

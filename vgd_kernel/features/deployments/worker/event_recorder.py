@@ -63,7 +63,6 @@ class EventRecorder:
             self._flush_handle = loop.call_later(1 / FRAMES_PER_SECOND, self.flush)
 
     def flush(self) -> None:
-        """Push the pending events to the followers now."""
         if self._flush_handle is not None:
             self._flush_handle.cancel()
             self._flush_handle = None

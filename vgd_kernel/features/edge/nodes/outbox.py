@@ -122,7 +122,6 @@ class Outbox(Node):
         return Reach(write=[self.file] if self.file else [])
 
     def start(self, ctx: Context) -> Receive:
-        """Open the file, and send what waits in it."""
         writer = OutboxWriter(
             ctx, self.file, int(self.size_mib * 2**20), drops=self.when_full == "drop"
         )

@@ -49,7 +49,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the operator until a stop signal arrives."""
     from vgd_kernel.services.telemetry.logs import json_handler
     from vgd_kernel.settings import read_settings
 

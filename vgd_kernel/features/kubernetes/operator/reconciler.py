@@ -99,7 +99,6 @@ class Reconciler:
             self._woken.set()
 
     async def run(self) -> None:
-        """Reconcile repeatedly until the resource is deleted."""
         failures, synced_s = 0, time.monotonic()
         while True:
             if failures or time.monotonic() - synced_s > RESYNC_S:

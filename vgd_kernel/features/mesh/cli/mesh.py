@@ -31,7 +31,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Print a snapshot or the history of changes."""
     from vgd_kernel.features.mesh.formatting import seconds_of
 
     at_s = None if arguments.at is None else seconds_of(arguments.at, time.time())

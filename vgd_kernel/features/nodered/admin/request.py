@@ -115,7 +115,6 @@ def empty_answer(status: int = 204) -> Answer:
 
 
 def error_answer(error: RefusedError) -> Answer:
-    """Return an error response in Node-RED's format."""
     return json_answer({"code": error.code, "message": str(error)}, error.status)
 
 

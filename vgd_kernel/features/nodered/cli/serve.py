@@ -122,7 +122,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Serve until a stop signal arrives."""
     if arguments.hub:
         if not CAN_REPLACE_PROCESS:
             raise PlatformError("JupyterHub does not support Windows, so run it on Linux.")

@@ -32,8 +32,6 @@ _HEARTBEAT_FRAMES = 15 * FRAMES_PER_SECOND
 
 
 class Feed:
-    """The open WebSockets of the editors."""
-
     def __init__(self, api: AdminApi, viewer: Viewer) -> None:
         """Follow the runs of a runtime."""
         self._access, self._runtime, self._viewer = api.access, api.runtime, viewer

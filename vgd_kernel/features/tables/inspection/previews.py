@@ -67,8 +67,6 @@ class _Inputs:
 
 
 class TablePreviews:
-    """Handles the preview requests of one flow's forms."""
-
     def __init__(
         self,
         registry: Callable[[], Registry],

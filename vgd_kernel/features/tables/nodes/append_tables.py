@@ -48,7 +48,6 @@ class AppendTables(TableStep):
         return Preview(table=frame, notes=warnings)
 
     def takes_deferred(self, sender: str) -> bool:
-        """Accept a table that is not computed yet."""
         return True
 
     def start(self, ctx: Context) -> Receive:

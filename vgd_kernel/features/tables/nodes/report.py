@@ -206,7 +206,6 @@ class SectionCollector:
         self._counts: dict[tuple[str, ...], int] = {}
 
     async def take(self, msg: Message) -> None:
-        """Turn a message into a section, and schedule writing the page."""
         if "reset" in msg:
             self._older, self._fresh = {}, {}
             return

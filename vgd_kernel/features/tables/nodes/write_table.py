@@ -165,7 +165,6 @@ class WriteTable(TableFileNode):
         return () if "{" in self.path else inputs_named(self.path, access="write")
 
     def takes_deferred(self, sender: str) -> bool:
-        """Accept a table that is not computed yet."""
         return True
 
     def file_name(self, ctx: Context, msg: Message) -> str:

@@ -159,8 +159,6 @@ def _in_order(senders: dict[str, list[str]]) -> list[str]:
 
 
 class _Script:
-    """Accumulates the script's lines, imports and variables."""
-
     def __init__(self, example: Any, variables: Variables) -> None:
         self._variables = variables
         self._example = None if example is None else to_frame(example)

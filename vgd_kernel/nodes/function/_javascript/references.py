@@ -96,8 +96,6 @@ def _children(level: list[Any]) -> list[Any]:
 
 
 class References:
-    """The references into one top-level value, by path."""
-
     def __init__(self) -> None:
         self.by_path: dict[Keys, Reference] = {}
         self._descendants: Counter[Keys] = Counter()

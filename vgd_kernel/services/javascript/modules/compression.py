@@ -125,8 +125,6 @@ class _BrotliStream:
 
 
 class Compressions:
-    """The open compression streams of one isolate, by number."""
-
     def __init__(self) -> None:
         self._open: dict[int, _Worker] = {}
 
