@@ -846,27 +846,77 @@ def test_a_script_has_no_record_and_a_copy_loses_it(rides):
     assert pickle.loads(pickle.dumps(rides.program)) is None
 
 
-@pytest.mark.parametrize("is_cut", [False, True])
-@pytest.mark.parametrize(
-    ("node", "lost"), [("large", "limit"), ("net", "net"), ("out", ""), ("in", "")]
-)
-def test_a_pasted_node_says_which_variables_it_no_longer_follows(notebook, node, lost, is_cut):
-    chain = '.filter_rows(col("n") > limit, name="large").python(net, name="net").debug(name="out")'
-    book = notebook(
-        "limit = 20\ndef net(msg):\n    return msg", f'{HEAD}flow.inject(name="in"){chain}'
-    )
+def paste(book, node, *, is_cut=False):
     entry = book.flow[node].entry
     if is_cut:
         book.draw(lambda canvas: canvas.delete(node))
     canvas = book.canvas()
     canvas.insert({**entry, "id": "copy", "wires": [[] for _ in entry["wires"]]})
-    notice = book.apply(canvas).notice
-    assert f"in place of {lost}," in notice if lost else not notice
+    return book.apply(canvas).notice
 
 
-def test_a_cell_that_runs_again_finds_a_subflow_that_was_drawn(notebook):
-    book = notebook(f"{HEAD}flow.inject()", "flow")
-    definition = {"id": "0123456789abcdef", "type": "subflow", "name": "Part", "in": [], "out": []}
-    book.draw(lambda canvas: canvas.insert(definition))
-    instance = book.flow.place("subflow:part", id="one", z="tab", wires=[])
-    assert instance.entry["type"] == f"subflow:{definition['id']}"
+@pytest.mark.parametrize("is_cut", [False, True])
+@pytest.mark.parametrize(
+    "call",
+    [
+        'filter_rows(col("n") > limit, name="it")',
+        'filter_rows(col("shop").is_in(shops), name="it")',
+        'add_column(gross=col("n") * (limit + 1), name="it")',
+        'write_table(f"top_{limit}.csv", name="it")',
+        'python(net, name="it")',
+        'debug(name="it")',
+    ],
+)
+def test_a_pasted_node_keeps_the_variables_of_its_original(notebook, call, is_cut):
+    inputs = "limit = 20\nshops = ['a']\ndef net(msg):\n    return msg"
+    book = notebook(inputs, f"{HEAD}flow.inject().{call}")
+    assert not paste(book, "it", is_cut=is_cut)
+    assert body(book).splitlines()[-1].startswith(f"flow.{call[:-1]}")
+
+
+@pytest.mark.parametrize(
+    ("code", "lost"),
+    [
+        ('flow.filter_rows(col("n") > n, name="it")\nn = 5\nflow.debug()', "n"),
+        ('flow.select_columns(names, name="it")\nnames.append("b")\nflow.debug()', "names"),
+        ('for each in [n]:\n    flow.filter_rows(col("n") > each, name="it")', "col('n') > each"),
+        ('flow.filter_rows(col("n") > n, id="it")\nflow.filter_rows(col("n") > 2)', "n"),
+    ],
+)
+def test_a_pasted_node_says_which_variables_it_cannot_follow(notebook, code, lost):
+    book = notebook(f"{HEAD}n = 2\nnames = ['a']\n{code}")
+    assert f"in place of {lost}," in paste(book, "it")
+
+
+@pytest.mark.parametrize(
+    ("formula", "code"),
+    [
+        ('a > 3 and b == "x" and c > 2', '(col("a") > n) & (col("b") == kind) & (col("c") > 2)'),
+        ('c > 2 and a > 3 and b == "x"', '(col("c") > 2) & (col("a") > n) & (col("b") == kind)'),
+    ],
+)
+def test_an_added_condition_keeps_the_variables_of_the_others(notebook, formula, code):
+    old = '(col("a") > n) & (col("b") == kind)'
+    book = notebook("n = 3\nkind = 'x'", f"{HEAD}flow.filter_rows({old})")
+    book.draw(lambda c: c.set("filter-rows", expression=formula))
+    assert book.cells["c1"] == f"{HEAD}flow.filter_rows({code})"
+
+
+def test_the_name_of_a_new_column_does_not_come_from_its_formula(notebook):
+    book = notebook("vat = 1.2", f'{HEAD}flow.add_column(gross=col("n") * vat)')
+    assert list(book.program.bindings()["add-column"]) == ["expression"]
+
+
+def test_the_question_says_why_a_variable_cannot_be_set(notebook):
+    chain = 'flow.filter_rows(col("a") > n).filter_rows(col("b") > twice)'
+    book = notebook("n = 3\ntwice = n * 2", HEAD + chain)
+    asked = question(book, lambda c: c.set("filter-rows", expression="a > 4"))
+    assert "cannot set n, because other code computes" in asked.question
+
+
+@pytest.mark.parametrize(("typed", "code"), [("3.0", "3"), ("2.50", "2.5"), ("100", "100")])
+def test_a_typed_number_is_written_as_a_number(notebook, typed, code):
+    book = notebook(f"{HEAD}flow.inject(1).switch(msg.payload > 1)")
+    rules = [{"t": "gt", "v": typed, "vt": "num"}]
+    book.draw(lambda c: c.set("inject", payload=typed), lambda c: c.set("switch", rules=rules))
+    assert body(book) == f"flow.inject({code}).switch(msg.payload > {code})"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -381,7 +382,7 @@ class Signature:
         """Return an entry that means the same, and that arguments give without ``raw`` or ``omit``.
 
         Missing fields get their defaults, and so do those that have no effect in the node's mode.
-        Rows get the keys that their parameter writes, and formulas get its spelling.
+        Rows get the keys that their parameter writes, and formulas and numbers get its spelling.
 
         Args:
             entry: A node as a form has made it.
@@ -394,7 +395,11 @@ class Signature:
         for each in self.parameters.values():
             if each.respell and each.keys[0] in changed and isinstance(entry[each.keys[0]], str):
                 entry = entry | {each.keys[0]: each.respell(entry[each.keys[0]])}
+        entry = entry | {k: v for k, v in _with_plain_numbers(entry).items() if k in changed}
         for key in (key for key in changed if entry[key] and _is_rows(entry[key])):
+            old_rows = built[key] if _is_rows(built.get(key)) else ()
+            rows = [row if row in old_rows else _with_plain_numbers(row) for row in entry[key]]
+            entry = entry | {key: rows}
             entry = self._with_written_rows(entry, key)
         present = self.defaults | entry
         inactive = {
@@ -478,6 +483,17 @@ class Signature:
             done.add(keywords.name)
         others = [name for name in (*self.parameters, *OPTIONS) if name in arguments.keys() - done]
         return pieces + [(name, f"{name}={literal(arguments[name])}") for name in others]
+
+
+def _with_plain_numbers(fields: Fields) -> dict[str, Any]:
+    """Return fields whose typed numbers have no zeros at the end, as in ``3.0`` and ``2.50``."""
+    return {
+        key: text.rstrip("0").rstrip(".")
+        if "num" in (fields.get(f"{key}t"), fields.get(f"{key}Type"))
+        and re.fullmatch(r"-?\d+\.\d+", text if isinstance(text, str) else "")
+        else text
+        for key, text in fields.items()
+    }
 
 
 def _is_rows(value: Any) -> bool:

@@ -170,7 +170,8 @@ class Arguments:
         if self._gives(old, value) or ast.dump(old) == ast.dump(new):
             return self._text.code(old)
         pairs = operands(old, new)
-        if pairs is not None and not self._is_computed(old):
+        is_regrouped = _conditions(old) != _conditions(new) and self._variables(old)
+        if pairs is not None and not (is_regrouped or self._is_computed(old)):
             edits = []
             for ours, theirs in pairs:
                 code = self._merged(ours, piece, theirs)
@@ -308,6 +309,14 @@ def _evaluated(code: ast.expr, values: Values) -> Any:
         return values.of(code)
     except EVALUATION_ERRORS:
         return UNKNOWN
+
+
+def _conditions(code: ast.expr) -> int:
+    """Return how many conditions an expression joins with ``&`` and ``|``."""
+    match code:
+        case ast.BinOp(left, ast.BitAnd() | ast.BitOr(), right):
+            return _conditions(left) + _conditions(right)
+    return 1
 
 
 def _last_word(text: str) -> list[str]:

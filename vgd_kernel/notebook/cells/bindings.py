@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import linecache
 import re
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from typing import Any, NamedTuple
@@ -19,12 +19,12 @@ from vgd_kernel.notebook.cells.editor import Editor
 from vgd_kernel.notebook.cells.fields import keys_of, signature_of_step, written_arguments
 from vgd_kernel.notebook.cells.reading import end_of, is_functions_cell
 from vgd_kernel.notebook.cells.recorder import Call, Data, fields_of
-from vgd_kernel.notebook.cells.replay import Draft, Replay, Step
+from vgd_kernel.notebook.cells.replay import Replay, Step
 from vgd_kernel.notebook.cells.text import CellText, read_names
 from vgd_kernel.notebook.cells.values import EVALUATION_ERRORS, Values, is_builder_name
 
 _TAKE_FIELDS = ("add", "place", "configure", "set")
-_NO_SETTINGS = frozenset({"id", "name", "wires", "x", "y", "z", "g"})
+NO_SETTINGS = frozenset({"id", "name", "wires", "x", "y", "z", "g"})
 _WORD = re.compile(r"""\w+|"[^"]*"|'[^']*'|`[^`]*`""")
 """A name or something quoted in a formula."""
 
@@ -52,8 +52,15 @@ def bound_fields(
             if fields_of(source.value) is not None:
                 own |= {"code": source} if with_functions and not step.code else {}
             elif not isinstance(source.value, Data | NodeId) and name:
-                own |= dict.fromkeys(keys_of(replay, step, name), source)
+                own |= dict.fromkeys(_value_keys(replay, step, name), source)
     return bound
+
+
+def _value_keys(replay: Replay, step: Step, name: str) -> set[str]:
+    """Return the fields of a parameter, without one that its keyword sets, as in ``gross=…``."""
+    keys, entry = keys_of(replay, step, name), step.after or {}
+    keywords = [each.arg for each in getattr(step.code, "keywords", ()) if each.arg]
+    return {key for key in keys if entry.get(key) not in keywords} or keys
 
 
 def confirm_overrides(editor: Editor, ids: Collection[str]) -> None:
@@ -87,42 +94,14 @@ def computed_name_notice(editor: Editor) -> str:
     return ""
 
 
-def copied_values_notice(
-    editor: Editor, versions: Iterable[tuple[Draft, Iterable[Mapping[str, Any]]]]
-) -> str:
-    """Return a warning if a finished edit pastes a node whose values came from the user's Python.
-
-    ``versions`` has the code and its entries, newest first, because the original may be cut.
-    """
-    new = {id: e for id, e in editor.target.items() if id not in editor.original.entries}
-    copies, expressions = [*map(_settings, new.values())], set[str]()
-    types = {entry["type"] for entry in new.values()} - {"tab"}
-    for draft, entries in versions if types else ():
-        if ids := {e["id"] for e in entries if e["type"] in types and _settings(e) in copies}:
-            is_present = draft is editor.original.draft
-            expressions = _expressions(editor.original if is_present else Replay(draft), ids)
-            break
-    lost = expressions and sorted(expressions - _expressions(editor.replay, new))
-    if not lost:
-        return ""
-    return (
-        f"The pasted code has the present value in place of {', '.join(lost)}, so it does not "
-        "follow your variables or parameters. To keep them, undo this and copy the code instead."
-    )
-
-
-def _settings(entry: Mapping[str, Any]) -> dict[str, Any]:
-    return {key: value for key, value in entry.items() if key not in _NO_SETTINGS}
-
-
-def _expressions(replay: Replay, ids: Collection[str]) -> set[str]:
-    """Return the user's Python, including functions, from which some nodes get their settings."""
+def expressions_of(replay: Replay, id: str) -> set[str]:
+    """Return the user's Python, including functions, from which a node gets its settings."""
     return {
         source.expression
         for step in replay.steps
-        if step.node in ids
+        if step.node == id
         for name, source in (_written(replay, step) if step.code else _recorded(replay, step))
-        if name not in _NO_SETTINGS and not isinstance(source.value, Data | NodeId)
+        if name not in NO_SETTINGS and not isinstance(source.value, Data | NodeId)
     }
 
 

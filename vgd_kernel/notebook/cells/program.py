@@ -24,7 +24,6 @@ from vgd_kernel.notebook.cells.bindings import (
     bound_fields,
     computed_name_notice,
     confirm_overrides,
-    copied_values_notice,
     with_variables_resolved,
 )
 from vgd_kernel.notebook.cells.chains import variable_of
@@ -38,6 +37,7 @@ from vgd_kernel.notebook.cells.comparison import (
 from vgd_kernel.notebook.cells.editor import ChoiceNeeded as ChoiceNeeded
 from vgd_kernel.notebook.cells.editor import Editor
 from vgd_kernel.notebook.cells.editor import EditRefused as EditRefused
+from vgd_kernel.notebook.cells.pasting import keep_variables
 from vgd_kernel.notebook.cells.reading import read_cell
 from vgd_kernel.notebook.cells.recorder import Call, Execution, Recorder
 from vgd_kernel.notebook.cells.replay import Draft, Replay, ReplayError, with_cached_types
@@ -179,7 +179,11 @@ class Program(Recorder):
             revert_text(editor, *reverts)
         changed = {each.id for each in editor.pending("field")}
         try:
-            after = self._write(editor, previous, may_write_files=may_write_files)
+            self._write(editor, previous, may_write_files=may_write_files)
+            versions = [(each.draft, each.entries) for each in self._versions[::-1]]
+            versions.insert(0, (before, list(replay.entries.values())))
+            notice = "" if reverts else keep_variables(editor, versions)
+            after = writer.finish(editor)
         except (RecursionError, SyntaxError) as error:
             raise EditRefused(
                 "This change cannot be written as code. Make it in the cell, and run that again.",
@@ -195,15 +199,12 @@ class Program(Recorder):
         old, new = other_sources.files_of(before), other_sources.files_of(after)
         files = [file for file in new if new[file] != old.get(file)]
         generated = frozenset(editor.generated)
-        versions = [(each.draft, each.entries) for each in self._versions[::-1]]
-        versions.insert(0, (before, list(replay.entries.values())))
-        result, notice = writer.result(editor), computed_name_notice(editor)
-        notice = notice or ("" if reverts else copied_values_notice(editor, versions))
+        result, notice = writer.result(editor), computed_name_notice(editor) or notice
         return Plan(cells, result, files, (before, after), generated, secrets, notice)
 
     def _write(
         self, editor: Editor, previous: Mapping[str, Entry], *, may_write_files: bool
-    ) -> Draft:
+    ) -> None:
         is_reread = self.has_copies or any(
             ".schedule(" in text.source for text in editor.draft.texts.values()
         )
@@ -222,7 +223,6 @@ class Program(Recorder):
         writer.order_inputs(editor, previous)
         if may_write_files:
             other_sources.edit_file(editor, is_reread=is_reread)
-        return writer.finish(editor)
 
     def _folder(self) -> Path:
         file = self.flow.anchor_file()

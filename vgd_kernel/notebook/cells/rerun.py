@@ -129,6 +129,7 @@ class Reruns:
         self.has_rewound = False
         self.ran: dict[str, str] = {}
         self._missing: dict[str, str] = {}
+        self._said: set[str] = set()  # since the last cell began
         self._attempt: _Attempt | None = _Attempt(_Step(cell, cell.source), {}, {}, [], {}, {})
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -156,6 +157,7 @@ class Reruns:
         """Rewind the flow if the cell has changed it before, or one that did so was deleted."""
         if self._attempt is not None:  # an interrupt skipped the end of the last cell
             self.end(KeyboardInterrupt())
+        self._said.clear()
         self._follow_canvas_edits()
         if cell.id != self._creator.id:
             self._revert_deleted(cell)
@@ -195,6 +197,9 @@ class Reruns:
         for step in self._steps if edited else ():
             step.source = step.execution.source if step.execution else step.source
             names = names_in(step.source).assigned
+            if step in edited:  # a pasted node may have brought variables along
+                inputs = self._inputs(step.source)
+                step.used = {name: inputs[name] for name in inputs.keys() - names} | step.used
             assigned = {name: value for name, value in step.assigned.items() if name in names}
             step.assigned = assigned | variables.get(step.id, {})
 
@@ -535,7 +540,9 @@ class Reruns:
             earlier.stale = requests or earlier.stale
 
     def _say(self, message: str) -> None:
-        logging.getLogger(__name__).warning('Flow "%s": %s', self._flow.name, message)
+        if message not in self._said:
+            self._said.add(message)
+            logging.getLogger(__name__).warning('Flow "%s": %s', self._flow.name, message)
         if self._flow._backend is not None:
             self._flow._backend.notify("warn", message)
 

@@ -126,22 +126,34 @@ def resolve(editor: Editor, step: Step, loss: Loss) -> bool:
     can_assign = is_only_use and editor.all(lambda: _assign(editor, name, value), keep=False)
     assignment = f"{name} = {literal(value)}" if can_assign else ""
     editor.asked.add(step.node)
-    answer = ask(editor, step.node, step.statement.text.plain(loss.code), assignment)
+    note = ""
+    if name and not can_assign:
+        reason = _obstacle(editor, name) if is_only_use else "this field uses it more than once"
+        note = f"The canvas cannot set {name}, because {reason}; you can change it in the code. "
+    answer = ask(editor, step.node, step.statement.text.plain(loss.code), assignment, note)
     return answer == "assign" and _assign(editor, name, value)
 
 
-def ask(editor: Editor, id: str, code: str, assignment: str = "") -> str:
+def _obstacle(editor: Editor, name: str) -> str:
+    if _has_hidden_effect(editor.replay, name):
+        return "other code computes values of this flow from it"
+    if assignment_of(editor.replay, name, editor.namespace):
+        return "the new value does not work everywhere that it is used"
+    return "its value does not come from a single assignment of a literal"
+
+
+def ask(editor: Editor, id: str, code: str, assignment: str = "", note: str = "") -> str:
     """Return whether to ``replace`` some code in a node, or to ``assign`` its variable instead.
 
     Raises:
         ChoiceNeeded: The user has yet to choose.
     """
-    options, effect = {"replace": f"Replace {code} in this node"}, ""
+    options = {"replace": f"Replace {code} in this node"}
     if assignment:
         options = {"assign": f"Set {assignment}", **options}
-        effect = "Changing its assignment also changes the other nodes that use it. "
+        note = "Changing its assignment also changes the other nodes that use it. "
     question = (
-        f'This value of "{editor.label(id)}" comes from the Python code {code}. {effect}If you '
+        f'This value of "{editor.label(id)}" comes from the Python code {code}. {note}If you '
         "replace it, the node no longer follows that code or the notebook's parameters."
     )
     return editor.choice(f"variable:{id}:{code}", question, options)
