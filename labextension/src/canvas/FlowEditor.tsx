@@ -24,7 +24,7 @@ import { Chooser } from './Chooser.js';
 import { CodeOverlay } from './code/CodeOverlay.js';
 import { isEnabled, labelOf, type Scope } from './commands/command.js';
 import { commandOf } from './commands/index.js';
-import { EditorContext, useSnapshot } from './context.js';
+import { EditorContext, ServicesContext, useSnapshot } from './context.js';
 import { DataPanel } from './data/DataPanel.js';
 import { ExportDialog } from './dialog/ExportDialog.js';
 import { ImportDialog } from './dialog/ImportDialog.js';
@@ -125,11 +125,12 @@ function Inner(props: FlowEditorProps): JSX.Element {
   );
   const waiting = props.palette.size === 0;
   const offered = Object.values(host.capabilities).join();
-  const editor = useMemo(
-    () => ({ store, live, palette, waiting, host, ui: view, actions, scope }),
+  const services = useMemo(
+    () => ({ store, live, palette, waiting, host, actions, scope }),
     // oxlint-disable-next-line react-hooks/exhaustive-deps -- a host learns late what a role allows
-    [store, live, palette, waiting, host, offered, view, actions, scope]
+    [store, live, palette, waiting, host, offered, actions, scope]
   );
+  const editor = useMemo(() => ({ ...services, ui: view }), [services, view]);
   useEffect(() => {
     onCommands?.(runnerOf(scope));
     return () => onCommands?.(null);
@@ -152,8 +153,9 @@ function Inner(props: FlowEditorProps): JSX.Element {
     if (ui.large) root.current?.togglePopover(true); // show in the top layer
   }, [ui.large]);
 
+  const hasForm = view.panel === 'form' && snapshot.byId.has(view.editing ?? '');
   const settled = [snapshot, graph.selected, graph.selectedWires, editor];
-  return (
+  const content = (
     <EditorContext.Provider value={editor}>
       <div
         ref={root}
@@ -161,6 +163,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
         data-theme={dark ? 'dark' : 'light'}
         data-testid="flow-editor"
         {...(view.figures ? { 'data-figures': '' } : {})}
+        {...(hasForm ? { 'data-form': '' } : {})}
         {...(view.heat ? { 'data-heat': '' } : {})}
         {...(view.large ? { popover: 'manual' } : {})}
         {...(host.keepKeys ? { 'data-lm-suppress-shortcuts': 'true' } : {})}
@@ -193,7 +196,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
           {renderSlot(SLOTS.bars, {})}
         </Memoized>
         <div className="vgd-body">
-          <Memoized when={settled}>{view.paletteOpen ? <PalettePanel /> : null}</Memoized>
+          {view.paletteOpen ? <PalettePanel /> : null}
           <div className="vgd-main">
             <Memoized when={settled}>
               <FlowTabs />
@@ -236,6 +239,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
       </div>
     </EditorContext.Provider>
   );
+  return <ServicesContext.Provider value={services}>{content}</ServicesContext.Provider>;
 }
 
 function runnerOf(scope: () => Scope): CommandRunner {

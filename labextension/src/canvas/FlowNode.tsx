@@ -5,7 +5,7 @@ import { memo, type CSSProperties, type JSX } from 'react';
 import { nodeLabel } from '../model/labels.js';
 import { outputLabel } from '../model/palette.js';
 import { useCode } from './code/link.js';
-import { useEditor } from './context.js';
+import { useServices } from './context.js';
 import type { CanvasNode, NodeData } from './elements.js';
 import { Icon, iconPicture } from './icons.js';
 import { iconOf } from './nodeIcon.js';
@@ -23,7 +23,7 @@ export const FlowNode = memo(function FlowNode({
   width,
   height
 }: NodeProps<CanvasNode>): JSX.Element {
-  const { actions, waiting, host } = useEditor();
+  const { actions, waiting, host } = useServices();
   const isAtCursor = useCode(host.code, state => state.atCursor.includes(id));
   const { entry, type, inputs, outputs } = data;
   const label = nodeLabel(entry, type);

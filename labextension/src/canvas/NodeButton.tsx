@@ -3,7 +3,7 @@
 import type { JSX } from 'react';
 import type { Entry } from '../model/entry.js';
 import type { NodeType } from '../model/palette.js';
-import { useEditor, useLive } from './context.js';
+import { useServices, useLive } from './context.js';
 import { Icon } from './icons.js';
 
 interface ButtonProps {
@@ -17,7 +17,7 @@ export function NodeButton(props: ButtonProps): JSX.Element {
 }
 
 function Press({ entry, type, label }: ButtonProps): JSX.Element {
-  const { host, live, ui } = useEditor();
+  const { host, live, scope } = useServices();
   const { running } = useLive(live, store => store.state(), 'state');
   const able = host.capabilities.press && (running || host.capabilities.run);
   return (
@@ -42,7 +42,7 @@ function Press({ entry, type, label }: ButtonProps): JSX.Element {
       onContextMenu={event => {
         event.preventDefault();
         event.stopPropagation();
-        ui.set({ sendTarget: { node: entry.id, part: 'press' } });
+        scope().ui.set({ sendTarget: { node: entry.id, part: 'press' } });
       }}
     >
       <Icon name="press" size={11} />
@@ -52,7 +52,7 @@ function Press({ entry, type, label }: ButtonProps): JSX.Element {
 
 /** Toggles the `active` field, as in Node-RED, and updates a running node immediately. */
 function Toggle({ entry, type, label }: ButtonProps): JSX.Element {
-  const { host, live, actions } = useEditor();
+  const { host, live, actions } = useServices();
   const { running } = useLive(live, store => store.state(), 'state');
   const active = entry['active'] !== false;
   return (

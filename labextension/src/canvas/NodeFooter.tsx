@@ -5,7 +5,7 @@ import type { DisplayEvent, NodeStatus } from '../model/frames.js';
 import { builtinType } from '../model/palette.js';
 import { DisplayedChart } from './DisplayedChart.js';
 import { PREVIEW } from '../model/previewSpace.js';
-import { useEditor, useLive } from './context.js';
+import { useServices, useLive } from './context.js';
 import { Icon } from './icons.js';
 import { MetricsLine } from './overlay/MetricsLine.js';
 import { useFooterWidth } from './stage/footerWidth.js';
@@ -17,7 +17,7 @@ import { renderSlot, SLOTS } from './slots.js';
 const BADGES = 20;
 
 export function NodeFooter({ id }: { id: string }): JSX.Element {
-  const { live } = useEditor();
+  const { live } = useServices();
   const reported = useLive(live, store => store.node(id).status, `node:${id}`);
   const failure = useLive(live, store => store.failures().get(id), `node:${id}`);
   // a node that fails keeps the status of its last success
@@ -38,7 +38,7 @@ export function NodeFooter({ id }: { id: string }): JSX.Element {
 
 /** The status, truncated before the next node. The tooltip has the full text. */
 function Status({ id, status }: { id: string; status: NodeStatus }): JSX.Element {
-  const { store, palette, ui } = useEditor();
+  const { store, palette, scope } = useServices();
   const maxWidth = useFooterWidth(id);
   const type = builtinType(palette, store.getSnapshot().byId.get(id)?.type ?? '');
   const panel = PANELS.find(({ statusLink }) => statusLink?.types.test(type));
@@ -63,7 +63,7 @@ function Status({ id, status }: { id: string; status: NodeStatus }): JSX.Element
       title={panel.statusLink?.title}
       onClick={event => {
         event.stopPropagation();
-        ui.set({ panel: panel.id });
+        scope().ui.set({ panel: panel.id });
       }}
     />
   );

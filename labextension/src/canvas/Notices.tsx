@@ -25,7 +25,7 @@ export function Messages(): JSX.Element {
           {banner}
         </div>
       ) : null}
-      {notice ? (
+      {notice && !banner.endsWith(notice.message) ? (
         <div className="vgd-message" data-level={notice.level} role="alert" data-testid="notice">
           <span>{notice.message}</span>
           {notice.offer ? (

@@ -1,9 +1,9 @@
 /** The palette: searchable node types by category, with favorites and recent types first. */
 
-import { useMemo, useState, type JSX, type KeyboardEvent } from 'react';
+import { memo, useMemo, useState, type JSX, type KeyboardEvent } from 'react';
 import { categories, type NodeType } from '../model/palette.js';
 import { ranked } from '../model/ranking.js';
-import { useEditor, useSnapshot } from './context.js';
+import { useServices, useSnapshot } from './context.js';
 import { Icon } from './icons.js';
 import { NotebookTables } from './palette/NotebookTables.js';
 import { PaletteItem } from './palette/PaletteItem.js';
@@ -15,8 +15,11 @@ const CLOSED = 'palette-closed';
 const FAVORITES = 'favorites';
 const RECENT = 'recently used';
 
-export function PalettePanel(): JSX.Element {
-  const { palette, actions, store } = useEditor();
+/** Estimates the height of a section that has not been in view, and so has no layout. */
+const ROW_HEIGHT = 35;
+
+export const PalettePanel = memo(function PalettePanel(): JSX.Element {
+  const { palette, actions, store } = useServices();
   const { entries } = useSnapshot(store);
   const [search, setSearch] = useState('');
   const [closed, setClosed] = useState(() => loadIds(CLOSED));
@@ -75,8 +78,9 @@ export function PalettePanel(): JSX.Element {
             ))
           : sections.map(({ name, types }) => {
               const open = !closed.has(name);
+              const height = ROW_HEIGHT * (open ? types.length + 1 : 1);
               return (
-                <section key={name}>
+                <section key={name} style={{ containIntrinsicHeight: `auto ${height}px` }}>
                   <button
                     type="button"
                     className="vgd-category"
@@ -112,4 +116,4 @@ export function PalettePanel(): JSX.Element {
       {renderSlot(SLOTS.paletteFooters, {})}
     </aside>
   );
-}
+});

@@ -18,20 +18,32 @@ import type { Ui } from './ui.js';
 import { reasonOf } from '../model/reason.js';
 import type { Extras } from './extras.js';
 
-export interface Editor {
+/** The parts of the editor that stay the same while the user works in it. */
+export interface Services {
   readonly store: FlowStore;
   readonly live: LiveStore;
   readonly palette: Palette;
   /** The node types are still loading, so no type counts as unknown yet. */
   readonly waiting: boolean;
   readonly host: Host;
-  readonly ui: Ui;
   readonly actions: Actions;
   /** Returns the current state and selection, for commands. */
   readonly scope: () => Scope;
 }
 
+export interface Editor extends Services {
+  readonly ui: Ui;
+}
+
+export const ServicesContext = createContext<Services | null>(null);
 export const EditorContext = createContext<Editor | null>(null);
+
+/** For what is rendered once per node, wire or type: unlike `useEditor`, it ignores the UI state. */
+export function useServices(): Services {
+  const services = useContext(ServicesContext);
+  if (!services) throw new Error('useServices was called outside FlowEditor; render it inside.');
+  return services;
+}
 
 export function useEditor(): Editor {
   const editor = useContext(EditorContext);
@@ -57,7 +69,7 @@ export function useLive<T>(live: LiveStore, select: (live: LiveStore) => T, topi
 
 /** The lazily loaded extras. They are null while loading or if loading `failed`. */
 export function useExtras(): { readonly extras: Extras | null; readonly failed: string } {
-  const { host } = useEditor();
+  const { host } = useServices();
   const [state, setState] = useState<{ extras: Extras | null; failed: string }>({
     extras: null,
     failed: ''

@@ -82,12 +82,13 @@ export function useGraph(
           places.set(change.id, change.position);
         }
       }
-      setNodes(old => applyNodeChanges(changes, old));
+      // first, so that the move is on its way to the kernel before React renders it
       if (places.size > 0) {
         store.change(writer => {
           place(writer, places, sizing(palette));
         }, 'move');
       }
+      setNodes(old => applyNodeChanges(changes, old));
     },
     [store, palette, guides]
   );

@@ -8,7 +8,7 @@
 import { ViewportPortal, type NodeProps } from '@xyflow/react';
 import { memo, useMemo, useState, useSyncExternalStore, type CSSProperties, type JSX } from 'react';
 import { nodeLabel } from '../model/labels.js';
-import { useEditor } from './context.js';
+import { useServices } from './context.js';
 import type { CanvasNode, NodeData } from './elements.js';
 import type { Graph } from './graph.js';
 import { BoxLabels, READABLE_ZOOM } from './stage/BoxLabels.js';
@@ -42,7 +42,7 @@ export const FarNode = memo(function FarNode({
   data,
   selected
 }: NodeProps<CanvasNode>): JSX.Element {
-  const { actions } = useEditor();
+  const { actions } = useServices();
   const { entry, type } = data;
   const names = ['vgd-far'];
   if (selected) names.push('vgd-far-selected');

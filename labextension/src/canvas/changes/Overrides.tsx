@@ -1,10 +1,10 @@
 /** Names the stored canvas changes that override the code: below the flow, and on their nodes. */
 
 import type { JSX } from 'react';
-import { useEditor, useLive } from '../context.js';
+import { useServices, useLive } from '../context.js';
 
 export function OverrideList(): JSX.Element | null {
-  const { live, host } = useEditor();
+  const { live, host } = useServices();
   const overrides = useLive(live, store => store.kept()?.overrides, 'kept');
   if (!overrides?.length) return null;
   return (
@@ -23,7 +23,7 @@ export function OverrideList(): JSX.Element | null {
 }
 
 export function OverrideBadge({ id }: { id: string }): JSX.Element | null {
-  const { live } = useEditor();
+  const { live } = useServices();
   const text = useLive(
     live,
     store =>

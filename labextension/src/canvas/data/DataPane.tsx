@@ -1,6 +1,6 @@
 /** A pane of the data panel: a port's messages as a table, image or list, or a node's errors. */
 
-import { useMemo, useRef, useState, type JSX } from 'react';
+import { memo, useMemo, useRef, useState, type JSX } from 'react';
 import { isObject, textOf, type Entry, type JsonObject } from '../../model/entry.js';
 import { nodeLabel } from '../../model/labels.js';
 import {
@@ -15,8 +15,9 @@ import {
 } from '../../model/nodeData.js';
 import { outputLabel } from '../../model/palette.js';
 import { reasonOf } from '../../model/reason.js';
-import { useEditor, useLive, useSnapshot } from '../context.js';
+import { useServices, useLive, useSnapshot } from '../context.js';
 import { clock } from '../debug/DebugLine.js';
+import { VirtualList } from '../debug/VirtualList.js';
 import { NEW_CELL, type NewCellRequest } from '../host.js';
 import { Icon } from '../icons.js';
 import { Bundle, ValueTree } from '../values/ValueTree.js';
@@ -138,21 +139,35 @@ export function DataPane({ node, entry, data, side, isTitled }: PaneProps): JSX.
       ) : kind === 'image' ? (
         <Picture question="data.bundle" args={{ node, ref: message.ref, path: ['payload'] }} />
       ) : (
-        <div className="vgd-log" data-testid="data-list" tabIndex={0} role="list">
-          {port.messages.toReversed().map((each, index) => (
-            <div className="vgd-line-item" role="listitem" key={each.ref}>
-              <header>
-                <time>{clock(each.time)}</time>
-                <span className="vgd-line-detail">#{grouped(each.number)}</span>
-              </header>
-              <MessageTree node={node} message={each} isOpen={index === 0} />
-            </div>
-          ))}
-        </div>
+        <MessageList node={node} messages={port.messages} />
       )}
     </div>
   );
 }
+
+/** A port's messages, newest first. A busy flow replaces all of them with each refresh. */
+const MessageList = memo(function MessageList(props: {
+  readonly node: string;
+  readonly messages: readonly DataMessage[];
+}): JSX.Element {
+  const messages = props.messages.toReversed();
+  const render = (index: number): JSX.Element | undefined => {
+    const each = messages[index];
+    return (
+      each && (
+        <div className="vgd-line-item" role="listitem" key={each.ref}>
+          <header>
+            <time>{clock(each.time)}</time>
+            <span className="vgd-line-detail">#{grouped(each.number)}</span>
+          </header>
+          <MessageTree node={props.node} message={each} isOpen={index === 0} />
+        </div>
+      )
+    );
+  };
+  const keys = messages.map(each => each.number);
+  return <VirtualList {...{ keys, render }} role="list" label="Messages" testId="data-list" />;
+});
 
 /** The last errors of a node, newest first, each with the message that it failed on. */
 export function Errors({ node, data }: Pick<PaneProps, 'node' | 'data'>): JSX.Element {
@@ -212,7 +227,7 @@ function MessageTree(props: {
 }
 
 function usePortLabel(entry: Entry, side: 'in' | 'out'): (port: DataPort) => string {
-  const { store, palette } = useEditor();
+  const { store, palette } = useServices();
   const { entries, byId } = useSnapshot(store);
   return ({ sender, port }) => {
     const isSender = (each: Entry): boolean =>
@@ -238,7 +253,7 @@ function Picture(props: {
   /** Also shows the node's later displays. */
   readonly isLive?: boolean;
 }): JSX.Element {
-  const { live } = useEditor();
+  const { live } = useServices();
   const { value, reason } = useAnswer(props.question, props.args, 0);
   const node = textOf(props.args['node']);
   const shown = useLive(live, view => view.display(node), 'displays');
@@ -263,7 +278,7 @@ function Picture(props: {
 
 /** Puts the payload into a variable, in a new cell; only a kernel's values can get there. */
 function NewCellButton(props: { node: string; message: DataMessage }): JSX.Element | null {
-  const { host, live } = useEditor();
+  const { host, live } = useServices();
   const { where } = useLive(live, view => view.state(), 'state');
   if (!host.capabilities.parts || where !== 'kernel') return null;
   const add = async (button: Element): Promise<void> => {

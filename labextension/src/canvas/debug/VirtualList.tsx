@@ -29,7 +29,7 @@ export interface VirtualListProps {
   readonly render: (index: number) => ReactNode;
   readonly label: string;
   readonly testId: string;
-  readonly role?: 'log' | 'group' | 'tree';
+  readonly role?: 'log' | 'list' | 'group' | 'tree';
   /** Extra attributes for the list element, such as key handlers. */
   readonly attributes?: HTMLAttributes<HTMLDivElement>;
   /** Height of a row that was never drawn, where it is known. */

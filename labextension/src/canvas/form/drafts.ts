@@ -68,6 +68,8 @@ export function useDraft(entry: Entry, edits: Edits): () => void {
   };
 }
 
+const INPUT_KEPT = 'The form keeps your input.';
+
 /** Keeps the changes of an applied form as its draft if the code refuses them, and says so. */
 export async function keepIfRefused(
   editor: Editor,
@@ -76,10 +78,13 @@ export async function keepIfRefused(
 ): Promise<boolean> {
   const { host, live, actions } = editor;
   const before = live.notice();
-  if ((await host.code?.pending()) !== false) return false;
+  if ((await host.code?.pending()) !== false) {
+    if (live.notice()?.message.endsWith(INPUT_KEPT)) live.dismiss(); // it is about an earlier edit
+    return false;
+  }
   storeDraft(host.title, entry, changes);
   const reason = live.notice() === before ? null : live.notice();
-  const text = `${reason?.message ?? 'The change was not made.'} The form keeps your input.`;
+  const text = `${reason?.message ?? 'The change was not made.'} ${INPUT_KEPT}`;
   live.say(reason?.level ?? 'info', text, reason?.offer ?? offerOf(actions, entry.id));
   return true;
 }

@@ -4,7 +4,7 @@ import type { JSX } from 'react';
 import type { FreshnessFrame } from '../../model/frames.js';
 import { NO_FRESHNESS, type LiveStore } from '../../model/live.js';
 import { runAll } from '../commands/run.js';
-import { useEditor, useLive } from '../context.js';
+import { useServices, useLive } from '../context.js';
 
 const TITLES = {
   stale: 'This node or an upstream node has changed since the last run. Run the flow to update it.',
@@ -19,7 +19,7 @@ function freshnessOf(live: LiveStore): FreshnessFrame {
 }
 
 function useMark(id: string): keyof typeof TITLES | undefined {
-  const { live } = useEditor();
+  const { live } = useServices();
   return useLive(
     live,
     store => (['stale', 'reused'] as const).find(each => freshnessOf(store)[each].has(id)),
@@ -52,7 +52,7 @@ export function FreshnessBadge({ id }: { readonly id: string }): JSX.Element | n
 }
 
 export function FreshnessNote(): JSX.Element | null {
-  const { live, host, scope } = useEditor();
+  const { live, host, scope } = useServices();
   const { stale, reused } = useLive(live, freshnessOf, 'freshness');
   if (!host.capabilities.run || reused.size === 0) return null;
   return (

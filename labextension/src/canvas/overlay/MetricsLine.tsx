@@ -2,7 +2,7 @@
 
 import type { JSX } from 'react';
 import type { NodeLive } from '../../model/frames.js';
-import { useEditor, useLive } from '../context.js';
+import { useServices, useLive } from '../context.js';
 import { useFooterWidth } from '../stage/footerWidth.js';
 import { durationText, rateText } from './format.js';
 
@@ -17,7 +17,7 @@ const isSingleMessage = ({ received, sent }: NodeLive): boolean =>
   Math.max(received, ...sent) === 1;
 
 export function MetricsLine({ id, line }: { id: string; line: number }): JSX.Element | null {
-  const { live } = useEditor();
+  const { live } = useServices();
   const metrics = useLive(live, store => store.metrics(id), `node:${id}`);
   const isSingle = useLive(live, store => isSingleMessage(store.node(id)), `node:${id}`);
   if (!metrics || isSingle) return null;

@@ -3,27 +3,52 @@
 import type { CSSProperties, JSX } from 'react';
 import { packageOf } from '../../model/packages.js';
 import { OverrideBadge } from '../changes/Overrides.js';
-import { useEditor, useLive } from '../context.js';
+import { useEditor, useLive, useServices } from '../context.js';
 import { untouchedNodes } from '../form/untouched.js';
 import { FreshnessBadge } from './Freshness.js';
 import { countText, percentText } from './format.js';
 
-export function NodeBadges(props: {
+interface BadgesProps {
   readonly id: string;
   readonly unknown: boolean;
   readonly typeName: string;
-}): JSX.Element {
+}
+
+export function NodeBadges(props: BadgesProps): JSX.Element {
   const { id } = props;
-  const { live, store: flow } = useEditor();
-  const topic = `node:${id}` as const;
-  const node = useLive(live, store => store.node(id), topic);
-  const known = useLive(live, store => store.problemsOf(id), topic);
-  const problems = untouchedNodes(flow).has(id) ? [] : known;
+  return (
+    <>
+      <Heat id={id} />
+      <span className="vgd-badges">
+        <OverrideBadge id={id} />
+        <FreshnessBadge id={id} />
+        <Count id={id} />
+        <Problems {...props} />
+      </span>
+    </>
+  );
+}
+
+function Count({ id }: { id: string }): JSX.Element | null {
+  const node = useLive(useServices().live, store => store.node(id), `node:${id}`);
   const count = Math.max(
     node.received,
     node.sent.reduce((sum, sent) => sum + sent, 0)
   );
   const detail = `${node.received} received, ${node.sent.join(' + ') || '0'} sent`;
+  return count > 0 ? (
+    <span className="vgd-badge" title={detail} data-testid={`count-${id}`}>
+      {countText(count)}
+    </span>
+  ) : null;
+}
+
+function Problems(props: BadgesProps): JSX.Element | null {
+  const { id } = props;
+  const { live, store: flow } = useEditor(); // a node counts as touched once its form has closed
+  const errorCount = useLive(live, store => store.node(id).errors, `node:${id}`);
+  const known = useLive(live, store => store.problemsOf(id), `node:${id}`);
+  const problems = untouchedNodes(flow).has(id) ? [] : known;
   const notes = problems.map(problem => problem.text);
   if (props.unknown) {
     const known = packageOf(props.typeName);
@@ -33,38 +58,25 @@ export function NodeBadges(props: {
         'The node is preserved but does not run.'
     );
   }
-  const errors = node.errors > 0 ? `${node.errors} errors` : '';
+  const errors = errorCount > 0 ? `${errorCount} errors` : '';
   const severe = problems.some(({ severity }) => severity === 'error') && !props.unknown;
+  if (notes.length === 0 && !errors) return null;
   return (
-    <>
-      <Heat id={id} />
-      <span className="vgd-badges">
-        <OverrideBadge id={id} />
-        <FreshnessBadge id={id} />
-        {count > 0 ? (
-          <span className="vgd-badge" title={detail} data-testid={`count-${id}`}>
-            {countText(count)}
-          </span>
-        ) : null}
-        {notes.length > 0 || errors ? (
-          <span
-            className={`vgd-badge ${errors || severe ? 'vgd-badge-error' : 'vgd-badge-warn'}`}
-            title={[...notes, errors].filter(Boolean).join('\n')}
-            role="img"
-            aria-label={[...notes, errors].filter(Boolean).join('. ')}
-            data-testid={`problem-${id}`}
-          >
-            {node.errors > 0 ? countText(node.errors) : '!'}
-          </span>
-        ) : null}
-      </span>
-    </>
+    <span
+      className={`vgd-badge ${errors || severe ? 'vgd-badge-error' : 'vgd-badge-warn'}`}
+      title={[...notes, errors].filter(Boolean).join('\n')}
+      role="img"
+      aria-label={[...notes, errors].filter(Boolean).join('. ')}
+      data-testid={`problem-${id}`}
+    >
+      {errorCount > 0 ? countText(errorCount) : '!'}
+    </span>
   );
 }
 
 /** The node's share of execution time. CSS shows it while the heat map is on. */
 function Heat({ id }: { id: string }): JSX.Element | null {
-  const { live } = useEditor();
+  const { live } = useServices();
   const share = useLive(live, store => store.metrics(id)?.share ?? 0, `node:${id}`);
   if (share === 0) return null;
   return (

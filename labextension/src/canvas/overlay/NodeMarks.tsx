@@ -4,12 +4,12 @@ import type { JSX } from 'react';
 import type { Entry } from '../../model/entry.js';
 import { pinOf, pinText } from '../../model/pins.js';
 import { summarize } from '../../model/value.js';
-import { useEditor, useLive } from '../context.js';
+import { useEditor, useLive, useServices } from '../context.js';
 import { Icon } from '../icons.js';
 
 export function NodeMarks({ entry }: { entry: Entry }): JSX.Element {
   const { id } = entry;
-  const { live } = useEditor();
+  const { live } = useServices();
   const point = useLive(
     live,
     store => store.debugger().breakpoints.find(each => each.node === id && !each.source),

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'react';
 import type { WireEnds } from '../../model/entry.js';
-import { useEditor, useLive } from '../context.js';
+import { useServices, useLive } from '../context.js';
 import { flowLevel } from './format.js';
 
 export interface WireFlowProps {
@@ -15,7 +15,7 @@ export interface WireFlowProps {
 
 export function WireFlow(props: WireFlowProps): JSX.Element {
   const { ends, path } = props;
-  const { live } = useEditor();
+  const { live } = useServices();
   const replays = useLive(live, store => store.moment() !== null, 'moment');
   return (
     <>
@@ -28,7 +28,7 @@ export function WireFlow(props: WireFlowProps): JSX.Element {
 
 function Stream({ ends, path }: Pick<WireFlowProps, 'ends' | 'path'>): JSX.Element | null {
   const { source, port } = ends;
-  const { live } = useEditor();
+  const { live } = useServices();
   const topic = `node:${source}` as const;
   const level = useLive(
     live,
@@ -47,7 +47,7 @@ function Stream({ ends, path }: Pick<WireFlowProps, 'ends' | 'path'>): JSX.Eleme
 
 /** The wire that the message of the replayed step came over. */
 function Replayed({ ends, path }: Pick<WireFlowProps, 'ends' | 'path'>): JSX.Element | null {
-  const { live } = useEditor();
+  const { live } = useServices();
   const here = useLive(
     live,
     store => {
@@ -61,7 +61,7 @@ function Replayed({ ends, path }: Pick<WireFlowProps, 'ends' | 'path'>): JSX.Ele
 
 /** A breakpoint on the wire, and whether it holds messages. */
 function Mark({ ends, x, y }: WireFlowProps): JSX.Element | null {
-  const { live } = useEditor();
+  const { live } = useServices();
   const point = useLive(
     live,
     store => store.debugger().breakpoints.find(each => isOn(ends, each)),

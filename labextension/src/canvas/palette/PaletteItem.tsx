@@ -1,9 +1,9 @@
 /** One node type in the palette, which can be dragged, added or marked as a favorite. */
 
-import type { CSSProperties, JSX, KeyboardEvent } from 'react';
+import { memo, type CSSProperties, type JSX, type KeyboardEvent } from 'react';
 import type { JsonObject } from '../../model/entry.js';
 import { countOutputs, type NodeType } from '../../model/palette.js';
-import { useEditor } from '../context.js';
+import { useServices } from '../context.js';
 import { Icon } from '../icons.js';
 import { toggleFavorite, usePreferences } from './preferences.js';
 
@@ -24,8 +24,9 @@ interface PaletteItemProps {
   readonly fields?: JsonObject;
 }
 
-export function PaletteItem({ type, place, first, fields }: PaletteItemProps): JSX.Element {
-  const { actions } = useEditor();
+export const PaletteItem = memo(function PaletteItem(props: PaletteItemProps): JSX.Element {
+  const { type, place, first, fields } = props;
+  const { actions } = useServices();
   const { favourites } = usePreferences();
   const starred = favourites.includes(type.type);
   const add = (): void => {
@@ -84,7 +85,7 @@ export function PaletteItem({ type, place, first, fields }: PaletteItemProps): J
       )}
     </div>
   );
-}
+});
 
 function focusBeside(item: HTMLElement, step: number): void {
   const panel = item.closest('.vgd-palette');

@@ -2,7 +2,7 @@
 
 import { useStore } from '@xyflow/react';
 import type { DisplayEvent } from '../../model/frames.js';
-import { useEditor, useLive } from '../context.js';
+import { useServices, useLive } from '../context.js';
 import type { CanvasNode } from '../elements.js';
 import { placePreviews, type PlacedPreview } from './previews.js';
 
@@ -32,7 +32,7 @@ const same = (one: readonly PlacedPreview[], other: readonly PlacedPreview[]): b
   one === other || JSON.stringify(one) === JSON.stringify(other);
 
 export function usePreviews(): readonly PlacedPreview[] {
-  const { live } = useEditor();
+  const { live } = useServices();
   const displays = useLive(live, store => store.displays(), 'displays');
   return useStore(state => previewsOf(state.nodes as CanvasNode[], displays), same);
 }

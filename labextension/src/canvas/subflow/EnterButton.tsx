@@ -4,11 +4,11 @@ import type { JSX } from 'react';
 import { labelOf, type Entry } from '../../model/entry.js';
 import { definitionOf } from '../../model/subflows.js';
 import { enterSubflow } from '../commands/subflows.js';
-import { useEditor } from '../context.js';
+import { useServices } from '../context.js';
 import { Icon } from '../icons.js';
 
 export function EnterButton({ entry }: { entry: Entry }): JSX.Element | null {
-  const { scope } = useEditor();
+  const { scope } = useServices();
   const definition = definitionOf(entry);
   if (!definition) return null;
   const label = `Open subflow ${labelOf(entry, '')}`.replace(entry.type, '').trim();

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'react';
 import { isTruncated, pathText, requestFor, type ValueSource } from '../../model/value.js';
-import { useEditor } from '../context.js';
+import { useServices } from '../context.js';
 import { Icon } from '../icons.js';
 import { reasonOf } from '../../model/reason.js';
 
@@ -12,7 +12,7 @@ export function ValueTools(props: {
   readonly path: readonly (string | number)[];
 }): JSX.Element | null {
   const { value, source, path } = props;
-  const { host, live, ui } = useEditor();
+  const { host, live, scope } = useServices();
   const copy = async (what: string, text: () => Promise<string>): Promise<void> => {
     try {
       await navigator.clipboard.writeText(await text());
@@ -59,7 +59,7 @@ export function ValueTools(props: {
         data-testid="pin-value"
         onClick={() => {
           live.pin({ value, source, path });
-          ui.set({ panel: 'debug' });
+          scope().ui.set({ panel: 'debug' });
         }}
       >
         <Icon name="pin" size={12} />

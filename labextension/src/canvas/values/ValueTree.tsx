@@ -12,7 +12,7 @@ import {
   type ValueView,
   type ValueSource
 } from '../../model/value.js';
-import { useEditor } from '../context.js';
+import { useServices } from '../context.js';
 import { Icon } from '../icons.js';
 import { DataTable } from './DataTable.js';
 import { useItems } from './useItems.js';
@@ -156,7 +156,7 @@ function LongText(
   props: ValueProps & { readonly text: string; readonly size: number }
 ): JSX.Element {
   const { text, size, name, value, source, path = [] } = props;
-  const { host, live } = useEditor();
+  const { host, live } = useServices();
   const [whole, setWhole] = useState<string | null>(null);
   const fetchAll = (): void => {
     if (!source) return;
@@ -197,7 +197,7 @@ function hex(bytes: readonly number[], size: number): string {
 const WIDTH = 280;
 
 function RemotePicture({ source }: { source: ValueSource | undefined }): JSX.Element | null {
-  const { host } = useEditor();
+  const { host } = useServices();
   const [bundle, setBundle] = useState<Readonly<Record<string, unknown>> | null>(null);
   const [failed, setFailed] = useState('');
   const requested = useRef(false);
@@ -225,7 +225,7 @@ function RemotePicture({ source }: { source: ValueSource | undefined }): JSX.Ele
 const REPORT_MIME = 'application/vnd.vgd.report+json';
 
 function ReportButton({ report }: { readonly report: unknown }): JSX.Element {
-  const { live } = useEditor();
+  const { live } = useServices();
   const open = (): void => {
     const request = new CustomEvent('vgd-open-report', { detail: report, cancelable: true });
     if (window.dispatchEvent(request) && isObject(report)) {

@@ -3,7 +3,7 @@
 import { useEffect, useState } from 'react';
 import { reasonOf } from '../../model/reason.js';
 import { itemsOfPage, requestFor, type ValueView, type ValueSource } from '../../model/value.js';
-import { useEditor } from '../context.js';
+import { useServices } from '../context.js';
 
 export type Item = readonly [string | number, unknown];
 
@@ -21,7 +21,7 @@ export function useItems(
   source: ValueSource | undefined,
   limit: number
 ): Items {
-  const { host } = useEditor();
+  const { host } = useServices();
   const [more, setMore] = useState<{
     readonly ref: ValueSource['ref'];
     readonly items: readonly Item[];

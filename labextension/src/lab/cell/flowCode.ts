@@ -83,6 +83,8 @@ export class FlowCode implements CodeWriter {
   private unhighlight = (): void => undefined;
   private typing: ReturnType<typeof setTimeout> | undefined;
   private hasTyped = false;
+  /** Why the canvas is behind the code, or empty. */
+  private behind = '';
 
   constructor(private readonly session: WriterRequest) {
     session.doc.onEdit(own => {
@@ -297,7 +299,11 @@ export class FlowCode implements CodeWriter {
       return this.check();
     }
     const refusal = reply.state === 'refused' ? new Refusal(reply.message, reply.cell) : null;
-    this.session.live.setBanner(refusal ? `The canvas is behind the code. ${refusal.message}` : '');
+    const { live } = this.session;
+    const isResolved = this.behind !== '' && this.behind !== refusal?.message;
+    if (isResolved && live.notice()?.message.endsWith(this.behind)) live.dismiss();
+    this.behind = refusal?.message ?? '';
+    live.setBanner(refusal ? `The canvas is behind the code. ${refusal.message}` : '');
     return refusal;
   }
 

@@ -1,14 +1,14 @@
 /** A badge with the workers that run a node in a distributed flow, colored by partition. */
 
 import type { JSX } from 'react';
-import { useEditor, useLive } from '../../../canvas/context.js';
+import { useServices, useLive } from '../../../canvas/context.js';
 import { GROUP_COLORS } from '../../../canvas/group/style.js';
 
 /** Skips the first color, which is gray. */
 const COLORS = GROUP_COLORS.slice(1);
 
 export function NodePlace({ id }: { readonly id: string }): JSX.Element | null {
-  const { live } = useEditor();
+  const { live } = useServices();
   const place = useLive(live, store => store.place(id), `node:${id}`);
   if (!place) return null;
   const { partitions, workers, color } = place;

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'react';
 import type { EditorCommand, Scope } from '../../../canvas/commands/command.js';
-import { useEditor, useLive, useSnapshot } from '../../../canvas/context.js';
+import { useServices, useLive, useSnapshot } from '../../../canvas/context.js';
 import { textOf, type Entry } from '../../../model/entry.js';
 import { builtinType, type Palette } from '../../../model/palette.js';
 import { reasonOf } from '../../../model/reason.js';
@@ -33,7 +33,7 @@ async function open({ host, live }: Scope, entry: Entry, linked: Linked): Promis
 }
 
 export function NotebookLinks({ id }: { readonly id: string }): JSX.Element | null {
-  const { live, host, store, palette } = useEditor();
+  const { live, host, store, palette } = useServices();
   const fill = useLive(live, state => state.node(id).status?.fill, `node:${id}`);
   const isNotebookNode = isNotebook(palette, store.getSnapshot().byId.get(id));
   if (!isNotebookNode || host.capabilities.parts !== true) return null;
@@ -41,7 +41,7 @@ export function NotebookLinks({ id }: { readonly id: string }): JSX.Element | nu
 }
 
 function Links({ id, hasEnded }: { id: string; hasEnded: boolean }): JSX.Element | null {
-  const { store, scope } = useEditor();
+  const { store, scope } = useServices();
   const entry = useSnapshot(store).byId.get(id);
   if (!entry) return null;
   const link = (linked: Linked, text: string): JSX.Element => (
