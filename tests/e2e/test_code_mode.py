@@ -278,6 +278,7 @@ def test_two_people_edit_one_cell_from_their_canvases(
     picture(page, "code-behind")
     other_page.evaluate(f"{cell}.updateSource({end}, {end + 2}, '')")
     expect(mine.get_by_test_id("banner")).to_have_count(0)
+    expect(mine.get_by_test_id("notice")).to_have_count(0)
 
     # 3. Each undoes only their own.
     use_tool(mine, "undo")

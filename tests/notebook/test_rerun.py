@@ -182,7 +182,7 @@ def test_a_key_that_is_gone_or_ambiguous_in_a_new_kernel_is_reported(notebook, k
 
 
 @pytest.mark.parametrize(("old", "new", "use"), [("15", "30", "n"), ("[1]", "[2]", "n[0]")])
-def test_a_changed_parameter_names_the_cell_that_used_it(notebook, old, new, use):
+def test_a_changed_parameter_names_the_cell_that_used_it(notebook, caplog, old, new, use):
     notebook.run("p", f"n = {old}")
     notebook.start(f"rides.delay({use})", "n = 5", "rides.delay(n)", "flow.svg();")
     flow, notices = notebook.flow, []
@@ -197,6 +197,9 @@ def test_a_changed_parameter_names_the_cell_that_used_it(notebook, old, new, use
     target = [e | {"name": "x"} if e["id"] == "delay" else e for e in flow.entries()]
     with pytest.raises(FlowError, match="variable n has changed"):
         flow._program.plan(target, notebook.cells)
+    caplog.clear()
+    notebook.run("z", "flow.settle(); flow.settle()")
+    assert caplog.text.count(request) == 1
     notebook.run("p", f"n = {old}")
     assert not notebook.stale()
     notebook.run("p", f"n = {new}")

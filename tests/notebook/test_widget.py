@@ -330,3 +330,15 @@ def test_no_other_file_can_be_asked_for(document):
     (frame, buffers) = wire.sent[-1]
     assert frame["error"].startswith("Unknown asset '../widget.py'")
     assert not buffers
+
+
+def test_the_comm_of_the_widget_is_used_once_a_view_has_spoken(document, monkeypatch):
+    widget, sent = FlowWidget(document, palette=[]), []
+    monkeypatch.setattr(widget, "_send", lambda message, buffers=None: sent.append(message))
+    widget.post({"kind": "copies"})
+    assert not sent
+    widget._handle_custom_msg({"kind": "y-sv"}, [Doc().get_state()])
+    sent.clear()
+    widget.post({"kind": "copies"})
+    assert [each["content"] for each in sent] == [{"kind": "copies"}]
+    widget.close()

@@ -173,3 +173,15 @@ describe('the data panel', () => {
     expect(pathsTo(entries, node).map(runningId)).toEqual(['p-i-n', 'q-n']);
   });
 });
+
+describe('a long list of messages', () => {
+  it('draws only the newest ones until it is scrolled', async () => {
+    const messages = Array.from({ length: 100 }, (_, index) => message(index + 1));
+    await show({ 'data.node': () => data({ outputs: [port(100, ...messages)] }) });
+    const list = screen.getByTestId('data-list');
+    expect(within(list).getAllByRole('listitem').length).toBeLessThan(30);
+    expect(within(list).getByText('#100')).toBeTruthy();
+    fireEvent.scroll(list, { target: { scrollTop: 5000 } });
+    expect(within(list).getByText('#1')).toBeTruthy();
+  });
+});
