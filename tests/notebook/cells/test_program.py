@@ -75,7 +75,7 @@ def test_a_variable_is_assigned_or_replaced_as_the_user_chooses(rides):
         canvas.set("long rides", expression="minutes > 45")
 
     assert rides.program.bindings(rides.cells) == {
-        "long-rides": {"expression": Binding("min_minutes", "20", True)}
+        "long-rides": {"expression": Binding("min_minutes", "20")}
     }
     asked = question(rides, edit)
     assert asked.options == {
@@ -209,7 +209,7 @@ def test_a_variable_that_only_a_later_statement_can_override_is_shown_and_asked_
         canvas.set("s", limit=9)
 
     book = notebook("n = 3", HEAD + source)
-    assert book.program.bindings()["s"]["limit"] == Binding(expression, value, False)
+    assert book.program.bindings()["s"]["limit"] == Binding(expression, value)
     book.draw(lambda c: c.set("s", name="t"))
     asked = question(book, edit)
     assert asked.options == {"replace": f"Replace {expression} in this node"}

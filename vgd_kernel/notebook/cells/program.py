@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from functools import cache, lru_cache
+from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -19,7 +19,7 @@ from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.flow import Entry, FlowDocument, parse_entries, strings_in
 from vgd_kernel.model.security.literal_secrets import literals_in
 from vgd_kernel.notebook.cells import sources as other_sources
-from vgd_kernel.notebook.cells import variables, writer
+from vgd_kernel.notebook.cells import writer
 from vgd_kernel.notebook.cells.bindings import (
     bound_fields,
     computed_name_notice,
@@ -73,12 +73,10 @@ class Binding(NamedTuple):
     Attributes:
         expression: The code, such as ``limit``.
         value: Its value when the cell ran.
-        can_assign: Whether an edit can change its assignment.
     """
 
     expression: str
     value: str
-    can_assign: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -507,21 +505,12 @@ class Program(Recorder):
     def bindings(
         self, sources: Mapping[str, str] | None = None
     ) -> Mapping[str, Mapping[str, Binding]]:
-        """Return the fields of each node whose values come from the user's Python.
-
-        Args:
-            sources: The text of all code cells, in which assignments are looked for.
-        """
+        """Return the fields of each node whose values come from the user's Python."""
         if (replay := self._replayed(sources)) is None:
             return {}
-
-        @cache
-        def can_assign(code: str) -> bool:
-            return bool(variables.assignment_of(replay, code, self.namespace))
-
         return {
             id: {
-                key: Binding(code, _shortened(literal(value)), can_assign(code))
+                key: Binding(code, _shortened(literal(value)))
                 for key, (code, value) in fields.items()
             }
             for id, fields in bound_fields(replay).items()
