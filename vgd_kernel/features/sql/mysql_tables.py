@@ -19,14 +19,16 @@ FIND_TABLE = """SELECT if(%(schema)s = '', table_name, concat(table_schema, '.',
     FROM information_schema.tables WHERE lower(table_name) = lower(%(table)s)
     AND lower(table_schema) = lower(if(%(schema)s = '', database(), %(schema)s))
     ORDER BY table_name <> CAST(%(table)s AS BINARY)"""
+_COLLATIONS = """SELECT lower(column_name), collation_name FROM information_schema.columns
+    WHERE table_name IN %(names)s AND (table_schema = database() OR table_schema IN %(names)s)
+    AND collation_name IS NOT NULL ORDER BY column_key = '', table_name, ordinal_position"""
 
 
 def write(cursor: Any, target: str, table: Incoming, create: str, rows: Iterator[Any]) -> None:
     """Create a table unless ``create`` is empty, and insert many rows with each statement."""
     types = {quoted(name, "mysql"): _TYPES.get(x, x) for name, x in table.columns.items()}
-    for at, (name, type) in enumerate(types.items()) if "TEMPORARY" in create else ():
-        if "TEXT" in type and (size := max((len(x[at] or "") for x in table.data), default=0)) < 99:
-            types[name] = type.replace("MEDIUMTEXT", f"VARCHAR({size + 1})")  # a join can index it
+    if "TEMPORARY" in create:
+        types |= _text_types(cursor, table)
     if create:
         cursor.execute(f"{create} {target} ({', '.join(map(' '.join, types.items()))})")
     cursor.execute(f"SHOW COLUMNS FROM {target}")
@@ -34,6 +36,33 @@ def write(cursor: Any, target: str, table: Incoming, create: str, rows: Iterator
     insert = f"INSERT INTO {target} ({', '.join(types)})".replace("%", "%%")
     while chunk := list(map(_cells, islice(rows, 2000))):
         cursor.executemany(f"{insert} VALUES ({', '.join(['%s'] * len(types))})", chunk)
+
+
+def _text_types(cursor: Any, table: Incoming) -> dict[str, str]:
+    """Return types with which incoming text is compared as the SQL's stored tables compare it.
+
+    A binary collation would override theirs in a join. A column gets that of the stored column with
+    its name, or else that of the first text key.
+    """
+    cursor.execute(_COLLATIONS, {"names": [name.strip("`") for name in table.mentions]})
+    stored, types = cursor.fetchall(), {}
+    for at, (name, type) in enumerate(table.columns.items()):
+        if type == "TEXT":
+            cells = [row[at] or "" for row in table.data]
+            choices = [row for row in stored if row[0] == name.lower()] or stored
+            collation = choices[0][1] if choices else "utf8mb4_bin"
+            if not _can_hold(collation, "".join(cells)):
+                collation = "utf8mb4_general_ci" if collation.endswith("_ci") else "utf8mb4_bin"
+            size = max(map(len, cells), default=0) + 1
+            text = f"VARCHAR({size})" if size < 100 else "MEDIUMTEXT"  # a join can index a VARCHAR
+            types[quoted(name, "mysql")] = f"{text} COLLATE {collation}"
+    return types
+
+
+def _can_hold(collation: str, text: str) -> bool:
+    if collation.startswith("latin1"):  # the server's latin1 is Windows-1252
+        return text.encode("cp1252", "ignore").decode("cp1252") == text
+    return collation.startswith("utf8mb4") or text.isascii()
 
 
 def _cells(row: Sequence[Any]) -> list[Any]:

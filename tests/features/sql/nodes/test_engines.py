@@ -835,10 +835,49 @@ def test_a_pandas_date_that_cannot_match_is_named(desk):
     assert warnings_of(desk, "SELECT 1 AS n FROM @ WHERE d = date(:x)", {"x": day})[1] == []
     for query, payload in (
         ("SELECT d FROM @ WHERE d IN :x", {"x": [day]}),
-        ("INSERT INTO @ SELECT * FROM payload", pd.DataFrame({"d": [day]})),
+        ("DELETE FROM @ WHERE d < date(:x); INSERT INTO @ VALUES (:x)", {"x": day}),
     ):
         [warning] = warnings_of(desk, query, payload)[1]
         assert "Write date()" in warning
+
+
+@pytest.mark.parametrize("day", ["d", "date(d)"])
+def test_a_repeated_day_is_loaded_once_also_with_empty_columns(desk, day):
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (d DATE, n INTEGER, e DATE)"
+    day = day.replace("date(d)", "CAST(d AS DATE)") if desk.engine == "duckdb" else day
+    query = (
+        f"DELETE FROM @ WHERE d IN (SELECT {day} FROM payload); INSERT INTO @ SELECT * FROM payload"
+    )
+    empty = pd.Series([None], dtype="string")
+    table = pd.DataFrame({"d": [pd.Timestamp("2026-03-02")], "n": empty, "e": empty})
+    for _ in range(2):
+        assert warnings_of(desk, query, table)[1] == []
+    assert desk.rows("SELECT * FROM @") == [{"d": "2026-03-02", "n": None, "e": None}]
+
+
+@only("sqlite")
+def test_a_date_column_that_holds_midnights_keeps_that_format(desk):
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (d DATE)"
+    desk.rows("INSERT INTO @ VALUES ('2026-03-02T00:00:00')")
+    query = "DELETE FROM @ WHERE d IN (SELECT d FROM payload); INSERT INTO @ SELECT * FROM payload"
+    assert warnings_of(desk, query, pd.DataFrame({"d": [pd.Timestamp("2026-03-02")]}))[1] == []
+    assert desk.rows("SELECT * FROM @") == [{"d": "2026-03-02T00:00:00"}]
+
+
+@only(MARIADB)
+@pytest.mark.parametrize(
+    ("collation", "matches"),
+    [("utf8mb4_unicode_ci", 2), ("latin1_swedish_ci", 2), ("utf8mb4_bin", 1)],
+)
+def test_a_join_compares_text_as_the_stored_column_does(desk, collation, matches):
+    column = f"city VARCHAR(20) COLLATE {collation} PRIMARY KEY"
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} ({column})"
+    desk.rows("INSERT INTO @ VALUES ('Málaga'), ('Oslo')")
+    query = "SELECT count(*) AS n FROM payload p JOIN @ s ON s.city = p.town"
+    for other in ("Bern", "東京"):
+        assert desk.rows(query, pd.DataFrame({"town": ["Málaga", "OSLO", other]})) == [
+            {"n": matches}
+        ]
 
 
 @only("duckdb")

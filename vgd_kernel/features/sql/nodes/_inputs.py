@@ -8,8 +8,9 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from vgd_kernel.features.sql.incoming import NUMERIC, clock_duration, is_table
+from vgd_kernel.features.sql.incoming import NUMERIC, TEMPORAL, clock_duration, is_table
 from vgd_kernel.features.sql.model import Connection, Database
+from vgd_kernel.features.sql.nodes._comparisons import day_columns
 from vgd_kernel.features.sql.statements import calculated_names, inserted_names, sorted_names
 from vgd_kernel.features.tables.stray_text import numeric_text_columns, with_numbers
 from vgd_kernel.model import Context, Message
@@ -20,6 +21,8 @@ from vgd_kernel.model.runtime.platform_context import platform
 MAX_WAITING = 100
 """Maximum number of waiting tables per name."""
 
+INSERTS = re.compile(r"(?i)insert|\breplace\s+into\b")
+_DTYPES = ((NUMERIC, "float64"), (TEMPORAL, "datetime64[us]"), (re.compile("BOOL"), "boolean"))
 _AS_TEXT = r"(?i){0}\s*(not\s+)?([=<>!|]+\s*'|in\s*\(\s*'|i?like\b)|(lower|upper|trim)\({0}"
 
 
@@ -154,22 +157,39 @@ async def typed_payload(
     payload = msg.get("payload")
     if database.table and database.if_exists == "append" and _is_frame(payload):
         await _warn_of_untyped(ctx, payload, database.table, connection)
-    if database.dialect == "mysql" and _is_frame(payload) and not database.table:
-        payload = await _with_clock_durations(payload, sql, connection)
+    if _is_frame(payload) and not database.table and INSERTS.search(sql):
+        payload = await _as_inserted(payload, sql, database.dialect, connection)
     if isinstance(payload, dict) and any(map(_is_frame, payload.values())):
         return {name: await typed(value) for name, value in payload.items()}
     return await typed(payload) if _is_frame(payload) else payload
 
 
-async def _with_clock_durations(frame: Any, sql: str, connection: Connection) -> Any:
-    """Convert the durations that go into MySQL's TIME, which refuses pandas' "0 days 07:00:00"."""
-    if not (names := [name for name, cells in frame.items() if cells.dtype.kind == "m"]):
+async def _as_inserted(frame: Any, sql: str, dialect: str, connection: Connection) -> Any:
+    """Convert the columns whose pandas type does not suit the stored column that they go into.
+
+    MySQL's TIME refuses "0 days 07:00:00". PostgreSQL refuses text for a number even if it is all
+    empty. SQLite would store a day with midnight as its time, which equals no other day.
+    """
+    if dialect == "postgresql":
+        names = _empty_columns(frame, "Of")
+    else:
+        kind = {"mysql": "m", "sqlite": "M"}.get(dialect)
+        names = [name for name, cells in frame.items() if cells.dtype.kind == kind]
+    if not names:
         return frame
-    incoming = [str(name).lower() for name in frame.columns]
-    types = dict(inserted_names(sql, "mysql", await stored_types(connection), incoming))
+    tables = await stored_types(connection)
+    types = dict(inserted_names(sql, dialect, tables, [str(x).lower() for x in frame.columns]))
+    days = await day_columns(sql, tables, connection) if dialect == "sqlite" else []
     frame = frame.copy(deep=False)
-    for name in (x for x in names if types.get(str(x).lower(), "").partition("(")[0] == "TIME"):
-        frame[name] = frame[name].map(clock_duration, na_action="ignore")
+    for name in names:
+        cells, type = frame[name], types.get(str(name).lower(), "").upper()
+        if dialect == "mysql" and type.partition("(")[0] == "TIME":
+            frame[name] = cells.map(clock_duration, na_action="ignore")
+        elif dialect == "postgresql" and "[" not in type:
+            for dtype in (dtype for pattern, dtype in _DTYPES if pattern.match(type)):
+                frame[name] = cells.astype(object).where(cells.notna(), None).astype(dtype)
+        elif type == "DATE" and str(name).lower() in days and cells.dt.normalize().equals(cells):
+            frame[name] = cells.dt.date
     return frame
 
 

@@ -35,7 +35,7 @@ from vgd_kernel.features.sql.model import (
 )
 from vgd_kernel.features.sql.nodes._attempts import Attempts
 from vgd_kernel.features.sql.nodes._comparisons import dropped_rows, mismatches, suspects
-from vgd_kernel.features.sql.nodes._inputs import InputTables, stored_types, typed_payload
+from vgd_kernel.features.sql.nodes._inputs import INSERTS, InputTables, stored_types, typed_payload
 from vgd_kernel.features.sql.nodes._losses import losses
 from vgd_kernel.features.sql.statements import parse_script
 from vgd_kernel.model import (
@@ -98,7 +98,6 @@ MODEL_BATCH = 32
 
 
 _CHANGES = re.compile(r"(?i)\b(insert|update|delete|create|drop|alter|merge|replace\s+into)\b")
-_INSERTS = re.compile(r"(?i)insert|\breplace\s+into\b")
 _DATA_FILE = re.compile(
     r"(?i)\b(?:(?:from|join)\s+|(?:read_\w+|parquet_scan)\s*\(\s*)'([^']+\.\w+)'"
 )
@@ -422,7 +421,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
     circuits = Circuits(ctx) if database.engine == "server" else None
     inputs = InputTables(ctx, names) if (names := node.table_names()) else None
     has_failed, warned, types = False, set[str](), dict[str, Any]()
-    inserts = node.if_exists == "append" if node.table else _INSERTS.search(node.query)
+    inserts = node.if_exists == "append" if node.table else INSERTS.search(node.query)
     attempts = Attempts(ctx, database, node.statements())
     is_checked, in_order = asyncio.Event(), asyncio.Lock()
     # a connection's thread inherits the directory, for files that a query names
@@ -464,7 +463,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
             types[""] = {}  # they are read only once
             with contextlib.suppress(VgdError):  # the rows are committed
                 types.update(await stored_types(connection))
-        warnings = list(mismatches(compared, sql, database, types))
+        warnings = await mismatches(compared, sql, database, types, connection)
         if has_stored:
             written = (each.payload if node.table else each.values for each in values)
             found = (text for each in written for text in losses(each, sql, database, types))
@@ -568,6 +567,12 @@ async def form_preview(node: Sql, field: str, service: FindService) -> str:
     except MessageError as error:
         seen = error.problem or error
         raise FlowError(f"{seen} Enter preview parameters as JSON.") from None
+    except SqlError as error:
+        incoming = "|".join(map(re.escape, node.table_names() or ["payload"]))
+        if not re.search(rf"(?i)\b({incoming})\b", str(error)):
+            raise
+        text = "The preview has no incoming table. Run the flow, and open the node's output."
+        raise FlowError(f"{text} ({error})") from None
     finally:
         await connection.close()
     rows = [list(map(_cell, row.values())) for row in result.rows]
