@@ -687,6 +687,15 @@ def test_a_run_that_lost_its_record_warns_of_duplicates(folder, appending):
     assert "all.csv" in warning_of(folder / "runs/r0")
 
 
+def test_a_retry_in_its_new_folder_has_lost_no_record(folder):
+    flow = Flow("retried")
+    flow.inject(once=True).debug()
+    flow.save(target := folder / "retried.flow.json")
+    runner._prepare(target, {}, "1", folder / "runs/1", None, "", None, None)
+    runner._prepare(target, {}, "2", folder / "runs/2", "2", "", None, "1")
+    assert not AppendLog.of_job(folder / "runs/2" / APPENDS, is_strict=True).is_incomplete
+
+
 @pytest.mark.integration
 def test_a_flow_inside_a_notebook_appends_once_or_warns(folder, monkeypatch):
     monkeypatch.setenv("VGD_APPENDS", str(folder / APPENDS))

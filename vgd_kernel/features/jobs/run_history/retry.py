@@ -150,7 +150,9 @@ class Retry:
         for id in filter(new.is_step, skipped):
             plan.warnings += self._stored.nodes[id]["warnings"]
             begun = [run.begun for run in self._runs(id)[1]] or [self._stored.index["started"]]
-            plan.warnings.append(reuse_warning(new.name(id), min(begun)))
+            notebook = new.notebook(id, self._folder)
+            name = notebook.name if notebook else new.name(id)
+            plan.warnings.append(reuse_warning(name, min(begun)))
         for id in sorted(plan.repeated):
             if notebook := new.notebook(id, self._folder):
                 plan.warnings.append(repeat_warning(notebook.name))

@@ -85,13 +85,14 @@ class CachedRun:
         return next((path.name for path in changed), "")
 
 
-def reuse_warning(name: str, begun_s: float) -> str:
+def reuse_warning(name: str, begun_s: float, *, is_memoized: bool = False) -> str:
     """Return the warning that a step was reused. Its second line is the same for all steps."""
     moment = datetime.fromtimestamp(begun_s).astimezone()
+    in_job = 'remove reuse="always"' if is_memoized else "Run now for a job"
     return (
         f"{name} was reused from {moment:%Y-%m-%d %H:%M:%S %Z}.\n"
         "Data that a reused step read may have changed unnoticed, unless it is in the step's Input "
-        'files. To repeat everything, click Run all, or start a new run without reuse="always".'
+        f"files. To repeat everything, click Run all on the canvas, or {in_job}."
     )
 
 

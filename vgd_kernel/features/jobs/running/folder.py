@@ -109,9 +109,9 @@ def warning_of(folder: Path) -> str:
 
 
 def repeat_warning(name: str) -> str:
-    """Return the warning that a notebook runs again after an earlier attempt."""
+    """Return the warning that a notebook runs again. Its second line is the same for all."""
     return (
-        f"{name} ran again. What its earlier attempt wrote (files, database rows) was not undone; "
+        f"{name} ran again.\nWhat an earlier attempt wrote (files, database rows) was not undone; "
         "check for duplicates and leftovers."
     )
 

@@ -118,7 +118,7 @@ class Notebooks:
         use = await asyncio.to_thread(cache.use, notebook, key, step.flow_run, step.continued_s)
         before = await asyncio.to_thread(_reusable, cache, use, key, step, since, guard)
         if (result := before) is not None:
-            step.warn(reuse_warning(notebook.name, result.begun))
+            step.warn(reuse_warning(notebook.name, result.begun, is_memoized=step.is_memoized))
         else:
             if use.follows_attempt and self._repeated.get(notebook) != step.flow_run:
                 self._repeated[notebook] = step.flow_run

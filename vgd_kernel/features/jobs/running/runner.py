@@ -269,7 +269,8 @@ def _prepare(
     write_record(folder, record)
     if output is not None and (resume or fills):
         add_warning(folder, repeat_warning(target.name))
-    begin_appends(folder, is_incomplete=bool(resume and not earlier) or not all(repeated[2:]))
+    is_lost = bool(resume) and not any(repeated[:2])  # a new retry resumes its own empty folder
+    begin_appends(folder, is_incomplete=is_lost or not all(repeated[2:]))
     return _Prepared(folder, output, task, environment, record, entries)
 
 
