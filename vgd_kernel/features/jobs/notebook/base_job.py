@@ -264,7 +264,7 @@ class BaseJob:
             rows=[
                 (
                     run["id"], run["state"], _moment(run["started"]), duration_of(run) or "",
-                    run_remarks(run) or run["results"],
+                    f"{run['results'] or ''} {run_remarks(run)}".strip(),
                 )
                 for run in runs
             ],

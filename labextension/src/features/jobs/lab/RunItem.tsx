@@ -54,7 +54,7 @@ export function RunItem({ run, job }: RunProps): JSX.Element {
         <span className="vgd-side-figure">{took > 0 ? spanText(took) : ''}</span>
       </button>
       {progress && !isOver(run) ? <ProgressBar progress={progress} of="the run" /> : null}
-      {error && open ? (
+      {error && (open || remarks) ? (
         <p className="vgd-side-reason" data-testid="run-error">
           {error}
         </p>
