@@ -204,8 +204,12 @@ class Toolbox(Protocol):
         """Return the tools that it has now."""
 
 
-async def tools_of(ctx: Context, nodes: Iterable[str]) -> list[Tool]:
+async def tools_of(
+    ctx: Context, nodes: Iterable[str], unavailable: dict[str, CallError] | None = None
+) -> list[Tool]:
     """Return the tools of some nodes; ask after the start, when all nodes run.
+
+    With ``unavailable``, a node whose server fails is entered there and left out.
 
     Raises:
         FlowError: A node offers no tools, or two tools have the same name.
@@ -218,7 +222,13 @@ async def tools_of(ctx: Context, nodes: Iterable[str]) -> list[Tool]:
                 f'Node "{node}" does not provide a tool. Make sure that it is an enabled tool '
                 "node on the same worker, or remove it from the list of tools."
             )
-        for tool in await toolbox.tools():
+        try:
+            tools = await toolbox.tools()
+        except CallError as error:
+            if unavailable is None:
+                raise
+            unavailable[node], tools = error, ()
+        for tool in tools:
             if by_name.setdefault(tool.name, tool) is not tool:
                 raise FlowError(f'Duplicate tool name "{tool.name}". Rename one of the tools.')
     return list(by_name.values())

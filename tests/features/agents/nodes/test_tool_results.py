@@ -398,3 +398,36 @@ def test_a_call_that_waits_for_an_approval_names_the_question(server):
         run.call("Hi", timeout_s=120)  # loads the model
         with pytest.raises(CallError, match='waiting for an answer: Run the tool "pay"'):
             run.call("Pay", timeout_s=3)
+
+
+def revenue():
+    """Return the revenue."""
+    return 42
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("type", ["a2a agent", "mcp server"])
+def test_a_server_that_is_down_is_left_out_unless_no_tool_remains(server, type):
+    flow = ModelFlow(server.url, "agent", system="Be brief.")
+    flow.add(type, id="remote", url=f"{server.url}/gone")
+    flow["node"].set(tools=["remote", revenue])
+    server.script(Call("revenue"))
+    with flow.run() as run:
+        assert flow.ask("Revenue?")["payload"] == "42"
+        assert flow.statuses()[-1] == "remote unavailable"
+        system = text_of(server.requests[-1]["messages"][0])
+        assert system.startswith("Be brief.")
+        assert system.count("unavailable") == 1
+        flow["node"].set(tools=["remote"])
+        run.deploy(flow, "full")
+        assert "error" in flow.ask("Revenue?")
+
+
+@pytest.mark.integration
+def test_a_function_that_is_marked_as_read_only_needs_no_approval(server):
+    flow = ModelFlow(server.url, "agent")
+    flow["node"].set(tools=[revenue])
+    flow["revenue-tool"].set(effect="reads")
+    server.script(Call("revenue"))
+    with flow.run():
+        assert flow.ask("Revenue?", untrusted=True)["payload"] == "42"

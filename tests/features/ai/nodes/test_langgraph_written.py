@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import importlib
 import json
 import os
@@ -11,7 +12,9 @@ import threading
 import types
 
 import pytest
-from model_server import Call, ModelServer, Refuse, Say
+from model_flows import ModelFlow, pieces_up_to
+from model_server import Call, ModelServer, Refuse, Say, Silence
+from patience import PATIENCE_S
 from releases import unpack
 
 from vgd_kernel import Flow
@@ -706,3 +709,30 @@ def test_the_last_repeat_has_only_the_question_and_a_hopeless_one_costs_no_histo
             say(run, "x")
         assert (say(run, "e")["payload"], last_prompt(server)) == ("E", [*"aAbBcCdDe"])
         assert (say(run, "f")["payload"], last_prompt(server)) == ("F", ["f"])
+
+
+@pytest.mark.parametrize("is_heard", [True, False])
+@pytest.mark.parametrize("kind", ["written", "chat"])
+def test_a_stopped_request_counts_against_the_budget(server, kind, is_heard, recwarn):
+    asked, server.keeps_alive = threading.Event(), False
+    step = Say("never ends", hold=server.stopped) if is_heard else Silence()
+    server.script(lambda _: asked.set() or step)
+    flow = ModelFlow(server.url, model={"budget_tokens": 100})
+    if kind == "written":
+        code = AGENT.replace("URL", repr(server.url)) + "graph = create_agent(model, [])"
+        flow.remove("catch")
+        flow.remove("node")
+        flow.add("langgraph", id="node", code=code) >> flow["out"]
+        flow.add("catch") >> flow["out"]
+    with flow.run() as run:
+        pieces = flow.follow("x" * 400, session="s")
+        assert asked.wait(PATIENCE_S)
+        if is_heard:
+            pieces_up_to(pieces, "text")
+        assert run.cancel("asked: " + "x" * 400)
+        flow.settled()
+        flow.follow("again", session="t")
+        assert "budget is exhausted" in flow.settled()[-1]["error"]["message"]
+    gc.collect()
+    assert len(server.requests) == 1
+    assert not [each for each in recwarn if "never awaited" in str(each.message)]

@@ -6,9 +6,10 @@ import asyncio
 import logging
 import sys
 import threading
+import warnings
 from contextlib import suppress
 from contextvars import ContextVar
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from typing import Any
 from uuid import UUID
 
@@ -26,6 +27,7 @@ from vgd_kernel.features.ai.models.spending import (
 from vgd_kernel.features.ai.models.streaming import TRUNCATED, ending_of
 from vgd_kernel.features.ai.models.tool_usage import count_for_caller
 from vgd_kernel.model.context import Context
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import Message
 from vgd_kernel.system import patches
 
@@ -40,6 +42,17 @@ register_configure_hook(_inherited, inheritable=True)
 logging.getLogger("langchain_core.callbacks.manager").addFilter(
     lambda record: not record.getMessage().startswith("Error in UsageMeter.")
 )
+
+
+@dataclass(slots=True)
+class _Call:
+    """A request in progress; ``chunks`` has the contents that it has streamed so far."""
+
+    settings: ModelSettings
+    prompts: list[str]
+    began: float
+    count: TokenCount = field(default_factory=TokenCount)
+    chunks: list[Any] = field(default_factory=list)
 
 
 class UsageMeter(BaseCallbackHandler):
@@ -57,7 +70,7 @@ class UsageMeter(BaseCallbackHandler):
         self._msg = msg
         self._loop = asyncio.get_running_loop()
         self._models = ctx.service(ChatModels).in_run(ctx)  # type: ignore[type-abstract]  # protocol
-        self._calls: dict[UUID, tuple[ModelSettings, list[str], TokenCount, float]] = {}
+        self._calls: dict[UUID, _Call] = {}
         self._unrecorded: list[Usage] = []
         self._lock = threading.Lock()
         self.is_truncated = False  # the latest answer
@@ -73,10 +86,14 @@ class UsageMeter(BaseCallbackHandler):
             patches.runs.apply(patches.openai_stream_usage, lambda: bool(current_meter()))
         settings = self._settings_of(run.get("metadata") or {})
         budgets = [model.budget for model in self._models]
-        need_price(settings, budgets, _REMEDY)
-        with self._lock:
-            check_budgets(self.ctx, budgets, *self._unrecorded)
-        self._calls[run_id] = settings, prompts, TokenCount(), self.ctx.now()
+        try:
+            need_price(settings, budgets, _REMEDY)
+            with self._lock:
+                check_budgets(self.ctx, budgets, *self._unrecorded)
+        except FlowError:  # LangChain drops the coroutines of the other callbacks
+            warnings.filterwarnings("ignore", "coroutine 'ahandle_event' was never awaited")
+            raise
+        self._calls[run_id] = _Call(settings, prompts, self.ctx.now())
 
     def _settings_of(self, metadata: dict[str, Any]) -> ModelSettings:
         """Return the chat model of the same name, or else settings that find the list price."""
@@ -88,32 +105,39 @@ class UsageMeter(BaseCallbackHandler):
 
     def on_llm_new_token(self, token: Any, *, run_id: UUID, chunk: Any = None, **_: Any) -> None:
         """Count a chunk, because LangChain adds up running totals."""
-        if run_id in self._calls and hasattr(getattr(chunk, "message", None), "usage_metadata"):
-            self._calls[run_id][2].add(chunk.message)
+        if call := self._calls.get(run_id):
+            message = getattr(chunk, "message", None)
+            call.chunks += (
+                token,
+                *(c["args"] or "" for c in getattr(message, "tool_call_chunks", ())),
+            )
+            if hasattr(message, "usage_metadata"):
+                call.count.add(message)
 
     def on_llm_end(self, response: Any, *, run_id: UUID, **_: Any) -> None:
         """Record the usage of a call."""
         call = self._calls.pop(run_id, None)
         if call is None or not (answers := next(iter(response.generations), None)):
             return
-        settings, prompts, count, began = call
         message = getattr(answers[0], "message", None)
-        if hasattr(message, "usage_metadata") and not count.tokens["input_tokens"]:
-            count.add(message)
+        if hasattr(message, "usage_metadata") and not call.count.tokens["input_tokens"]:
+            call.count.add(message)
         metadata = (answers[0].generation_info or {}) | getattr(message, "response_metadata", {})
         self.is_truncated = bool(TRUNCATED.fullmatch(ending_of(metadata)))
-        contents = answers[0].text, *map(str, getattr(message, "tool_calls", ()))
-        usage = replace(count.usage(settings, prompts, contents), seconds=self.ctx.now() - began)
+        self._count(call, [answers[0].text, *map(str, getattr(message, "tool_calls", ()))])
+
+    def on_llm_error(self, error: BaseException, *, run_id: UUID, **_: Any) -> None:
+        """Record a call that was stopped or has answered in part, which is billed too."""
+        call = self._calls.pop(run_id, None)
+        if call and (call.chunks or isinstance(error, asyncio.CancelledError)):
+            self._count(call, call.chunks)
+
+    def _count(self, call: _Call, answer: list[Any]) -> None:
+        usage = call.count.usage(call.settings, call.prompts, answer)
         with self._lock:
-            self._unrecorded.append(usage)
+            self._unrecorded.append(replace(usage, seconds=self.ctx.now() - call.began))
         with suppress(RuntimeError):  # the flow has stopped meanwhile
             self._loop.call_soon_threadsafe(self.record)
-
-    def on_llm_error(self, error: BaseException, *, run_id: UUID, **run: Any) -> None:
-        """Record the part of an answer that has arrived, which is billed too."""
-        response = run.get("response")
-        if response and any(each.text for answers in response.generations for each in answers):
-            self.on_llm_end(response, run_id=run_id)
 
     def record(self) -> None:
         """Add the finished calls to the total and to the flow's spending, on the event loop."""

@@ -38,6 +38,7 @@ class Request:
         self._turns = turns
         self._chunks: list[Any] = []
         self._count = TokenCount()
+        self._is_stopped = False
         self.is_heard = False
         self.endings: list[str] = []
 
@@ -67,6 +68,9 @@ class Request:
                     silence.reschedule(now() + timeout_s)
         except TimeoutError:
             raise timed_out(self._settings) from None
+        except asyncio.CancelledError:
+            self._is_stopped = True
+            raise
         reply = self._reply()
         is_new = reply.text and not self.is_heard and self._merged().text.strip()
         if on_text is not None and is_new:  # it looked like a tag's start
@@ -85,8 +89,11 @@ class Request:
         return fewest > MIN_CONTEXT and 0 < read < fewest
 
     def usage(self) -> Usage:
-        """Return the usage of the chunks so far; an incomplete response is billed too."""
-        return self._usage(self._merged()) if self._chunks else Usage()
+        """Return the usage so far; a stopped request or an incomplete response is billed too."""
+        if self._chunks:
+            return self._usage(self._merged())
+        prompt = (turn.get("content") for turn in self._turns)
+        return self._count.usage(self._settings, prompt, ()) if self._is_stopped else Usage()
 
     def _merged(self) -> Any:
         if len(self._chunks) > 1:
