@@ -43,6 +43,7 @@ class PlatformManager:
         self._settings = settings
         self._lock = asyncio.Lock()
         self._platform: Platform | None = None
+        self._is_stopped = False
         self._waiting: asyncio.Task[None] | None = None
         self._activity_task: asyncio.Task[None] | None = None
 
@@ -73,6 +74,8 @@ class PlatformManager:
             user = quote(self._environment.get("JUPYTERHUB_USER", ""), safe="")
             raise ElsewhereError(ServerPlace(f"{service.rstrip('/')}/spaces/{user}/", ""))
         async with self._lock:
+            if self._is_stopped:  # Jupyter still answers requests while its kernels shut down
+                raise PlatformError("The server is stopping. Try again when it has restarted.")
             if not self._is_open:
                 try:
                     await self._start()
@@ -116,6 +119,7 @@ class PlatformManager:
             with contextlib.suppress(asyncio.CancelledError):
                 await task
         async with self._lock:
+            self._is_stopped = True
             await self._close()
 
     def _tasks(self) -> list[asyncio.Task[None] | None]:

@@ -3,8 +3,10 @@
 from datetime import UTC, datetime
 from types import SimpleNamespace
 
+import pytest
 from vgd_server.platform_manager import PlatformManager
 
+from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.settings import Settings
 
 
@@ -39,3 +41,10 @@ async def test_deployments_and_jobs_that_wait_keep_the_server_from_being_ended(
     job["trigger"] = {"kind": "file", "path": "data/*.csv"}
     await call("POST", "/jobs", body=job, expect=201)
     assert is_active()
+
+
+async def test_a_request_does_not_start_a_stopped_platform_again():
+    manager = PlatformManager(SimpleNamespace(), {}, Settings)
+    await manager.stop()
+    with pytest.raises(PlatformError, match="is stopping"):
+        await manager.get()
