@@ -253,7 +253,7 @@ class Literals:
         """``taken`` holds the names that are already used in the surrounding code."""
         self.imports: set[str] = set()
         self._taken = taken
-        self._left = 0
+        self._left, self._kind = 0, ""
 
     def write(self, value: Any) -> str:
         """Return the source for a value.
@@ -261,7 +261,7 @@ class Literals:
         Raises:
             NoLiteralError: It has no literal form, or that exceeds `MAX_CHARACTERS`.
         """
-        self._left = MAX_CHARACTERS
+        self._left, self._kind = MAX_CHARACTERS, type(value).__name__
         return self._text(value, 0)
 
     def _text(self, value: Any, depth: int) -> str:
@@ -271,7 +271,7 @@ class Literals:
         if not isinstance(value, (list, tuple, set, frozenset, dict)):
             self._left -= len(text)
         if self._left < 0:
-            raise NoLiteralError(f"has a representation longer than {MAX_CHARACTERS:,} characters")
+            raise NoLiteralError(f"is too large a {self._kind} to copy into the flow")
         return text
 
     def _whole(self, value: Any, depth: int) -> str:

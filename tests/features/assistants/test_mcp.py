@@ -108,6 +108,9 @@ def test_an_assistant_writes_python_and_sees_failures_and_questions(home):
         run = tools.run_flow(platform, "s.flow.json")
         assert (run["results"], '[["Oslo", 4]]' in run["log"]) == ({"doubled": {"sums": [4]}}, True)
         assert '[["Oslo", 4]]' in run["labeled"]["doubled"]
+        tools.build_flow(platform, "l.flow.json", CODE.replace('msg["payload"] * 2', '"ab" * 400'))
+        run = tools.run_flow(platform, "l.flow.json")
+        assert (run["results"], "ab" * 150 in run["log"]) == ({"doubled": "ab" * 400}, False)
 
         ask = {"id": "ask", "type": "ask a person", "z": "t", "question": "Pay?", "wires": [[]]}
         start = FLOW[1] | {"wires": [["f", "g", "ask"]]}

@@ -181,6 +181,9 @@ def run_flow(
     # a job's results keep their shape, so its log has the labels
     lines = re.findall(r"^(.+?), with row labels: (.*(?:\n\[\d+ more .*)?)", log, re.MULTILINE)
     labeled = {name: text for name, text in lines if name in (run["results"] or ())}
+    for name in run["results"] or ():  # long values are not repeated
+        line = rf"^((?:\[{re.escape(name)}\] |{re.escape(name)}, with row labels: ).{{200}}).+"
+        log = re.sub(line, r"\1 [shortened]", log, flags=re.MULTILINE)
     if len(log) > MAX_LOG_CHARS:
         log = f"[{len(log) - MAX_LOG_CHARS:,} earlier characters omitted]\n{log[-MAX_LOG_CHARS:]}"
     outcome = {key: run[key] for key in ("state", "results", "error")} | {"log": log}

@@ -17,6 +17,7 @@ from vgd_kernel.features.ai.nodes._results import ResultReader
 from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.model.errors import CallError
 from vgd_kernel.model.llm.tools import NO_RESULT, TRUNCATED, ToolResult
+from vgd_kernel.notebook.dependencies import Literals, NoLiteralError
 
 
 def value(message: str):
@@ -431,3 +432,10 @@ def test_a_function_that_is_marked_as_read_only_needs_no_approval(server):
     server.script(Call("revenue"))
     with flow.run():
         assert flow.ask("Revenue?", untrusted=True)["payload"] == "42"
+
+
+def test_a_value_that_is_too_large_for_a_tool_is_named_by_its_type():
+    import pandas as pd
+
+    with pytest.raises(NoLiteralError, match="too large a DataFrame"):
+        Literals().write(pd.DataFrame({"shop": ["x" * 50] * 300}))

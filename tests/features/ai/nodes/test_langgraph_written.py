@@ -736,3 +736,17 @@ def test_a_stopped_request_counts_against_the_budget(server, kind, is_heard, rec
     gc.collect()
     assert len(server.requests) == 1
     assert not [each for each in recwarn if "never awaited" in str(each.message)]
+
+
+def test_the_tool_calls_of_each_question_are_streamed_once(server):
+    server.script(Call("pay"), "A", "B")
+    server.keeps_alive, flow = False, ModelFlow(server.url)
+    flow.remove("catch")
+    flow.remove("node")
+    code = AGENT.replace("URL", repr(server.url)) + "graph = create_agent(model, [pay])"
+    flow.add("langgraph", id="node", code=code) >> flow["out"]
+    with flow.run():
+        for text, expected in (("a", [("pay", None), ("pay", "paid")]), ("b", [])):
+            pieces = pieces_up_to(flow.follow(text, session="s"), "end")
+            calls = [value for kind, value in pieces if kind == "tool"]
+            assert [(call["name"], call.get("result")) for call in calls] == expected
