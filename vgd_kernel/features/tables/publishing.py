@@ -1,7 +1,5 @@
 """Implements `Publishing` with the local disk and browser."""
 
-from __future__ import annotations
-
 import contextlib
 import secrets
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Imports Dask without letting it configure logging for the whole process."""
 
-from __future__ import annotations
-
 import logging
 from types import ModuleType
 

@@ -1,7 +1,5 @@
 """Extracts display information from a package's untrusted ``package.json``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path

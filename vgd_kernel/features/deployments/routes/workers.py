@@ -1,7 +1,5 @@
 """REST routes that list and drain workers, and sign or revoke their certificates in bulk."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

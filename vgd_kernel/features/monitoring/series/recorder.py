@@ -1,7 +1,5 @@
 """Records every snapshot in the time series store, and exports it to an external database."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging
