@@ -209,10 +209,9 @@ async def tools_of(
 ) -> list[Tool]:
     """Return the tools of some nodes; ask after the start, when all nodes run.
 
-    With ``unavailable``, a node whose server fails is entered there and left out.
-
     Raises:
         FlowError: A node offers no tools, or two tools have the same name.
+        CallError: A server fails. With ``unavailable``, it is entered there and left out instead.
     """
     by_name: dict[str, Tool] = {}
     for node in dict.fromkeys(nodes):

@@ -9,7 +9,7 @@ import threading
 import warnings
 from contextlib import suppress
 from contextvars import ContextVar
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from typing import Any
 from uuid import UUID
 
@@ -44,17 +44,6 @@ logging.getLogger("langchain_core.callbacks.manager").addFilter(
 )
 
 
-@dataclass(slots=True)
-class _Call:
-    """A request in progress; ``chunks`` has the contents that it has streamed so far."""
-
-    settings: ModelSettings
-    prompts: list[str]
-    began: float
-    count: TokenCount = field(default_factory=TokenCount)
-    chunks: list[Any] = field(default_factory=list)
-
-
 class UsageMeter(BaseCallbackHandler):
     """A LangChain callback for one run of a graph. Synchronous steps call it from other threads.
 
@@ -70,7 +59,8 @@ class UsageMeter(BaseCallbackHandler):
         self._msg = msg
         self._loop = asyncio.get_running_loop()
         self._models = ctx.service(ChatModels).in_run(ctx)  # type: ignore[type-abstract]  # protocol
-        self._calls: dict[UUID, _Call] = {}
+        self._calls: dict[UUID, tuple[ModelSettings, list[str], TokenCount, float]] = {}
+        self._streamed: dict[UUID, list[Any]] = {}
         self._unrecorded: list[Usage] = []
         self._lock = threading.Lock()
         self.is_truncated = False  # the latest answer
@@ -93,7 +83,7 @@ class UsageMeter(BaseCallbackHandler):
         except FlowError:  # LangChain drops the coroutines of the other callbacks
             warnings.filterwarnings("ignore", "coroutine 'ahandle_event' was never awaited")
             raise
-        self._calls[run_id] = _Call(settings, prompts, self.ctx.now())
+        self._calls[run_id] = settings, prompts, TokenCount(), self.ctx.now()
 
     def _settings_of(self, metadata: dict[str, Any]) -> ModelSettings:
         """Return the chat model of the same name, or else settings that find the list price."""
@@ -105,37 +95,35 @@ class UsageMeter(BaseCallbackHandler):
 
     def on_llm_new_token(self, token: Any, *, run_id: UUID, chunk: Any = None, **_: Any) -> None:
         """Count a chunk, because LangChain adds up running totals."""
-        if call := self._calls.get(run_id):
-            message = getattr(chunk, "message", None)
-            call.chunks += (
-                token,
-                *(c["args"] or "" for c in getattr(message, "tool_call_chunks", ())),
-            )
-            if hasattr(message, "usage_metadata"):
-                call.count.add(message)
+        message = getattr(chunk, "message", None)
+        arguments = [call["args"] or "" for call in getattr(message, "tool_call_chunks", ())]
+        self._streamed.setdefault(run_id, []).extend([token, *arguments])
+        if run_id in self._calls and hasattr(message, "usage_metadata"):
+            self._calls[run_id][2].add(message)
 
     def on_llm_end(self, response: Any, *, run_id: UUID, **_: Any) -> None:
         """Record the usage of a call."""
-        call = self._calls.pop(run_id, None)
-        if call is None or not (answers := next(iter(response.generations), None)):
+        self._streamed.pop(run_id, None)
+        if run_id not in self._calls or not (answers := next(iter(response.generations), None)):
             return
-        message = getattr(answers[0], "message", None)
-        if hasattr(message, "usage_metadata") and not call.count.tokens["input_tokens"]:
-            call.count.add(message)
+        count, message = self._calls[run_id][2], getattr(answers[0], "message", None)
+        if hasattr(message, "usage_metadata") and not count.tokens["input_tokens"]:
+            count.add(message)
         metadata = (answers[0].generation_info or {}) | getattr(message, "response_metadata", {})
         self.is_truncated = bool(TRUNCATED.fullmatch(ending_of(metadata)))
-        self._count(call, [answers[0].text, *map(str, getattr(message, "tool_calls", ()))])
+        self._count(run_id, [answers[0].text, *map(str, getattr(message, "tool_calls", ()))])
 
     def on_llm_error(self, error: BaseException, *, run_id: UUID, **_: Any) -> None:
         """Record a call that was stopped or has answered in part, which is billed too."""
-        call = self._calls.pop(run_id, None)
-        if call and (call.chunks or isinstance(error, asyncio.CancelledError)):
-            self._count(call, call.chunks)
+        streamed = self._streamed.pop(run_id, [])
+        if run_id in self._calls and (streamed or isinstance(error, asyncio.CancelledError)):
+            self._count(run_id, streamed)
 
-    def _count(self, call: _Call, answer: list[Any]) -> None:
-        usage = call.count.usage(call.settings, call.prompts, answer)
+    def _count(self, run_id: UUID, answer: list[Any]) -> None:
+        settings, prompts, count, began = self._calls.pop(run_id)
+        usage = replace(count.usage(settings, prompts, answer), seconds=self.ctx.now() - began)
         with self._lock:
-            self._unrecorded.append(replace(usage, seconds=self.ctx.now() - call.began))
+            self._unrecorded.append(usage)
         with suppress(RuntimeError):  # the flow has stopped meanwhile
             self._loop.call_soon_threadsafe(self.record)
 

@@ -354,8 +354,8 @@ class WrittenProgram:
                 if isinstance(event[0], AIMessageChunk) and event[0].text:
                     pieces.add(str(event[0].text))
             elif mode == "values":
-                if state is not None and pieces.is_heard:
-                    _show_tools(state, event, pieces)
+                if pieces.is_heard and isinstance(state, dict) and isinstance(event, dict):
+                    _show_tools(state.get("messages"), event.get("messages"), pieces)
                 state = event
             elif isinstance(event, dict):
                 interrupts += event.get("__interrupt__", ())
@@ -464,11 +464,8 @@ def _configurable(settings: GraphSettings, msg: Message) -> dict[str, Any]:
     return {**clone_value(dict(settings.configurable)), **own, **sender}
 
 
-def _show_tools(before: Any, after: Any, pieces: Pieces) -> None:
+def _show_tools(earlier: Any, turns: Any, pieces: Pieces) -> None:
     """Stream the tool calls and results that a step has added, as an agent does."""
-    earlier, turns = (
-        state.get("messages") if isinstance(state, dict) else None for state in (before, after)
-    )
     if not isinstance(earlier, list) or not isinstance(turns, list):
         return
     known = {turn.id or id(turn) for turn in earlier if isinstance(turn, BaseMessage)}
@@ -478,9 +475,7 @@ def _show_tools(before: Any, after: Any, pieces: Pieces) -> None:
                 pieces.add({key: call[key] for key in ("id", "name", "args")}, "tool")
             if isinstance(turn, ToolMessage):
                 key = "error" if turn.status == "error" else "result"
-                pieces.add(
-                    {"id": turn.tool_call_id, "name": turn.name, key: str(turn.text)}, "tool"
-                )
+                pieces.add({"id": turn.tool_call_id, "name": turn.name, key: turn.content}, "tool")
 
 
 def _tool_text(result: Any) -> str | None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import json
 import re
+import sys
 from collections.abc import AsyncGenerator, Callable, Collection, Mapping, Sequence
 from contextlib import aclosing
 from typing import Any
@@ -38,7 +39,6 @@ class Request:
         self._turns = turns
         self._chunks: list[Any] = []
         self._count = TokenCount()
-        self._is_stopped = False
         self.is_heard = False
         self.endings: list[str] = []
 
@@ -68,9 +68,6 @@ class Request:
                     silence.reschedule(now() + timeout_s)
         except TimeoutError:
             raise timed_out(self._settings) from None
-        except asyncio.CancelledError:
-            self._is_stopped = True
-            raise
         reply = self._reply()
         is_new = reply.text and not self.is_heard and self._merged().text.strip()
         if on_text is not None and is_new:  # it looked like a tag's start
@@ -92,8 +89,7 @@ class Request:
         """Return the usage so far; a stopped request or an incomplete response is billed too."""
         if self._chunks:
             return self._usage(self._merged())
-        prompt = (turn.get("content") for turn in self._turns)
-        return self._count.usage(self._settings, prompt, ()) if self._is_stopped else Usage()
+        return self._usage(None) if isinstance(sys.exception(), asyncio.CancelledError) else Usage()
 
     def _merged(self) -> Any:
         if len(self._chunks) > 1:
@@ -102,7 +98,7 @@ class Request:
 
     def _usage(self, message: Any) -> Usage:
         prompt = (turn.get("content") for turn in self._turns)
-        answer = message.content, *map(str, message.tool_calls)
+        answer = () if message is None else (message.content, *map(str, message.tool_calls))
         return self._count.usage(self._settings, prompt, answer)
 
     def _reply(self) -> Reply:

@@ -48,13 +48,6 @@ class Exchange:
         with suppress(TypeError):  # there is none, or the flow uses the name for something else
             self.usage = (Usage(**self.usage) + Usage(**usage)).to_json()
 
-    def instruct(self, text: str) -> None:
-        """Add a sentence to the system prompt, once."""
-        if not self.system or self.system[0]["role"] != "system":
-            self.system.insert(0, {"role": "system", "content": text})
-        elif text not in self.system[0]["content"]:
-            self.system[0]["content"] += f"\n\n{text}"
-
     @classmethod
     async def begin(cls, msg: Message, system: str, sessions: Sessions) -> Exchange | None:
         """Return the exchange that a message begins; None when it only resets its session.

@@ -26,7 +26,7 @@ from vgd_kernel.features.ai.nodes._model_nodes import CHAT_FORM, COLOR
 from vgd_kernel.features.ai.nodes._question_routes import serve_questions, url_field
 from vgd_kernel.features.ai.nodes._results import MAX_RESULT_CHARS, ResultReader
 from vgd_kernel.features.ai.nodes._structured import ask_for_json
-from vgd_kernel.features.ai.nodes._turns import as_text, sources_of
+from vgd_kernel.features.ai.nodes._turns import as_text, sources_of, system_turns
 from vgd_kernel.model import Context, Message, NodeSpec, Receive, clone, clone_value, code_field
 from vgd_kernel.model.errors import CallError, FlowError, PeerError
 from vgd_kernel.model.fields import checked
@@ -330,8 +330,9 @@ class AgentLoop:
         context = tool_context(msg, names)
         progress.passed = [name for name in (*ALWAYS_PASSED, *names) if name in context]
         tools = {name: tool.supplying(names) for name, tool in (await self._tools()).items()}
-        if self._unavailable:
-            progress.exchange.instruct(_UNAVAILABLE)
+        if self._unavailable and _UNAVAILABLE not in str(system := progress.exchange.system):
+            own = system.pop(0)["content"] if system and system[0]["role"] == "system" else ""
+            system[:0] = system_turns(own, _UNAVAILABLE)
         for tool in tools.values():
             for name in parameters_among(tool.schema, progress.passed):
                 if (tool.name, name) not in self._warned:
