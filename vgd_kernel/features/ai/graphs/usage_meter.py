@@ -6,7 +6,6 @@ import asyncio
 import logging
 import sys
 import threading
-import warnings
 from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import replace
@@ -27,7 +26,6 @@ from vgd_kernel.features.ai.models.spending import (
 from vgd_kernel.features.ai.models.streaming import TRUNCATED, ending_of
 from vgd_kernel.features.ai.models.tool_usage import count_for_caller
 from vgd_kernel.model.context import Context
-from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import Message
 from vgd_kernel.system import patches
 
@@ -76,13 +74,9 @@ class UsageMeter(BaseCallbackHandler):
             patches.runs.apply(patches.openai_stream_usage, lambda: bool(current_meter()))
         settings = self._settings_of(run.get("metadata") or {})
         budgets = [model.budget for model in self._models]
-        try:
-            need_price(settings, budgets, _REMEDY)
-            with self._lock:
-                check_budgets(self.ctx, budgets, *self._unrecorded)
-        except FlowError:  # LangChain drops the coroutines of the other callbacks
-            warnings.filterwarnings("ignore", "coroutine 'ahandle_event' was never awaited")
-            raise
+        need_price(settings, budgets, _REMEDY)
+        with self._lock:
+            check_budgets(self.ctx, budgets, *self._unrecorded)
         self._calls[run_id] = settings, prompts, TokenCount(), self.ctx.now()
 
     def _settings_of(self, metadata: dict[str, Any]) -> ModelSettings:
