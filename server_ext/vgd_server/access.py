@@ -15,6 +15,7 @@ from tornado import web
 from vgd_kernel.model.rights import EDITING, PERMISSIONS
 from vgd_server.forwarding import (
     ELECTION_WAIT_S,
+    IN_SPACE,
     ElsewhereError,
     Forwarder,
     enter_named_space,
@@ -118,6 +119,8 @@ def _guarded(
                     self.is_forwarded = True  # the other server writes the audit log
                     forwarder: Forwarder = self.settings["vgd_forwarder"]
                     if not elsewhere.is_leader:
+                        if is_change and not self.get_query_argument(IN_SPACE, ""):
+                            await self.settings["vgd_intake"].send_for(self.request.body)
                         return await forwarder.forward(self, place, identity_headers(self, place))
                     if await forwarder.forward_to_leader(self, place, until_s):
                         return None

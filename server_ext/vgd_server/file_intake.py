@@ -9,7 +9,9 @@ from __future__ import annotations
 import asyncio
 import base64
 import binascii
+import contextlib
 import inspect
+import json
 import logging
 from collections.abc import Callable
 from functools import wraps
@@ -19,13 +21,13 @@ from typing import Any
 from tornado import web
 
 from vgd_kernel.app import secret_store
-from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.errors import PlatformError, VgdError
+from vgd_kernel.model.flow import Entry, parse_entries
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.secrets.secret_store import flow_in
 from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.system.tasks import TaskSet
-from vgd_server.forwarding import ElsewhereError
+from vgd_server.forwarding import API, ElsewhereError, target
 
 LAST_CHUNK = -1
 """Number of the last part of a large upload in Jupyter's contents API."""
@@ -64,6 +66,35 @@ class FileIntake:
         taken, before, after = await asyncio.to_thread(self._take_out_of_file, content, path)
         await self._propagate(before, after)
         return taken
+
+    async def send(self, entries: list[Entry]) -> None:
+        """Give the server that runs deployments and jobs the secrets of entries that it lacks."""
+        settings = self._serverapp.web_app.settings
+        if not (used := await asyncio.to_thread(secret_store(installed()).used_by, entries)):
+            return
+        try:
+            store = (await settings["vgd_platform"].get()).secrets
+        except ElsewhereError as elsewhere:
+            forwarder = settings["vgd_forwarder"]
+            server = ServerPlace(elsewhere.place.url, elsewhere.place.token or self._hub_token)
+            listing = await forwarder.read(server, target(server, f"/{API}secrets")) or {}
+            for place in used.keys() - {each["node"] for each in listing.get("secrets", ())}:
+                body = {"node": place, "type": "", "values": used[place]}
+                if refusal := await forwarder.post(server, "editor/secrets.set", body):
+                    raise PlatformError(f"{server.url} refused a secret: {refusal}") from None
+        else:
+            for place in used.keys() - await asyncio.to_thread(store.names):
+                await asyncio.to_thread(store.set, place, used[place])
+
+    async def send_for(self, body: bytes) -> None:
+        """Send the secrets of the flow that a request deploys, schedules or shares."""
+        with contextlib.suppress(ValueError, AttributeError, OSError, RecursionError, VgdError):
+            fields = json.loads(body)  # the receiver reports a bad request or a missing secret
+            if path := fields.get("name" if fields.get("kind") == "flow" else "target"):
+                file = self._file("") / str(path)
+                await self.send(flow_in(await asyncio.to_thread(file.read_bytes), file))
+            else:
+                await self.send(parse_entries(json.dumps(fields.get("flow"))))
 
     async def close(self) -> None:
         """Stop copying secrets to the platform."""
@@ -118,26 +149,8 @@ class FileIntake:
         return saving
 
     async def _propagate(self, before: list[Entry], after: list[Entry]) -> None:
-        """Copy the secrets that were moved to the server that runs deployments and jobs."""
-        if before == after:
-            return
-        settings, own = self._serverapp.web_app.settings, secret_store(installed())
-        named = await asyncio.to_thread(own.used_by, before)
-        moved = await asyncio.to_thread(own.used_by, after)
-        moved = {place: values for place, values in moved.items() if place not in named}
         try:
-            try:
-                store = (await settings["vgd_platform"].get()).secrets
-            except ElsewhereError as elsewhere:
-                server = ServerPlace(elsewhere.place.url, elsewhere.place.token or self._hub_token)
-                for place, values in moved.items():
-                    body = {"node": place, "type": "", "values": values}
-                    post = settings["vgd_forwarder"].post(server, "editor/secrets.set", body)
-                    if refusal := await post:
-                        raise VgdError(refusal) from None
-            else:
-                for place, values in moved.items() if store.folder != own.folder else ():
-                    await asyncio.to_thread(store.set, place, values)
+            await self.send(after if before != after else [])
         except VgdError as error:  # the file is saved; deploying it names what is missing
             logger.warning("Deployments and jobs did not receive a flow's secrets: %s", error)
 

@@ -97,3 +97,8 @@ def test_a_downloaded_flow_hides_the_query_in_a_name():
     file = {"content": base64.b64encode(flow.encode()).decode()}
     masked = json.loads(Mask().content(json.dumps(file).encode()))
     assert json.loads(base64.b64decode(masked["content"]))[0]["name"] == "/a?who=[secret]"
+
+
+def test_a_secret_in_code_is_listed_under_its_own_name():
+    code = 'api_key = "c0deFunc99KeyZz1"\nconnect("mysql://ada:tiger@plant")'
+    assert likely_secrets(code) == {"c0deFunc99KeyZz1": "api_key", "tiger": "a password or key"}

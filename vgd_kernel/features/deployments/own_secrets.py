@@ -6,7 +6,7 @@ from pathlib import Path
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.security.literal_secrets import references_in
+from vgd_kernel.model.security.literal_secrets import references_in, replace_references
 from vgd_kernel.services.base_client import BaseClient
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.intake import has_moved_mark, has_moved_secrets, place_of
@@ -19,17 +19,18 @@ def with_own_secrets(server: BaseClient, entries: list[Entry]) -> list[Entry]:
 
     The server moves them into its own store. Secrets that were typed into a form stay here.
     """
-    moved = [entry for entry in entries if has_moved_secrets(entry)]
-    if not moved:
+    if not (moved := [entry for entry in entries if has_moved_secrets(entry)]):
         return entries
     store = _own_store()
-    incomplete = {problem.node for problem in store.missing(moved)}
-    available, there = [entry for entry in moved if entry["id"] not in incomplete], set()
+    lacking = set(store.used_by(moved))
     with contextlib.suppress(VgdError):  # a guest may not list them
-        there = {each["node"] for each in server.secrets()} if available else set()
-    resolved = store.with_moved_secrets([e for e in available if store.used_by([e]).keys() - there])
-    by_id = {entry["id"]: entry for entry in resolved}
-    return [by_id.get(entry["id"], entry) for entry in entries]
+        lacking -= {each["node"] for each in server.secrets()} if lacking else set()
+    values = {name: store.named(name) for name in lacking.intersection(references_in(moved))}
+    entries = [
+        store.with_own_secrets(e) if has_moved_mark(e) and place_of(e) in lacking else e
+        for e in entries
+    ]
+    return list(replace_references(entries, values.get))
 
 
 def send_own_secrets(server: BaseClient, file: Path) -> None:

@@ -11,9 +11,10 @@ import contextlib
 import json
 import re
 from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Any
 
-from vgd_kernel.model.checks.secrets import secrets_in_text
+from vgd_kernel.model.checks.secrets import name_in_text, secrets_in_text
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.security.literal_secrets import (
@@ -174,19 +175,20 @@ def likely_secrets(data: Any) -> dict[str, str]:
     """
     names: dict[str, str] = {}
 
-    def note(name: str, text: str) -> str:
+    def note(source: str, name: str, text: str) -> str:
         for part in _TEMPLATE.split(text):
             secret = re.sub(r"(?i)^(?:bearer|basic|token) ", "", part)
             is_unusual = len(secret) >= SHORTEST and not _WORDS.fullmatch(secret)
             if is_unusual or (is_secret_name(name) and looks_secret(secret)):
-                names.setdefault(secret, name)
+                names.setdefault(secret, name_in_text(source, text) if name == "secret" else name)
         return REDACTED
 
     sources = _sources_of_hidden_values(data)
 
     def visit(place: str, value: Any) -> Any:
         name = place.rpartition(".")[2]
-        return masked_value(f"query.{name}" if sources.search(place) else place, value, note)
+        place = f"query.{name}" if sources.search(place) else place
+        return masked_value(place, value, partial(note, str(value)))
 
     map_values(data, visit)
     return names

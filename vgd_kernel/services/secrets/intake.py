@@ -73,7 +73,7 @@ class Intake:
         """Return fields of an entry with references in place of literal secrets, except some."""
 
         def replace(name: str, secret: str) -> str:
-            return secret if secret in besides else self.reference(_word(name), secret)
+            return secret if secret in besides else self.named(name, secret)
 
         return replace_literals(fields, self._registry.get(type), replace)
 
@@ -112,6 +112,10 @@ class Intake:
         plain = _without(entry, values)
         plain.pop("credentials", None)
         return plain | {"vgd": {**own, "secrets": sorted({*names, *values}), "secretsOf": place}}
+
+    def named(self, field: str, secret: str) -> str:
+        """Return a reference that is named after the field or header with the secret."""
+        return self.reference(_word(field), secret)
 
     def reference(self, name: str, secret: str) -> str:
         """Return the reference that replaces a secret."""

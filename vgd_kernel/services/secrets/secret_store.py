@@ -41,7 +41,6 @@ from vgd_kernel.services.secrets.intake import (
     VALUE,
     VARIABLES,
     Intake,
-    has_moved_mark,
     marked,
     overriding,
     place_of,
@@ -139,15 +138,6 @@ class SecretStore:
         return [
             unmarked(entry, marked(entry)) if entry["id"] not in incomplete else entry
             for entry in self.give(entries)
-        ]
-
-    def with_moved_secrets(self, entries: list[Entry]) -> list[Entry]:
-        """Return entries with the literal secrets that `take_out` has moved, and with no others."""
-        return [
-            self.for_other_machine([entry])[0]
-            if has_moved_mark(entry)
-            else self._with_references([entry])[0]
-            for entry in entries
         ]
 
     def with_own_secrets(self, entry: Entry) -> Entry:

@@ -457,7 +457,7 @@ async def test_a_viewer_gets_no_value_of_a_job_its_report_or_its_files(
                 assert (PLAIN in text) == (may_read or path.startswith("files")), (who, path)
     # The notebook's code cannot be moved.
     left = (await ask("ada", f"POST plain-secrets?kind=job&name={job}"))["secrets"]
-    assert [(each["name"], each["is_movable"]) for each in left] == [("Badge", False)]
+    assert left == [{"place": "cell 1 of the notebook", "name": "Badge", "is_movable": False}]
     stored = await keeper.platform[Schedule].change(job, {"at_once": 2})
     assert PLAIN not in str(stored)
     assert (await ask("ada", f"GET jobs/{job}"))["parameters"] == {"site": url}
@@ -489,10 +489,16 @@ async def test_sharing_lists_the_secrets_in_plain_text_and_moves_them(
         assert 'http request "query": Tenant' in warning
         assert "--move-secrets" in warning
         assert PLAIN not in warning
-        assert "warning" not in await share(f"{item} --move-secrets")
+        if "flow" in item:  # past the JupyterLab of the owner, whose notebooks would lack them
+            await service.ask("ada", "POST plain-secrets?kind=flow&name=a.flow.json", expect=400)
+            assert PLAIN in (jp_root_dir / "a.flow.json").read_text()
+        report = await share(f"{item} --move-secrets")
+        assert "warning" not in report
+        assert 'Moved to the secret store: http request "query": Tenant' in report
     revision = await service.ask("ada", "GET deployments/a/revisions/1")
     file = json.loads((jp_root_dir / "a.flow.json").read_text())
     assert PLAIN not in f"{revision}{file}"
+    assert "${secret:Tenant-" in str(file)
     assert keeper.platform.secrets.give(file) == saved["flow"]
     await service.ask("ada", "PUT deployments/b", {"flow": file, "strict": True}, expect=201)
     echoed = str(await service.ask("ada", "GET deployments/b/messages?wait_s=30"))

@@ -176,7 +176,7 @@ class ReplicaRouter:
         }
         if not copies:
             status = describe_deployment(spec, self._controller.machine, {})
-            why = f": {status['reason']}" if status["reason"] else ""
+            why = f": {status['reason'].rstrip('.')}" if status["reason"] else ""
             raise DeploymentStateError(
                 f'"{name}" is {status["state"]}{why}. Start it, or wait until it is running.'
             )

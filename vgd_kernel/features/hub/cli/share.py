@@ -100,7 +100,11 @@ def _add(client: Client, arguments: argparse.Namespace) -> list[dict[str, Any]]:
 
 def _warn(client: Client, arguments: argparse.Namespace, name: str, *, move: bool) -> None:
     """List the item's secrets in plain text, and offer to move them."""
-    secrets = client.plain_secrets(arguments.kind, name, move=move)
+    secrets = before = client.plain_secrets(arguments.kind, name)
+    if move:
+        secrets = client.plain_secrets(arguments.kind, name, move=True)
+    for secret in (each for each in before if each not in secrets):
+        say(f"Moved to the secret store: {secret['place']}: {secret['name']}", error=True)
     if not secrets:
         return
     say(f"vgd: warning: {secrets_warning(arguments.name, secrets, arguments.may)}", error=True)

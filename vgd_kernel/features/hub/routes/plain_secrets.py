@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import json
 import re
 from functools import partial
@@ -12,6 +13,7 @@ from typing import Any
 from tornado import web
 from vgd_server.access import allowed, has_permission, refusal
 from vgd_server.base import VGDHandler
+from vgd_server.people import person_of
 
 from vgd_kernel.app import secret_store
 from vgd_kernel.features.deployments.service import Deployments
@@ -48,12 +50,14 @@ class PlainSecretsHandler(VGDHandler):
         await self._list(move=True)
 
     async def _list(self, *, move: bool) -> None:
-        platform = await self.platform()
         kind, name = (self.get_query_argument(key, "") for key in ("kind", "name"))
         if kind not in ("job", "deployment", "flow"):
             raise FlowError(f"Unknown kind {kind[:40]!r}. Use job, deployment or flow.")
         if not await has_permission(self, needed := f"{kind}s:{'change' if move else 'read'}"):
             raise web.HTTPError(403, refusal(needed))
+        if move and kind == "flow":  # before the request goes on to a hub's space
+            await self._move_in_file(name)
+        platform = await self.platform()
 
         def moved(rows: list[Any]) -> list[Any]:
             own = secret_store(installed())  # checks and notebooks may have a store of their own
@@ -80,16 +84,30 @@ class PlainSecretsHandler(VGDHandler):
             file = platform.root / revisions[-1].origin.folder / f"{name}.flow.json"
             text = json.dumps(revisions[-1].flow)
         elif (file := (platform.root / path).resolve()).is_relative_to(platform.root):
-            code = await asyncio.to_thread(code_in, file)
-            is_movable = move and file.suffix == ".json"
-            if is_movable and (new := await asyncio.to_thread(moved, code)) != code:
-                async with saving(self, path):
-                    text = FileStyle(await asyncio.to_thread(file.read_text, "utf-8")).write(new)
-                    await asyncio.to_thread(write_atomic, file, text.encode())
-                code = new
-            rows, text = rows + code, await asyncio.to_thread(text_of, file)
+            rows += await asyncio.to_thread(code_in, file)
+            text = await asyncio.to_thread(text_of, file)
         in_steps = await asyncio.to_thread(_in_steps, file, text, platform.root) if text else []
         self.answer({"secrets": await asyncio.to_thread(_listed, rows, path) + in_steps})
+
+    async def _move_in_file(self, path: str) -> None:
+        """Rewrite a flow file, once both its owner's notebooks and their space have its secrets."""
+        root = await asyncio.to_thread(Path(self.contents_manager.root_dir).resolve)
+        file = (root / path).resolve()
+        is_flow = file.suffix == ".json" and file.is_relative_to(root)
+        old = await asyncio.to_thread(code_in, file) if is_flow else []
+        move = partial(_moved, old, path)
+        if await asyncio.to_thread(move, Intake({}, "", installed())) == old:
+            return
+        if (space := person_of(self).space) and not space.startswith("@"):
+            raise FlowError(
+                f"The notebooks of {space} could not read secrets that are moved from here. Move "
+                f"those of {path} in that user's JupyterLab or its terminal, without --space."
+            )
+        new = await asyncio.to_thread(secret_store(installed()).take_in, f"flow:{path}", move)
+        await self.settings["vgd_intake"].send(new)
+        async with saving(self, path):
+            text = FileStyle(await asyncio.to_thread(file.read_text, "utf-8")).write(new)
+            await asyncio.to_thread(write_atomic, file, text.encode())
 
 
 def _in_steps(file: Path, text: str, root: Path) -> list[dict[str, Any]]:
@@ -111,20 +129,20 @@ def _moved(rows: list[Any], target: str, intake: Intake) -> list[Any]:
         is_movable = isinstance(value, str) and name not in STARTING
         return intake.parameter(name, value, is_secret=True) if is_movable else value
 
-    def replaced(value: Any, secrets: list[str]) -> Any:
+    def replaced(value: Any, secrets: dict[str, str]) -> Any:
         if isinstance(value, dict):
             return {key: replaced(item, secrets) for key, item in value.items()}
         if isinstance(value, list):
             return [replaced(item, secrets) for item in value]
         if not secrets or not isinstance(value, str) or "`" in value:
             return value  # a reference is a syntax error in a JavaScript template
-        return re.sub("|".join(secrets), lambda match: intake.reference("moved", match[0]), value)
+        pattern = "|".join(sorted(map(re.escape, secrets), key=len, reverse=True))
+        return re.sub(pattern, lambda match: intake.named(secrets[match[0]], match[0]), value)
 
     def in_row(row: dict[str, Any]) -> dict[str, Any]:
         if row.keys() == {"parameters"}:
             return {"parameters": {k: parameter(k, v) for k, v in row["parameters"].items()}}
-        secrets = sorted(map(re.escape, likely_secrets(row)), key=len, reverse=True)
-        fields = row.keys() - DOCUMENT_FIELDS
+        secrets, fields = likely_secrets(row), row.keys() - DOCUMENT_FIELDS
         return row | {key: replaced(row[key], secrets) for key in fields}
 
     return [in_row(row) if isinstance(row, dict) else row for row in rows]
@@ -132,9 +150,12 @@ def _moved(rows: list[Any], target: str, intake: Intake) -> list[Any]:
 
 def _listed(rows: list[Any], target: str) -> list[dict[str, Any]]:
     listed: dict[tuple[str, str], bool] = {}
+    cells = itertools.count(1)
     for row, moved in zip(rows, _moved(rows, target, Intake({}, "", installed())), strict=True):
-        place, left = "the notebook's code", likely_secrets(moved)
-        if isinstance(row, dict):
+        left = likely_secrets(moved)
+        if not isinstance(row, dict):
+            place = f"cell {next(cells)} of the notebook"
+        else:
             label = row.get("name") or row.get("label") or row.get("notebook") or row.get("id")
             place = f'{row["type"]} "{label}"' if label else _JOB_FIELDS[next(iter(row))]
         listed |= {(place, name): text not in left for text, name in likely_secrets(row).items()}

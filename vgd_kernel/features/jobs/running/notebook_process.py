@@ -75,8 +75,8 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
             raise SandboxError(f"{notebook.name}, cell {at.number}: {limit}", "memory") from None
         raise TargetError(
             f"{notebook.name}, cell {at.number}{_line(error)}: {error.ename}: "
-            f"{_NO_PYTHON.sub('', error.evalue).removesuffix('.')}. See the executed copy "
-            f"{Path(task['output']).name} for the full traceback."
+            f"{_NO_PYTHON.sub('', error.evalue).removesuffix('.')}. See the log or the "
+            f"executed copy {Path(task['output']).name} for the full traceback."
             + (_IN_SANDBOX if "sandbox" in task and _REFUSAL.search(str(error)) else "")
         ) from None
     except NoSuchKernel as error:

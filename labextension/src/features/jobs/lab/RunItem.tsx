@@ -196,7 +196,8 @@ function Values(props: {
   readonly values: JsonObject;
 }): JSX.Element | null {
   const facts = Object.entries(props.values).map(
-    ([name, value]) => [name, typedText(value)] as const
+    ([name, value]) =>
+      [name, typedText(value).replace(/\$\{secret:[\w.-]+\}/g, '[secret]')] as const
   );
   if (facts.length === 0) return null;
   return (
