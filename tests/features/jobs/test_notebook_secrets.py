@@ -104,6 +104,7 @@ async def test_a_run_gets_its_secrets_and_leaves_none_behind(tmp_path, monkeypat
         failed, succeeded = await schedule.runs(made.id)
     assert (succeeded.state, succeeded.error) == ("succeeded", "")
     assert "ValueError: refused mysql://ada:[secret]@plant [secret]" in failed.error
+    assert "See the log or the executed copy" in failed.error  # a guest can open only the log
     got = tmp_path / "got.txt"
     assert json.loads(got.read_text()) == [SECRETS, "Zq7-named"]
     assert b"[secret]" in RunReport(tmp_path, "weekly", succeeded).page()

@@ -114,6 +114,14 @@ describe('the panel of jobs', () => {
     ]);
   });
 
+  it('shows a stored parameter of a run as [secret]', async () => {
+    const parameters = { db_password: '${secret:param.notebook.db_password-3083}' };
+    await show({ 'GET jobs/j1/runs': { runs: [{ ...RUN, parameters }] } });
+    await press('job-daily-open');
+    await press('run-open');
+    expect(screen.queryByText('[secret]')).not.toBeNull();
+  });
+
   it('draws a part of many jobs, and finds the others by their name', async () => {
     const jobs = Array.from({ length: 250 }, (_, n) => ({ ...JOB, id: `j${n}`, name: `job${n}` }));
     await show({ 'GET jobs': { jobs } });
