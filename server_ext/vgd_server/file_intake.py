@@ -56,15 +56,15 @@ class FileIntake:
         """Return the entries of a file without literal secrets; see `SecretStore.take_out`."""
         store = secret_store(installed())
         taken = await asyncio.to_thread(store.take_out, entries, self._file(path))
-        await self._propagate(entries, taken)
+        await self._propagate(taken if taken != entries else [])
         return taken
 
     async def take_out_of_file(self, content: bytes, path: str) -> bytes:
         """Return the content of any file; a flow's without literal secrets."""
         if not path.lower().endswith(".json"):
             return content
-        taken, before, after = await asyncio.to_thread(self._take_out_of_file, content, path)
-        await self._propagate(before, after)
+        taken, changed = await asyncio.to_thread(self._take_out_of_file, content, path)
+        await self._propagate(changed)
         return taken
 
     async def send(self, entries: list[Entry]) -> None:
@@ -103,18 +103,14 @@ class FileIntake:
     def _file(self, path: str) -> Path:
         return Path(getattr(self._manager, "root_dir", ""), path.strip("/"))
 
-    def _take_out_of_file(
-        self, content: bytes, path: str
-    ) -> tuple[bytes, list[Entry], list[Entry]]:
-        """Return the new content, and the entries before and after if they differ."""
+    def _take_out_of_file(self, content: bytes, path: str) -> tuple[bytes, list[Entry]]:
+        """Return the new content, and its entries if it has changed."""
         file = self._file(path)
         try:
             taken = secret_store(installed()).take_out_of_file(content, file)
         except VgdError as error:
             raise web.HTTPError(500, "Cannot store the secrets in %s: %s", path, error) from None
-        if taken is content:
-            return content, [], []
-        return taken, flow_in(content, file), flow_in(taken, file)
+        return taken, [] if taken is content else flow_in(taken, file)
 
     def _saving(self, save: Callable[..., Any]) -> Callable[..., Any]:
         @wraps(save)
@@ -140,17 +136,17 @@ class FileIntake:
             else:
                 saved = None
             if (content := _content(model, path)) is not None:
-                taken, before, after = self._take_out_of_file(content, path)
+                taken, changed = self._take_out_of_file(content, path)
                 if taken is not content:
-                    self._tasks.spawn(self._propagate(before, after))
+                    self._tasks.spawn(self._propagate(changed))
                     return save(_with_content(model, taken), path)
             return saved or save(model, path)
 
         return saving
 
-    async def _propagate(self, before: list[Entry], after: list[Entry]) -> None:
+    async def _propagate(self, entries: list[Entry]) -> None:
         try:
-            await self.send(after if before != after else [])
+            await self.send(entries)
         except VgdError as error:  # the file is saved; deploying it names what is missing
             logger.warning("Deployments and jobs did not receive a flow's secrets: %s", error)
 
