@@ -57,8 +57,6 @@ class _Handler(VGDHandler):
 
 
 class FlowRevisionsHandler(_Handler):
-    """``/flow-revisions``."""
-
     @allowed("flows:read")
     async def get(self) -> None:
         """Return the revisions of a file, newest first, without their flows."""
@@ -86,8 +84,6 @@ class FlowRevisionsHandler(_Handler):
 
 
 class FlowRevisionHandler(_Handler):
-    """``/flow-revisions/{number}``."""
-
     @allowed("flows:read")
     async def get(self, number: str) -> None:
         """Return the flow of one revision."""
@@ -98,8 +94,6 @@ class FlowRevisionHandler(_Handler):
 
 
 class FlowRevisionMoveHandler(_Handler):
-    """``/flow-revisions/move``."""
-
     @allowed("flows:change")
     async def post(self) -> None:
         """Let the revisions follow a renamed file."""

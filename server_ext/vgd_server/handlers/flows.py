@@ -58,8 +58,6 @@ class NotebookBody(Body):
 
 
 class FlowNotebookHandler(VGDHandler):
-    """``/flows/notebook``."""
-
     @allowed("flows:read")
     async def post(self) -> None:
         """Return a notebook whose code builds a flow. The client saves it."""
@@ -86,8 +84,6 @@ class FlowNotebookHandler(VGDHandler):
 
 
 class FlowCheckHandler(VGDHandler):
-    """``/flows/check``."""
-
     @allowed("flows:read", share="any")
     async def post(self) -> None:
         """Return the problems of a flow, without starting it."""
@@ -106,8 +102,6 @@ class FlowCheckHandler(VGDHandler):
 
 
 class FlowsHandler(VGDHandler):
-    """``/flows``."""
-
     @allowed("flows:read", share="any")
     async def get(self) -> None:
         """Return the flow files below the server's root."""
@@ -121,8 +115,6 @@ class FlowsHandler(VGDHandler):
 
 
 class FlowHandler(VGDHandler):
-    """``/flows/{path}``."""
-
     @allowed("flows:read", share="flow")
     async def get(self, path: str) -> None:
         """Return a flow and its revision."""

@@ -11,8 +11,6 @@ from vgd_server.base import VGDHandler
 
 
 class GuideHandler(VGDHandler):
-    """``/guide``."""
-
     @allowed("flows:read", verbatim=True)
     async def get(self) -> None:
         """Return the notebooks and their data files, for JupyterLab to save for the user."""

@@ -8,8 +8,6 @@ from vgd_server.people import person_of
 
 
 class MeHandler(VGDHandler):
-    """``/me``."""
-
     @allowed("spaces:read", share="any")
     async def get(self) -> None:
         """Return the user's name and permissions, and the space that they are in."""

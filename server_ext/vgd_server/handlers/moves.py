@@ -26,8 +26,6 @@ class MoveBody(Body):
 
 
 class MovesHandler(VGDHandler):
-    """``/moves``."""
-
     @allowed("flows:change")
     async def post(self) -> None:
         """Update the references to a file or folder that has moved."""

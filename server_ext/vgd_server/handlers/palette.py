@@ -36,8 +36,6 @@ def folder_types(
 
 
 class PaletteHandler(VGDHandler):
-    """``/palette``."""
-
     @allowed("flows:read", share="any", verbatim=True)
     async def get(self) -> None:
         """Return every node type with its form."""

@@ -23,8 +23,6 @@ class SecretsBody(Body):
 
 
 class SecretsHandler(VGDHandler):
-    """``/secrets``."""
-
     @allowed("secrets:read")
     async def get(self) -> None:
         """Return the names of the secrets of each node."""
@@ -33,8 +31,6 @@ class SecretsHandler(VGDHandler):
 
 
 class NodeSecretsHandler(VGDHandler):
-    """``/secrets/{id}``."""
-
     @allowed("secrets:change")
     async def put(self, id: str) -> None:
         """Store secrets for a node."""

@@ -10,8 +10,6 @@ from vgd_server.base import VGDHandler
 
 
 class SoftwareHandler(VGDHandler):
-    """``/software``."""
-
     @allowed("flows:read", verbatim=True)
     async def get(self) -> None:
         """Describe the installation of the process that manages deployments and jobs."""

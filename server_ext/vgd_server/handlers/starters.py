@@ -12,8 +12,6 @@ from vgd_server.base import VGDHandler
 
 
 class StartersHandler(VGDHandler):
-    """``/starters``."""
-
     @allowed("flows:read", verbatim=True)
     async def get(self) -> None:
         """Return a summary card for each starter."""
@@ -26,8 +24,6 @@ class StartersHandler(VGDHandler):
 
 
 class StarterHandler(VGDHandler):
-    """``/starters/{name}``."""
-
     @allowed("flows:read", verbatim=True)
     async def get(self, name: str) -> None:
         """Return a starter's flow and files. The client saves them with its own permissions."""

@@ -38,8 +38,6 @@ class EditBody(Body):
 
 
 class PageHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):  # type: ignore[misc]  # jupyter_server has no types here
-    """``/canvases/link``."""
-
     auth_resource = "vgd"
 
     @allowed_socket("flows:read")
@@ -110,8 +108,6 @@ async def _ask(handler: VGDHandler, canvas: str, edit: dict[str, Any] | None = N
 
 
 class CanvasesHandler(VGDHandler):
-    """``/canvases``."""
-
     @allowed("flows:read")
     async def get(self) -> None:
         """Return the user's open canvases."""
@@ -120,8 +116,6 @@ class CanvasesHandler(VGDHandler):
 
 
 class CanvasFlowHandler(VGDHandler):
-    """``/canvases/flow``."""
-
     @allowed("flows:read")
     async def get(self) -> None:
         """Return the flow on a canvas, as a model may read it."""
@@ -129,8 +123,6 @@ class CanvasFlowHandler(VGDHandler):
 
 
 class CanvasEditsHandler(VGDHandler):
-    """``/canvases/edits``."""
-
     @allowed("flows:change")
     async def post(self) -> None:
         """Propose an edit on a canvas."""

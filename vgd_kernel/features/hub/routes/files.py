@@ -36,8 +36,6 @@ class _Handler(VGDHandler):
 
 
 class FilesHandler(_Handler):
-    """``/files``."""
-
     @allowed("flows:read")
     async def get(self) -> None:
         """List a folder."""

@@ -37,8 +37,6 @@ _JOB_FIELDS = {"notify": "a notification", "parameters": "the job's parameters"}
 
 
 class PlainSecretsHandler(VGDHandler):
-    """``/plain-secrets``."""
-
     @allowed("spaces:read")
     async def get(self) -> None:
         """List the secrets."""

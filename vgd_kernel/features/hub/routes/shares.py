@@ -17,8 +17,6 @@ ALONE = (
 
 
 class SpacesHandler(VGDHandler):
-    """``/spaces``."""
-
     @allowed("spaces:read")
     async def get(self) -> None:
         """Return the spaces that the user belongs in, and what is shared with them."""
@@ -27,8 +25,6 @@ class SpacesHandler(VGDHandler):
 
 
 class SharesHandler(VGDHandler):
-    """``/shares``."""
-
     @allowed("spaces:read")
     async def get(self) -> None:
         """Return what this space shares."""
@@ -43,8 +39,6 @@ class SharesHandler(VGDHandler):
 
 
 class ShareHandler(VGDHandler):
-    """``/shares/{id}``."""
-
     @allowed("spaces:share")
     async def delete(self, id: str) -> None:
         """Withdraw a share."""

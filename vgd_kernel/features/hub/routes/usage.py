@@ -29,8 +29,6 @@ def span_of(handler: web.RequestHandler) -> tuple[float, float]:
 
 
 class UsageHandler(VGDHandler):
-    """``/usage``."""
-
     @allowed("workers:read")
     async def get(self) -> None:
         """Return the current and past usage of the server and each flow."""
@@ -39,8 +37,6 @@ class UsageHandler(VGDHandler):
 
 
 class LimitsHandler(VGDHandler):
-    """``/limits``."""
-
     @allowed("workers:read")
     async def get(self) -> None:
         """Return the limits that are set here, and those that the hub sets for this space."""
@@ -49,8 +45,6 @@ class LimitsHandler(VGDHandler):
 
 
 class LimitHandler(VGDHandler):
-    """``/limits/{path}``."""
-
     @allowed("workers:change")
     async def put(self, name: str) -> None:
         """Set or remove limits of a flow or of the total; other limits are unchanged."""

@@ -20,8 +20,6 @@ class EventBody(Body):
 
 
 class EventsHandler(VGDHandler):
-    """``/events``."""
-
     @allowed("jobs:run")
     async def post(self) -> None:
         """Run the jobs that wait for a message on this topic."""

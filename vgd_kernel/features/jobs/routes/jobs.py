@@ -28,8 +28,6 @@ class JobFields(Body):
 
 
 class JobsHandler(VGDHandler):
-    """``/jobs``."""
-
     @allowed("jobs:read", share="any")
     async def get(self) -> None:
         """Return all jobs."""
@@ -46,8 +44,6 @@ class JobsHandler(VGDHandler):
 
 
 class FormHandler(VGDHandler):
-    """``/jobs/form``."""
-
     @allowed("jobs:read", share="form")
     async def get(self) -> None:
         """Return the kind and parameters of a target."""
@@ -57,8 +53,6 @@ class FormHandler(VGDHandler):
 
 
 class CheckHandler(VGDHandler):
-    """``/jobs/check``."""
-
     @allowed("jobs:read", share="form")
     async def post(self) -> None:
         """Validate an unsaved job, and return when it would run."""
@@ -69,8 +63,6 @@ class CheckHandler(VGDHandler):
 
 
 class JobHandler(VGDHandler):
-    """``/jobs/{id}``."""
-
     @allowed("jobs:read", share="job")
     async def get(self, id: str) -> None:
         """Return one job."""
@@ -115,8 +107,6 @@ class SandboxBody(Body):
 
 
 class SandboxHandler(VGDHandler):
-    """``/jobs/{id}/sandbox``."""
-
     @allowed("jobs:read", share="job")
     async def get(self, id: str) -> None:
         """Return the access of a job of a flow."""
@@ -140,8 +130,6 @@ class ApprovalBody(Body):
 
 
 class ApprovalHandler(VGDHandler):
-    """``/jobs/{id}/approval``."""
-
     @allowed("jobs:change", share="job")
     async def get(self, id: str) -> None:
         """Return what has changed since the job's code was approved."""
@@ -159,8 +147,6 @@ class ApprovalHandler(VGDHandler):
 
 
 class PauseHandler(VGDHandler):
-    """``/jobs/{id}/pause``."""
-
     @allowed("jobs:run", share="job")
     async def post(self, id: str) -> None:
         """Run a job only on demand from now on."""
@@ -170,8 +156,6 @@ class PauseHandler(VGDHandler):
 
 
 class ResumeHandler(VGDHandler):
-    """``/jobs/{id}/resume``."""
-
     @allowed("jobs:run", share="job")
     async def post(self, id: str) -> None:
         """Let a paused job run by its trigger again."""

@@ -18,8 +18,6 @@ class _Body(Body, MailBody):
 
 
 class MailHandler(VGDHandler):
-    """``/mail``."""
-
     @allowed("jobs:change")
     async def post(self) -> None:
         """Send an email. A user who may add jobs can already do so with notifications."""

@@ -30,8 +30,6 @@ MAX_BYTES = 100_000_000
 
 
 class ReportHandler(VGDHandler):
-    """``/jobs/{id}/report``."""
-
     content_security_policy = POLICY
 
     @allowed("jobs:read", share="report")

@@ -39,8 +39,6 @@ class BackfillBody(Body):
 
 
 class RunsHandler(VGDHandler):
-    """``/jobs/{id}/runs``."""
-
     @allowed("jobs:read", share="job")
     async def get(self, id: str) -> None:
         """Return the runs of a job, newest first."""
@@ -76,8 +74,6 @@ class RunsHandler(VGDHandler):
 
 
 class RunHandler(VGDHandler):
-    """``/jobs/{id}/runs/{run}``."""
-
     @allowed("jobs:read", share="job")
     async def get(self, id: str, run: str) -> None:
         """Return one run; wait for its end if asked."""
@@ -89,8 +85,6 @@ class RunHandler(VGDHandler):
 
 
 class RetryCheckHandler(VGDHandler):
-    """``/jobs/{id}/retry-check``."""
-
     @allowed("jobs:read", share="job")
     async def get(self, id: str) -> None:
         """Return the warnings to show before a manual retry."""
@@ -100,8 +94,6 @@ class RetryCheckHandler(VGDHandler):
 
 
 class CancelHandler(VGDHandler):
-    """``/jobs/{id}/runs/{run}/cancel``."""
-
     @allowed("jobs:run", share="job")
     async def post(self, id: str, run: str) -> None:
         """Cancel a run and return it; a finished run is unaffected."""
@@ -112,8 +104,6 @@ class CancelHandler(VGDHandler):
 
 
 class RunLogHandler(VGDHandler):
-    """``/jobs/{id}/runs/{run}/log``."""
-
     @allowed("jobs:read", share="job")
     async def get(self, id: str, run: str) -> None:
         """Return what a run printed after a number of bytes."""
@@ -122,8 +112,6 @@ class RunLogHandler(VGDHandler):
 
 
 class BackfillsHandler(VGDHandler):
-    """``/jobs/{id}/backfills``."""
-
     @allowed("jobs:read", share="job")
     async def get(self, id: str) -> None:
         """Return the backfills of a job with their progress, newest first."""
@@ -142,8 +130,6 @@ class BackfillsHandler(VGDHandler):
 
 
 class CancelBackfillHandler(VGDHandler):
-    """``/jobs/{id}/backfills/{backfill}/cancel``."""
-
     @allowed("jobs:run", share="job")
     async def post(self, id: str, backfill: str) -> None:
         """Cancel the queued and running runs of a backfill."""
@@ -153,8 +139,6 @@ class CancelBackfillHandler(VGDHandler):
 
 
 class CalendarHandler(VGDHandler):
-    """``/runs``."""
-
     @allowed("jobs:read")
     async def get(self) -> None:
         """Return the runs of all jobs in a span of time."""
@@ -165,8 +149,6 @@ class CalendarHandler(VGDHandler):
 
 
 class DaysHandler(VGDHandler):
-    """``/runs/days``."""
-
     @allowed("jobs:read")
     async def get(self) -> None:
         """Return how many runs there are on each day of a calendar."""
@@ -185,8 +167,6 @@ class DaysHandler(VGDHandler):
 
 
 class ComingHandler(VGDHandler):
-    """``/runs/coming``."""
-
     @allowed("jobs:read")
     async def get(self) -> None:
         """Return the scheduled runs in a time range."""
