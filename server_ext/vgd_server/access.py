@@ -58,12 +58,10 @@ def allowed_socket(
 
 
 async def permissions(handler: Any) -> list[str]:
-    """Return the permissions of a request's user, sorted by name."""
     return [name for name in person_of(handler).permissions if await _is_authorized(handler, name)]
 
 
 async def has_permission(handler: Any, permission: str) -> bool:
-    """Return whether the user of a request has a permission."""
     has = permission in person_of(handler).permissions
     return has and await _is_authorized(handler, permission)
 
@@ -134,7 +132,6 @@ def _guarded(
 
 
 def refusal(permission: str, *, is_guest: bool = False) -> str:
-    """Return the error message for a missing permission."""
     text = PERMISSIONS[permission].text
     whom = "the administrator of this server"
     if is_guest:

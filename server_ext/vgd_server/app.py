@@ -55,7 +55,6 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         super()._link_jupyter_server_extension(serverapp)
 
     def initialize_settings(self) -> None:
-        """Create the objects that the handlers share."""
         environment = whole_environment()
         drop_secret_variables()
         isolate_tls_errors()
@@ -104,7 +103,6 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         return settings
 
     def initialize_handlers(self) -> None:
-        """Register every route below the server's base URL."""
         for path, handler in routes():
             self.handlers.append((url_path_join("/vgd/api", path), handler))
         self.handlers.extend(server_routes())
@@ -118,7 +116,6 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         return bool(self.settings[SETTING].has_work())
 
     async def stop_extension(self) -> None:
-        """Stop with the server."""
         await self.settings["vgd_moves"].close()
         await self.settings["vgd_intake"].close()
         await self.settings[SETTING].stop()

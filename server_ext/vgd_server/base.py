@@ -76,7 +76,6 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
     election_deadline_s = 0.0
 
     async def platform(self) -> Platform:
-        """Return the running platform of this server."""
         await self.settings["vgd_moves"].settled()
         manager = self.settings["vgd_platform"]
         if self._changing_permission:
@@ -108,7 +107,6 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
 
     @property
     def user(self) -> str:
-        """Unique name of the user."""
         return person_of(self).username
 
     def body(self, model: type[BodyT]) -> BodyT:
@@ -168,7 +166,6 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
         return int(text)
 
     def answer(self, data: Any, status: int = 200) -> None:
-        """Finish with JSON."""
         self.set_status(status)
         self.finish(json.dumps(data))
 
@@ -215,7 +212,6 @@ def wants_marked_numbers(handler: Any) -> bool:
 
 
 def describe_error(status_code: int, error: BaseException | None) -> dict[str, Any]:
-    """Return an error as the JSON object that the API answers with."""
     standard = responses.get(status_code, "Error")
     if isinstance(error, VgdError):
         reply: dict[str, Any] = {"message": str(error), "reason": type(error).__name__}

@@ -97,7 +97,6 @@ class FileIntake:
                 await self.send(parse_entries(json.dumps(fields.get("flow"))))
 
     async def close(self) -> None:
-        """Stop copying secrets to the platform."""
         await self._tasks.close()
 
     def _file(self, path: str) -> Path:

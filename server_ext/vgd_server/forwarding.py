@@ -49,7 +49,6 @@ ELECTION_WAIT_S = 20.0
 ELECTION_POLL_S = 0.2
 
 MAX_ACTION_LENGTH = 100
-"""The maximum length of an action in the audit log."""
 
 
 class ElsewhereError(Exception):

@@ -39,7 +39,6 @@ class ParentLogHandler(logging.Handler):
         return record.levelno >= logging.WARNING or record.name.startswith("vgd_")
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Write a line to the standard output."""
         fields = {"logger": record.name, "level": record.levelno, "text": self.format(record)}
         sys.stdout.write(json.dumps(fields | dict(fields_of(record))) + "\n")
         sys.stdout.flush()
@@ -118,7 +117,6 @@ def configure(order: HeadlessConfig, state: str) -> Config:
 
 
 def free_port() -> int:
-    """Return a port that is free now."""
     with socket.socket() as probe:
         probe.bind((LOOPBACK, 0))
         return int(probe.getsockname()[1])

@@ -76,7 +76,6 @@ def person_of(handler: Any) -> Person:
 
 
 def read_only(permissions: Iterable[str]) -> list[str]:
-    """Return only the read-only permissions."""
     return [name for name in permissions if PERMISSIONS[name].action == "read"]
 
 

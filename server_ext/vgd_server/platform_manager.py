@@ -101,7 +101,6 @@ class PlatformManager:
         return self._platform is not None and self._platform.has_work()
 
     def note_activity(self) -> None:
-        """Update the server's last-activity time if there is work."""
         if self.has_work():
             times = self._serverapp.web_app.settings["last_activity_times"]
             times["vgd"] = datetime.now(UTC)

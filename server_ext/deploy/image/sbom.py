@@ -42,7 +42,6 @@ def debian_packages(root: Path) -> Iterator[Component]:
 
 
 def python_packages(folder: str) -> Iterator[Component]:
-    """Yield the Python packages that are installed in a folder."""
     for package in distributions(path=[folder]):
         fields = package.metadata
         licence = fields.get("License-Expression") or fields.get("License") or ""

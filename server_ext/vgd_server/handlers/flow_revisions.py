@@ -86,7 +86,6 @@ class FlowRevisionsHandler(_Handler):
 class FlowRevisionHandler(_Handler):
     @allowed("flows:read")
     async def get(self, number: str) -> None:
-        """Return the flow of one revision."""
         key = self.path_of_query()
         store = await self.revisions()
         revision = self.path_number("number", number)

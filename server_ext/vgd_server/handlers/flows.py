@@ -104,7 +104,6 @@ class FlowCheckHandler(VGDHandler):
 class FlowsHandler(VGDHandler):
     @allowed("flows:read", share="any")
     async def get(self) -> None:
-        """Return the flow files below the server's root."""
         manager = self.contents_manager
         if isinstance(manager, FileContentsManager):
             files, left_out = await asyncio.to_thread(flows_on_disk, manager)
@@ -117,7 +116,6 @@ class FlowsHandler(VGDHandler):
 class FlowHandler(VGDHandler):
     @allowed("flows:read", share="flow")
     async def get(self, path: str) -> None:
-        """Return a flow and its revision."""
         document = await self._load(path)
         self.answer(_describe(path, document))
 
@@ -141,7 +139,6 @@ class FlowHandler(VGDHandler):
 
     @allowed("flows:change")
     async def delete(self, path: str) -> None:
-        """Delete a flow file."""
         await self._load_text(path)
         await ensure_async(self.contents_manager.delete(path))
         self.set_status(204)

@@ -38,7 +38,6 @@ def folder_types(
 class PaletteHandler(VGDHandler):
     @allowed("flows:read", share="any", verbatim=True)
     async def get(self) -> None:
-        """Return every node type with its form."""
         registry = folder_types(self, self.get_query_argument("folder", ""))
         types = await asyncio.to_thread(palette, registry)
         error = registry.load_error()

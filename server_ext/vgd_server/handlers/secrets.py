@@ -25,7 +25,6 @@ class SecretsBody(Body):
 class SecretsHandler(VGDHandler):
     @allowed("secrets:read")
     async def get(self) -> None:
-        """Return the names of the secrets of each node."""
         names = await asyncio.to_thread((await self.platform()).secrets.names)
         self.answer({"secrets": [{"node": id, "names": keys} for id, keys in names.items()]})
 
@@ -33,7 +32,6 @@ class SecretsHandler(VGDHandler):
 class NodeSecretsHandler(VGDHandler):
     @allowed("secrets:change")
     async def put(self, id: str) -> None:
-        """Store secrets for a node."""
         await self._set(id, self.body(SecretsBody).values)
 
     @allowed("secrets:change")

@@ -168,7 +168,6 @@ Connect = Callable[[Target, Site], Connection]
 
 
 def too_large(target: Target) -> CallFailedError:
-    """Return the error for a response that exceeds the size limit."""
     return CallFailedError(
         f"The response is larger than {target.policy.max_bytes / MEGABYTE:g} MB. Request less "
         'data, or increase "Maximum response size" in the config node.',

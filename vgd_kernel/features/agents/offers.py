@@ -95,8 +95,6 @@ class Material:
 
 @runtime_checkable
 class Offers(Protocol):
-    """Serves offers on the flows' port."""
-
     def open(self, ctx: Context, terms: OfferSettings) -> None:
         """Serve an offer until its node stops.
 

@@ -68,8 +68,6 @@ class Caller(Protocol):
 
 @runtime_checkable
 class Router(Protocol):
-    """The service that creates links and callers."""
-
     def link(self, target: Target, ctx: Context) -> Link:
         """Return a link that lasts until the node stops; it connects for its first call.
 

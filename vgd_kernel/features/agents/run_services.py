@@ -18,7 +18,6 @@ if TYPE_CHECKING:
 
 
 def services(settings: Settings) -> dict[type, object]:
-    """Return the implementation of each protocol."""
     return {Router: LazyProxy(partial(_router, settings)), Offers: LazyProxy(_offers)}
 
 

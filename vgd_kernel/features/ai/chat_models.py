@@ -246,8 +246,6 @@ class ModelClient(Protocol):
 
 @runtime_checkable
 class ChatModels(Protocol):
-    """Connects to providers of language models."""
-
     def connect(self, ctx: Context, settings: ModelSettings) -> ModelClient:
         """Return a client that lasts until the node stops; nothing is sent yet.
 

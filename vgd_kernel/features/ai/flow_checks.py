@@ -24,7 +24,6 @@ def check(view: View) -> Iterator[Problem]:
 
 
 def check_graphs(view: View) -> Iterable[Problem]:
-    """Return what is wrong with the drawn graphs of a flow."""
     if not any(map(is_drawn, view.document)):
         return ()
     return side_entrances(expand(view.document))

@@ -49,8 +49,6 @@ def reserved_keys(configurable: Mapping[str, Any]) -> str:
 
 @runtime_checkable
 class Graphs(Protocol):
-    """Runs graphs by LangGraph."""
-
     def open(self, ctx: Context, settings: GraphSettings) -> Receive:
         """Restore a node's threads, and return the handler that starts one for a message."""
 

@@ -10,7 +10,6 @@ from vgd_kernel.settings import Settings
 
 
 def services(settings: Settings) -> dict[type, object]:
-    """Return the implementation of each protocol."""
     return {Graphs: LangGraphs(), ChatModels: LazyProxy(_chat_models)}
 
 

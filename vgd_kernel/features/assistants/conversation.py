@@ -35,8 +35,6 @@ _without_tools: set[str] = set()
 
 
 class Conversation:
-    """The agent's toolbox, and the loop around the agent."""
-
     def __init__(self, draft: Draft, model: Entry, report: Callable[[str], None]) -> None:
         """``model`` is the chat model's entry, and ``report`` is called with each step."""
         self._draft, self._model, self._report = draft, model, report

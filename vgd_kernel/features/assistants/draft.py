@@ -51,7 +51,6 @@ class Draft:
         return self.check(self.base)
 
     def palette(self) -> list[dict[str, Any]]:
-        """Return the flow's node types."""
         return list(self._types.values())
 
     def open_flow(self, canvas: str = "") -> dict[str, Any]:

@@ -26,8 +26,6 @@ _ADDRESS_FIELDS = ("url", "host", "hostname", "server", "broker", "port", "provi
 
 
 class Editor:
-    """Makes one edit on a copy of a flow."""
-
     def __init__(self, flow: FlowDocument, registry: Registry, privacy: Privacy, tab: str) -> None:
         """Copy the flow; new nodes go on ``tab`` unless they are wired to a node elsewhere."""
         self._flow = FlowDocument(flow.entries())

@@ -27,8 +27,6 @@ _LAYOUT = re.compile(
 
 
 class Workspace(Protocol):
-    """The backend of the tools: a server's client or a draft."""
-
     def palette(self) -> list[dict[str, Any]]:
         """Return the node types."""
 

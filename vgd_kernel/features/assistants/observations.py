@@ -34,7 +34,6 @@ def of_message(msg: Mapping[str, Any], privacy: Privacy) -> str:
 
 
 def of_value(value: Any, privacy: Privacy) -> str:
-    """Describe a value."""
     if isinstance(value, list) or not is_table(value):
         return privacy.text(_type_of(value)) + _example(value, privacy)
     view = DeferredView(value) if isinstance(value, Deferred) else TableView(value)

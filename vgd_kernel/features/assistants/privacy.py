@@ -56,7 +56,6 @@ class Privacy:
         return redact(text)
 
     def entry(self, entry: Mapping[str, Any]) -> Entry:
-        """Return an entry without secrets and stored data."""
         fields = without_secrets(_public(entry), self._registry)
         return {
             key: each if key in _STRUCTURE else self._json(each) for key, each in fields.items()

@@ -63,7 +63,6 @@ class PageHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):  
         self._resolve(frame)
 
     def on_close(self) -> None:
-        """Forget the page, and fail its requests."""
         self._pages.discard(self)
         for id in self._waiting:
             self._resolve(PageFrame(id=id, error=_NO_ANSWER))
@@ -110,7 +109,6 @@ async def _ask(handler: VGDHandler, canvas: str, edit: dict[str, Any] | None = N
 class CanvasesHandler(VGDHandler):
     @allowed("flows:read")
     async def get(self) -> None:
-        """Return the user's open canvases."""
         titles = {id: title for page in _pages_of(self) for id, title in page.canvases.items()}
         self.answer({"canvases": [{"id": id, "title": title} for id, title in titles.items()]})
 
@@ -125,7 +123,6 @@ class CanvasFlowHandler(VGDHandler):
 class CanvasEditsHandler(VGDHandler):
     @allowed("flows:change")
     async def post(self) -> None:
-        """Propose an edit on a canvas."""
         body = self.body(EditBody)
         self.answer(await _ask(self, body.canvas, body.model_dump(exclude={"canvas"})))
 

@@ -87,8 +87,6 @@ def citation(metadata: Mapping[str, Any]) -> str:
 
 @dataclass(frozen=True, slots=True)
 class EmbeddingChoice:
-    """The settings of an embedding model, as in the ``embedding model`` node."""
-
     kind: Literal["local", "provider", "class"] = "local"
     model: str = DEFAULT_EMBEDDINGS
     pooling: Literal["mean", "first"] = "mean"
@@ -114,8 +112,6 @@ def model_parts(model: str) -> tuple[str, str]:
 
 
 class Embedder(Protocol):
-    """A model that computes text embeddings."""
-
     @property
     def model(self) -> str:
         """Its name. If ``@`` and a fingerprint follow, they alone identify the model."""

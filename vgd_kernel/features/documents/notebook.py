@@ -25,7 +25,6 @@ class Rows(list[tuple[Any, ...]]):
     """The rows returned by a statement, as a list with cursor-style methods."""
 
     def fetchall(self) -> list[tuple[Any, ...]]:
-        """Return all rows."""
         return list(self)
 
     def fetchone(self) -> tuple[Any, ...] | None:

@@ -12,7 +12,6 @@ from vgd_kernel.settings import (
 
 
 def services(settings: Settings) -> dict[type, object]:
-    """Return the implementation of each protocol."""
     return {
         AttachmentReader: LazyProxy(_attachment_reader),
         DocumentReader: LazyProxy(_document_reader),

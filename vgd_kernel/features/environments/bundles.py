@@ -41,7 +41,6 @@ class Bundle(msgspec.Struct, frozen=True):
 
     @classmethod
     def load(cls, cache: Cache, digest: str) -> Self:
-        """Read it from a cache."""
         if not cache.has(digest):
             raise PackageError("The flow's Python environment is not cached. Restart the flow.")
         bundle = msgspec.json.decode(cache.blob(digest).read_bytes(), type=cls)

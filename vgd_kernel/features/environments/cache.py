@@ -38,8 +38,6 @@ _TAG = b"Signature: 8a477f597d28d172789f06886806bc55\n"
 
 @dataclass(frozen=True, slots=True)
 class Cache:
-    """The cache folder, with the machine's settings for environments."""
-
     folder: Path
     settings: EnvironmentSettings
 

@@ -44,12 +44,10 @@ class Lock(msgspec.Struct, frozen=True):
     python: str | msgspec.UnsetType = msgspec.UNSET  # unset is not encoded, so hashes stay the same
 
     def to_json(self) -> dict[str, Any]:
-        """Return it as a JSON object."""
         return dict(msgspec.to_builtins(self))
 
     @classmethod
     def from_json(cls, data: Mapping[str, Any]) -> Self:
-        """Read what `to_json` wrote."""
         return msgspec.convert(data, cls)
 
     @property

@@ -11,7 +11,6 @@ from vgd_kernel.settings import Settings
 
 
 def services(settings: Settings) -> dict[type, Any]:
-    """Return the implementation of each service."""
     cache = Cache.of(settings)
 
     def local() -> PythonEnvironments:

@@ -50,11 +50,9 @@ class HubApi:
         )
 
     def close(self) -> None:
-        """Close the connection."""
         self._http.close()
 
     def members(self) -> dict[str, Member]:
-        """Return all users by name."""
         users: list[dict[str, Any]] = []
         while page := self.ask("GET", "users", params={"offset": len(users)}):
             users += page

@@ -36,8 +36,6 @@ HAND_OVER = "hand-over.lock"
 
 @dataclass(frozen=True, slots=True)
 class HubFolder:
-    """The paths and keys in a hub's folder."""
-
     path: Path
 
     @classmethod
@@ -63,7 +61,6 @@ class HubFolder:
 
     @property
     def database(self) -> Path:
-        """JupyterHub's database."""
         return self.path / "jupyterhub.sqlite"
 
     @property

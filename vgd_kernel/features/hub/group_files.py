@@ -54,7 +54,6 @@ class GroupFiles:
         return {"files": files, "left_out": len(entries) - len(files)}
 
     def read(self, path: str) -> bytes:
-        """Return the content of a file."""
         file = self._file(path)
         check_size(path, file.stat().st_size)
         return file.read_bytes()
@@ -73,7 +72,6 @@ class GroupFiles:
         return self._described(file)
 
     def remove(self, path: str) -> None:
-        """Delete a file."""
         self._file(path).unlink()
 
     def _file(self, path: str) -> Path:

@@ -69,8 +69,6 @@ class RunningHub:
 
 
 class HubProcess:
-    """Starts and stops the hub of a folder."""
-
     def __init__(
         self, folder: HubFolder, settings: HubSettings, spaces: Path, environment: Mapping[str, str]
     ) -> None:
@@ -81,7 +79,6 @@ class HubProcess:
         self._note = folder.run / "hub.json"
 
     def running(self) -> RunningHub | None:
-        """Return the hub, None when it does not run."""
         with contextlib.suppress(OSError, ValueError, TypeError, psutil.Error):
             hub = RunningHub(**json.loads(self._note.read_text("utf-8")))
             if str(self._folder.config) in psutil.Process(hub.pid).cmdline():  # a zombie has none

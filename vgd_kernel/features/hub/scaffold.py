@@ -82,7 +82,6 @@ def create_hub(
 
 
 def is_free(host: str, port: int) -> bool:
-    """Return whether a port is available for listening."""
     family = socket.AF_INET6 if ":" in host else socket.AF_INET
     try:
         socket.create_server((host, port), family=family).close()

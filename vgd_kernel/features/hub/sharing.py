@@ -23,7 +23,6 @@ Thing = tuple[Kind, str]
 """A kind and a name: the id of a job (for its report, too), a deployment's name, a flow's path."""
 
 Grants = dict[Thing, frozenset[str]]
-"""Permissions by item."""
 
 _ACTIONS = {"look": ("read",), "run": ("read", "run"), "edit": ("read", "run", "change")}
 
@@ -64,7 +63,6 @@ class SharePlan(BaseModel):
         return grants
 
     def deployment_name(self) -> str:
-        """Return the name of the deployment that a shared flow runs as."""
         return _deployment_of(self.name)
 
     def permissions(self) -> frozenset[str]:
@@ -104,7 +102,6 @@ class Share(SharePlan):
         return {name: value for name, value in dump(self).items() if value or name != "deployment"}
 
     def deployment_name(self) -> str:
-        """Return the name of the deployment that a shared flow runs as."""
         return self.deployment or super().deployment_name()
 
     def at(self, path: str) -> Share:

@@ -329,7 +329,6 @@ def digest(text: str) -> str:
 
 
 def file_digest(file: Path) -> str:
-    """Return the digest of the code in a file."""
     try:
         return digest(listing(file, file.read_bytes().decode(errors="backslashreplace")))
     except OSError:

@@ -21,7 +21,6 @@ WAITS_S = (0.0, 10.0, 60.0, 600.0, 3600.0)
 """Delay before each attempt. After the last one, the failure is only logged."""
 
 TIMEOUT_S = 20.0
-"""Timeout for webhooks."""
 
 SendToFlow = Callable[[str, str, dict[str, Any]], Awaitable[object]]
 """Sends a message to a node, given the deployment's name and the node's id or name."""

@@ -30,5 +30,4 @@ class FieldError(FlowError):
         return self.problems[0][0]
 
     def field_problems(self) -> list[dict[str, str]]:
-        """Return the problems as the REST API reports them."""
         return [{"field": field, "text": text} for field, text in self.problems]

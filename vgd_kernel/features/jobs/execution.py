@@ -156,7 +156,6 @@ class Execution:
         self._launcher.expect(jobs)
 
     def start_ready(self) -> None:
-        """Start as many queued runs as the limits allow."""
         while not self._closing.is_set() and (waiting := self.line.next(self._clock())):
             task = asyncio.get_running_loop().create_task(self._take(waiting))
             self._tasks[waiting.run] = task

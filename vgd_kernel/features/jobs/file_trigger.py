@@ -144,7 +144,6 @@ class FileTriggers:
         self._task = asyncio.get_running_loop().create_task(self._watch())
 
     def refresh(self) -> None:
-        """Reload the jobs."""
         self._jobs_changed = True
         self._wake.set()
 

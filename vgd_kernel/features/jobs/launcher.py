@@ -64,7 +64,6 @@ class RunLauncher:
         self._runner.expect([self._checks.root / job.target for job in here])
 
     async def close(self) -> None:
-        """Stop the prestarted processes."""
         await self._runner.close()
 
     def new_folder(self, job: Job) -> str:
@@ -212,7 +211,6 @@ class RunLauncher:
         return lines.decode(errors="replace"), after + len(lines)
 
     def remove(self, dropped: Iterable[JobRun]) -> None:
-        """Delete the files of expired runs."""
         remove_copies(self._checks.root, dropped)
 
     @property
@@ -238,7 +236,6 @@ def _watch_writes(folder: Path) -> None:
 
 
 def reason_of(job: Job, error: BaseException) -> str:
-    """Return the error message for a failed run."""
     if isinstance(error, VgdError):
         return str(error)
     if isinstance(error, OSError) and error.errno == errno.ENOSPC:

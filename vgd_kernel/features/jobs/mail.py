@@ -104,7 +104,6 @@ class Mail:
             )
 
     def to_json(self) -> dict[str, Any]:
-        """Return the email as a `MailBody`."""
         files = [
             {"name": each.name, "content": b64encode(each.content).decode()}
             for each in self.attachments

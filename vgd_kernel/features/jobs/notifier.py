@@ -129,7 +129,6 @@ QUIET_S = 3600.0
 minute sends one email in a night, and a daily job one each day."""
 
 MAX_RESULTS = 20
-"""Maximum results in the text of a notification."""
 
 _VERBS = {"failure": "failed", "recovery": "recovered", "success": "succeeded"}
 

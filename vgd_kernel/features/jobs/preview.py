@@ -22,13 +22,11 @@ from vgd_kernel.model.units.cron import read_cron
 from vgd_kernel.services.store import Store
 
 NEXT_TIMES = 4
-"""Number of due times in a preview."""
 
 MAX_PER_DAY = 24
 """Maximum upcoming runs per job and day in the calendar; more would be unreadable."""
 
 MAX_UPCOMING = 5000
-"""Maximum upcoming runs in the calendar."""
 
 DAY_S = 86_400.0
 
@@ -83,7 +81,6 @@ def preview(fields: Mapping[str, Any], checks: JobValidator, now: float) -> Prev
 
 
 def defaults() -> dict[str, Any]:
-    """Return the default fields of a job as JSON."""
     return JobPlan(target="-").model_dump(mode="json", exclude={"target"})
 
 

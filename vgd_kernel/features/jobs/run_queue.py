@@ -131,7 +131,6 @@ class RunQueue:
         return self._blocking_retry(self._waiting[run]) if run in self._waiting else ""
 
     def ended(self, job: str, *, is_backfill: bool = False) -> None:
-        """Record that a run which `next` returned has ended."""
         _decrement(self._running, job)
         _decrement(self._admitted if is_backfill else self._of_job, job)
 

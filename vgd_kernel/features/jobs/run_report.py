@@ -54,7 +54,6 @@ class RunReport:
         }
 
     def tables(self) -> dict[str, Path]:
-        """Return those of `files` that are tables."""
         return {name: path for name, path in self.files().items() if name.lower().endswith(TABLES)}
 
     def pages(self) -> dict[str, Path]:

@@ -27,7 +27,6 @@ FLOW_COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.features.jobs.cli.flow_p
 
 
 def services(settings: Settings) -> dict[type, object]:
-    """Return the implementation of each protocol."""
     return {
         NotebookRunner: LazyProxy(partial(_notebooks, settings.flows.heavy_workers)),
         JobStarter: LazyProxy(_server_jobs),

@@ -21,11 +21,9 @@ class JobSandboxes:
         self._store, self._access, self._root = store, access, root
 
     def choice(self, id: str) -> SandboxChoice:
-        """Return what the owner has decided for a job."""
         return self._store[SandboxTable].get(f"job:{id}")
 
     def forget(self, id: str) -> None:
-        """Remove the choice of a job."""
         self._store[SandboxTable].put(f"job:{id}", SandboxChoice())
 
     def describe(self, id: str, target: str) -> dict[str, Any]:

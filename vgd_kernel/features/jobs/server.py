@@ -31,7 +31,6 @@ logger = logging.getLogger(__name__)
 
 
 def setup(platform: Platform) -> Hooks:
-    """Provide `Schedule` and its `Runner`."""
     own = platform.settings[ScheduleSettings]
     url = platform.notebook_environment.get("VGD_SERVER_URL")
     if url and not own.public_url and not own.space_name:  # for the links in notifications

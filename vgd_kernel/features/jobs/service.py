@@ -135,7 +135,6 @@ class Schedule:
         await self._topics.refresh()
 
     async def close(self) -> None:
-        """Stop the triggers and the active runs."""
         await self._topics.close()
         await self._files.close()
         await self._due.close()
@@ -453,7 +452,6 @@ class Schedule:
         return self._with_progress(run)
 
     def _with_progress(self, run: JobRun) -> JobRun:
-        """Return a run with its current progress."""
         progress = self._launcher.progress.get(run.id)
         if earlier := self._execution.line.blocked_by(run.id):
             progress = Progress(done=0, of=0, text=f"waiting for the retry of run {earlier}")
@@ -492,7 +490,6 @@ class Schedule:
         return await asyncio.to_thread(self._validator.form, target)
 
     async def wait(self, run_id: str, *, timeout_s: float) -> None:
-        """Wait until a run has ended or the timeout expires."""
         await self._execution.wait(run_id, timeout_s=timeout_s)
 
     async def cancel(self, run_id: str, *, reason: str = "The run was canceled.") -> None:

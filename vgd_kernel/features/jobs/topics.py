@@ -38,8 +38,6 @@ logger = logging.getLogger(__name__)
 
 
 class Topics:
-    """Receives messages for all jobs with a topic trigger."""
-
     def __init__(
         self,
         store: Store,

@@ -123,11 +123,9 @@ class _Routes:
         return json_response([_status(each) for each in self._predictors.values()])
 
     async def metrics(self) -> Response:
-        """Return the metrics in Prometheus format."""
         return Response(self._metrics.text(), media_type=CONTENT_TYPE_LATEST)
 
     async def server_metadata(self) -> Response:
-        """Describe the server."""
         return json_response({"name": "visualgriddev", "version": _VERSION, "extensions": []})
 
     async def server_ready(self) -> Response:
@@ -135,7 +133,6 @@ class _Routes:
         return json_response({"live": True, "ready": True})
 
     async def model_metadata(self, name: str, request: Request) -> Response:
-        """Describe a model: its versions, inputs and outputs."""
         self._predictor(name)
         version = await asyncio.to_thread(self._registry.version, name, _number(request))
         versions = await asyncio.to_thread(self._registry.versions, name)
@@ -154,7 +151,6 @@ class _Routes:
         return json_response({"name": name, "ready": True})
 
     async def infer(self, name: str, request: Request) -> Response:
-        """Predict the rows of some tensors."""
         body = await bodies.read(request, InferenceRequest)
         batcher = await self._predictor(name).choose(_number(request))
         outputs = await self._run(batcher, open_inference.rows_in(body, batcher.version))
@@ -304,19 +300,15 @@ class Metrics(Collector):
         self._errors = Counter(ERRORS.name, ERRORS.sentence, ERRORS.labels, registry=self._registry)
 
     def succeeded(self, version: Version, duration_s: float) -> None:
-        """Record a successful request."""
         self._durations.labels(version.name, version.version).observe(duration_s)
 
     def failed(self, status: int) -> None:
-        """Record a failed request."""
         self._errors.labels(status).inc()
 
     def text(self) -> bytes:
-        """Return the metrics in Prometheus text format."""
         return generate_latest(self._registry)
 
     def collect(self) -> Iterator[Metric]:
-        """Yield the current metrics of the batchers and jobs."""
         for row in OF_BATCHERS:
             name = row.name.removeprefix("vgd_model_").removesuffix("_total")
             family = CounterMetricFamily if row.kind == "counter" else GaugeMetricFamily

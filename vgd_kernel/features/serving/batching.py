@@ -83,7 +83,6 @@ class Batcher:
 
     @property
     def replicas(self) -> int:
-        """The number of loaded replicas."""
         return len(self._working)
 
     async def run(self, rows: Rows) -> Outputs:

@@ -100,5 +100,4 @@ def documented(request: type, response: type | None = None) -> dict[str, Any]:
 
 
 def components(*kinds: type) -> dict[str, Any]:
-    """Return the schemas of bodies by name."""
     return msgspec.json.schema_components(kinds, ref_template="#/components/schemas/{name}")[1]

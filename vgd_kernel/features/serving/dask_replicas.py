@@ -98,8 +98,6 @@ class DaskReplicas:
 
 
 class DaskReplica:
-    """A model version loaded on one Dask worker."""
-
     def __init__(self, cluster: DaskReplicas, version: Version, worker: str) -> None:
         """The first batch, even an empty one, loads the model."""
         self.version = version

@@ -39,7 +39,6 @@ class FunctionModel:
         self._is_batched = recipe.batched
 
     def __call__(self, rows: Rows) -> Outputs:
-        """Return what the function returns for each row."""
         try:
             results = self._function(rows) if self._is_batched else list(map(self._function, rows))
         except (Exception, SystemExit) as error:

@@ -47,15 +47,12 @@ class Job:
 
 
 class Jobs:
-    """The jobs of a service."""
-
     def __init__(self) -> None:
         self._jobs: dict[str, Job] = {}
         self._running: dict[str, asyncio.Task[None]] = {}
 
     @property
     def running(self) -> int:
-        """The number of unfinished jobs."""
         return len(self._running)
 
     def start(self, batcher: Batcher, rows: Rows, *, node_id: str, is_single: bool) -> Job:
@@ -109,7 +106,6 @@ class Jobs:
         return job
 
     async def close(self) -> None:
-        """Cancel all running jobs."""
         await cancel_and_wait(*self._running.values(), ignore_errors=True)
 
     def _forget(self, *, room: int) -> None:

@@ -60,7 +60,6 @@ class OnnxModel:
         self.signature = Signature(inputs, outputs, features)
 
     def __call__(self, rows: Rows) -> Outputs:
-        """Return the outputs of the graph."""
         return in_groups(self._run, rows, self._form)
 
     def _form(self, row: Any) -> Hashable:

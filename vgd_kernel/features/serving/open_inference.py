@@ -58,7 +58,6 @@ class InferenceRequest(msgspec.Struct):
 
 
 def metadata(version: Version, versions: list[Version]) -> dict[str, Any]:
-    """Return the model metadata response."""
     return {
         "name": version.name,
         "versions": [str(each.version) for each in versions],

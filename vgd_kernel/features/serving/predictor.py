@@ -22,7 +22,6 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.system.tasks import cancel_and_wait, every
 
 POLL_EVERY_S = 1.0
-"""The registry's polling interval."""
 
 RETRY_AFTER_S = 10.0
 """Delay before retrying a version that failed to load."""
@@ -116,7 +115,6 @@ class Predictor:
             self._polling = asyncio.ensure_future(every(POLL_EVERY_S, self._poll))
 
     async def close(self) -> None:
-        """Unload everything."""
         await cancel_and_wait(self._polling)
         while self.batchers:
             await self.batchers.popitem()[1].close()

@@ -56,7 +56,6 @@ class RemoteModel:
         raise RequestError(f"{self._url} {what}: {reason}")
 
     async def close(self) -> None:
-        """Close the connections."""
         if self._session is not None:
             await self._session.close()
 

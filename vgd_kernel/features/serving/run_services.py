@@ -17,7 +17,6 @@ if TYPE_CHECKING:
 
 
 def services(settings: Settings) -> dict[type, object]:
-    """Return the implementation of each protocol."""
     return {Predictions: LazyProxy(partial(_predictions, settings))}
 
 

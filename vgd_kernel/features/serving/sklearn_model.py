@@ -66,7 +66,6 @@ class SklearnModel:
         )
 
     def __call__(self, rows: Rows) -> Outputs:
-        """Return what the estimator predicts."""
         if not self._count:
             return self._predict(rows)
         cells = [

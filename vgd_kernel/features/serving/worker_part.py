@@ -8,5 +8,4 @@ from vgd_kernel.features.serving.model import Predictions
 
 
 def attach(endpoint: Any, host: Any, options: Any) -> None:
-    """Register the ``model`` operation."""
     endpoint.operations["model"] = lambda request: host.service(Predictions).receive(request)

@@ -54,7 +54,6 @@ class ModelFunctions:
         return self._answers("passage", texts)
 
     def complete(self, prompts: Sequence[Any]) -> list[Any]:
-        """Return the chat model's answer to each prompt."""
         return self._answers("prompt", prompts)
 
     def similar(self, values: Sequence[Any], texts: Sequence[Any]) -> list[float | None]:

@@ -95,7 +95,6 @@ class Bound:
 
 
 def quoted(name: str, dialect: str = "") -> str:
-    """Quote a name as a SQL identifier."""
     mark = "`" if dialect == "mysql" else '"'
     return mark + name.replace(mark, mark * 2) + mark
 
@@ -113,7 +112,6 @@ def clock_duration(value: timedelta) -> str:
 
 
 def as_json(value: Any) -> str:
-    """Return a list or an object as JSON text."""
     return json.dumps(value, ensure_ascii=False, default=_jsonable)
 
 

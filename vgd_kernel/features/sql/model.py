@@ -169,8 +169,6 @@ class Connection(Protocol):
 
 
 class Databases(Protocol):
-    """Opens databases."""
-
     def open(
         self, database: Database, ask: AskModel, policy: Policy, sandboxes: Sandboxes | None
     ) -> Connection:
@@ -182,7 +180,6 @@ class Databases(Protocol):
 
 
 def too_slow(limit_s: float) -> SqlError:
-    """Return the error of a transaction that was stopped."""
     return SqlError(
         f"The SQL timed out after {limit_s:g} s. Optimize the query, or increase the timeout.",
         "sql-time",
@@ -199,7 +196,6 @@ def statement_refusal(statement: str) -> str:
 
 
 def read_only_error(database: Database, what: str = "this statement") -> SqlError:
-    """Return the error for a change that is refused."""
     if database.is_preview:
         text = f"Previews are read-only and cannot run {what}."
     else:

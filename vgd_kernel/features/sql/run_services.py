@@ -8,7 +8,6 @@ from vgd_kernel.settings import Settings
 
 
 def services(settings: Settings) -> dict[type, object]:
-    """Return the implementation of each protocol."""
     return {Databases: LazyProxy(_databases)}
 
 

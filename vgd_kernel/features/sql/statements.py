@@ -71,7 +71,6 @@ class Statement:
         return "?".join(self.pieces)
 
     def with_marks(self, marks: Iterable[str]) -> str:
-        """Return the statement with a mark in place of each placeholder."""
         return "".join(mark + piece for mark, piece in zip(("", *marks), self.pieces, strict=True))
 
     def expand_lists(self, values: Sequence[Any], dialect: str) -> tuple[Statement, Sequence[Any]]:
@@ -263,7 +262,6 @@ def tokens_of(sql: str, dialect: str) -> list[str]:
 
 
 def unquoted(name: str) -> str:
-    """Return an identifier without its quotes."""
     return name[1:-1].replace('""', '"') if name.startswith(('"', "`", "[")) else name
 
 

@@ -80,7 +80,6 @@ class Arguments:
         return len(self._slots)
 
     def edit(self) -> Edit:
-        """Return the edit that writes the arguments."""
         text = "".join(slot.gap + slot.text for slot in self._slots) + self._tail
         return Edit(self._start, self._end, text if self._slots or "#" in text else "")
 
@@ -276,8 +275,6 @@ class Arguments:
 
 
 class _Piece(NamedTuple):
-    """The code of a new argument."""
-
     source: str
     text: CellText
     keyword: str | None

@@ -19,7 +19,6 @@ MAX_LINKS = 30
 
 
 def value_in(statement: ast.stmt) -> ast.expr:
-    """Return the expression of a chain statement."""
     value: ast.expr = statement.value  # type: ignore[attr-defined]  # it is one
     return value
 

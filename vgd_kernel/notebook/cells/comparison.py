@@ -47,8 +47,6 @@ def reference_keys(type: str, registry: Registry) -> frozenset[str]:
 
 
 class Renaming:
-    """Replaces the IDs in entries."""
-
     def __init__(self, ids: Mapping[str, str], configs: Container[str], registry: Registry) -> None:
         """``configs`` are the old IDs of config nodes. Any field of an unknown type may be one."""
         self._ids = {old: new for old, new in ids.items() if old != new}
@@ -106,7 +104,6 @@ def _in_cases(value: Any, ids: Mapping[str, str]) -> Any:
 
 
 def is_config(entry: Mapping[str, Any]) -> bool:
-    """Return whether an entry is a config node."""
     return not entry.keys() & {"wires", "x"} and entry["type"] not in ("tab", "subflow", "group")
 
 
@@ -134,7 +131,6 @@ def _unplaced(ports: Any) -> Any:
 
 
 def changed_keys(one: Mapping[str, Any], other: Mapping[str, Any]) -> list[str]:
-    """Return the fields in which two entries differ."""
     if one == other and repr(one) == repr(other):
         return []
     return [
@@ -147,7 +143,6 @@ def changed_keys(one: Mapping[str, Any], other: Mapping[str, Any]) -> list[str]:
 
 
 def wires_in(entries: Mapping[str, Mapping[str, Any]]) -> list[Wire]:
-    """Return the wires among some entries, in order."""
     return [
         (id, port, target)
         for id, entry in entries.items()

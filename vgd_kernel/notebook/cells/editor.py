@@ -114,11 +114,9 @@ class Editor:
     # Differences
 
     def pending(self, *kinds: str) -> list[Difference]:
-        """Return the differences of some kinds."""
         return [each for each in self.todo if each.kind in kinds]
 
     def retarget(self, entries: Mapping[str, Entry]) -> None:
-        """Replace some entries of the target."""
         if entries:
             self.target = self.target | dict(entries)
             self.todo = self._differences(self.replay)

@@ -128,7 +128,6 @@ class _Code:
 
 
 def keyword_code(fields: Mapping[str, Any]) -> list[str]:
-    """Return fields as keyword arguments."""
     return [
         f"{key}={literal(value)}"
         if is_keyword_argument(key, "self")

@@ -71,7 +71,6 @@ def read_cell(execution: Execution) -> CellText:
 
 
 def is_functions_cell(text: CellText) -> bool:
-    """Return whether a cell is a ``%%flow`` cell."""
     return text.source.lstrip().startswith(FUNCTIONS_MAGIC)
 
 

@@ -502,7 +502,6 @@ class Replay(Values):
         return effect(self.live_changes(step)) == effect(step.call.changes)
 
     def live_changes(self, step: Step) -> list[Change]:
-        """Return the changes of a step with live IDs."""
         changes = []
         for each in step.changes:
             id = self.live.get(each.id, each.id)

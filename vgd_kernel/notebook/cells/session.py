@@ -208,8 +208,6 @@ class CellSession:
     # The transaction
 
     def questions(self) -> dict[str, Ask]:
-        """Return the request handlers for pages."""
-
         def in_thread(handler: Callable[..., Any]) -> Ask:
             return wraps(handler)(lambda **args: asyncio.to_thread(handler, **args))
 

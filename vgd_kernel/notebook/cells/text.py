@@ -205,7 +205,6 @@ class CellText:
         return CellText("".join(parts) + self.cut(at, len(self.source)), self._marks, self._margin)
 
     def replacing(self, code: Code, text: str) -> Edit:
-        """Return the edit that replaces a part of the tree."""
         return Edit(*self.span(code), text)
 
     def above(self, statement: ast.stmt, lines: str) -> Edit:
@@ -245,7 +244,6 @@ class CellText:
 
     @cached_property
     def parents(self) -> dict[ast.AST, ast.AST]:
-        """The parent of each part of a statement."""
         parts = (each for statement in self.body for each in ast.walk(statement))
         return {child: each for each in parts for child in ast.iter_child_nodes(each)}
 

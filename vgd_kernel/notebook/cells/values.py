@@ -71,7 +71,6 @@ class Values:
         return values
 
     def keywords(self, keywords: Iterable[ast.keyword]) -> dict[str, Any]:
-        """Return the values of keyword arguments."""
         values: dict[str, Any] = {}
         for each in keywords:
             new = {each.arg: self.of(each.value)} if each.arg else self.of(each.value)

@@ -28,7 +28,6 @@ from vgd_kernel.notebook.node_ref import code_of_definition
 
 
 def known_values(replay: Replay, step: Step) -> Mapping[str, Any]:
-    """Return the recorded values of a step's variables."""
     return replay.draft.edited.get(step.call, step.call).known
 
 

@@ -63,7 +63,6 @@ class Breakpoints:
         return (self._changes, run.debugger.changes if run is not None else -1)
 
     def questions(self) -> Mapping[str, Ask]:
-        """Return the questions about breakpoints and what they hold."""
         return {
             "debug.state": ReadOnly(self.state),
             "debug.set": self.set,

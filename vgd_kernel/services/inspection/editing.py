@@ -26,8 +26,6 @@ from vgd_kernel.services.inspection.questions import Ask
 
 
 class SecretWriter(Protocol):
-    """Stores secrets by node ID."""
-
     def set(self, node: str, values: Mapping[str, str]) -> None:
         """Store a node's secrets; an empty string removes one."""
 
@@ -36,8 +34,6 @@ class SecretWriter(Protocol):
 
 
 def export_questions(registry: Registry) -> Mapping[str, Ask]:
-    """Return the questions of the Export dialog."""
-
     def picture(flow: Sequence[Mapping[str, Any]], tab: str = "") -> str:
         """Return a flow, or one tab of it, as SVG."""
         return draw(FlowDocument(flow), registry, tab=tab)
@@ -50,8 +46,6 @@ def export_questions(registry: Registry) -> Mapping[str, Ask]:
 
 
 def editor_questions(registry: Registry, secrets: SecretWriter) -> Mapping[str, Ask]:
-    """Return the questions of an editor."""
-
     async def keep_secrets(node: str, type: str, values: Any) -> None:
         """Store a node's secrets; an empty string removes one."""
         if not isinstance(values, dict) or not all(isinstance(v, str) for v in values.values()):

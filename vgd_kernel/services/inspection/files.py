@@ -39,8 +39,6 @@ class FlowFiles:
         self._uploads: dict[str, IO[bytes]] = {}
 
     def questions(self) -> dict[str, Ask]:
-        """Return the questions; each is answered in a thread."""
-
         def threaded(answer: Callable[..., Any]) -> Ask:
             async def ask(**args: Any) -> Any:
                 try:

@@ -117,8 +117,6 @@ class NodeData:
 
 
 class DataSource(Protocol):
-    """Provides the `NodeData` of a run's nodes."""
-
     def node_data(self, node: str, /) -> NodeData | None:
         """Return the data of a node, or None if it did not run.
 
@@ -156,14 +154,11 @@ def with_subflow_outputs(
 
 
 class DataQuestions:
-    """Answers the ``data.*`` questions from a source."""
-
     def __init__(self, source: DataSource) -> None:
         """Take the source; it is called on the loop, and tables are processed in a thread."""
         self._source = source
 
     def questions(self) -> Mapping[str, Ask]:
-        """Return the questions by name."""
         return {
             "data.node": ReadOnly(self.summary),
             "data.table": ReadOnly(self._table),

@@ -26,8 +26,6 @@ class ReadOnly(partial[Any]):
 
 
 class Questions:
-    """A table of questions by name."""
-
     def __init__(
         self, *tables: Mapping[str, Ask], further: Callable[[], Questions] | None = None
     ) -> None:
@@ -42,7 +40,6 @@ class Questions:
         self._table.update(table)
 
     def read_only(self) -> frozenset[str]:
-        """Return the names of the questions that are marked as `ReadOnly`."""
         return frozenset(name for name, ask in self._table.items() if isinstance(ask, ReadOnly))
 
     async def answer(self, question: str, args: Mapping[str, Any]) -> Any:

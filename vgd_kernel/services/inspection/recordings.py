@@ -57,14 +57,12 @@ class Recordings:
         return self.state()
 
     def stop(self) -> dict[str, Any]:
-        """Stop recording, if a recording is in progress."""
         recorder, self._recorder, self._armed = self._recorder, None, 0
         if recorder is not None:
             self._recording = recorder.stop()
         return self.state()
 
     def show(self, recording: Recording) -> dict[str, Any]:
-        """Replace the current recording."""
         self.stop()
         self._recording = recording
         return self.state()
@@ -82,7 +80,6 @@ class Recordings:
         }
 
     def questions(self) -> Mapping[str, Ask]:
-        """Return the questions about the recording."""
         return {
             "record.state": ReadOnly(self.state),
             "record.start": self.start,
@@ -144,7 +141,6 @@ class Recordings:
         return state
 
     def text(self) -> str:
-        """Return the recording as JSON text, for a file."""
         return json.dumps(self.recording.to_json(), ensure_ascii=False)
 
     def load(self, text: str) -> dict[str, Any]:

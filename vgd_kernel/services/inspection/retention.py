@@ -181,7 +181,6 @@ class Retention:
         return with_subflow_outputs(self._nodes, containers, node)
 
     def is_of_last_run(self, node: str) -> bool:
-        """Return whether a node's data is from the last run."""
         return node in self._nodes and not self._nodes[node].is_earlier
 
     def displays(self) -> list[Displayed]:
@@ -212,7 +211,6 @@ class Retention:
         self._adjust()
 
     def detach(self) -> None:
-        """Unregister a canvas."""
         self._canvases -= 1
         self._adjust()
 

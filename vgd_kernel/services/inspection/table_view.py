@@ -159,7 +159,6 @@ class DeferredView(TableView):
         self._deferred = table
 
     def describe(self) -> dict[str, Any]:
-        """See `TableView.describe`."""
         return TableView(self._slice(0, _PAGE_ROWS)).describe() | {
             "rows": self._deferred.measure()[0]
         }
@@ -177,7 +176,6 @@ class DeferredView(TableView):
         descending: bool = False,
         search: str = "",
     ) -> dict[str, Any]:
-        """See `TableView.rows`."""
         _check_window(rows, columns)
         if sort is not None or search:
             whole = TableView(_cache.get(self._deferred, ("whole",), self._deferred.compute))
@@ -188,7 +186,6 @@ class DeferredView(TableView):
         return window | {"total": self._deferred.measure()[0]}
 
     def statistics(self, column: int) -> dict[str, Any]:
-        """See `TableView.statistics`."""
         _Grid(self._slice(0, _PAGE_ROWS)).column(column)  # raises if there is none
         return _Grid(self._deferred.column(column)).column(0).statistics()
 

@@ -26,8 +26,6 @@ _PLOTLY = "application/vnd.plotly.v1+json"
 
 
 def value_questions(values: ValueCache) -> Mapping[str, Ask]:
-    """Return the questions about cached values."""
-
     def get(ref: int, path: Path = (), start: int = 0, count: int = 100) -> Any:
         return page(values.find(ref, path), start, count)
 
@@ -90,7 +88,6 @@ def _redact_buffers(data: Any) -> Any:
 
 
 def is_figure(value: Any) -> bool:
-    """Return whether a value is a Plotly or Matplotlib figure."""
     return hasattr(value, "to_plotly_json") or hasattr(value, "savefig") or _is_plotly_dict(value)
 
 

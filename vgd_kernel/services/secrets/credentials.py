@@ -54,7 +54,6 @@ class CredentialSet:
         return clone
 
     def replace(self, values: Mapping[str, Any]) -> None:
-        """Replace all credentials of the given nodes."""
         for id, incoming in values.items():
             if self.values.get(id) != incoming:
                 self.values[id] = incoming

@@ -118,7 +118,6 @@ class Intake:
         return self.reference(_word(field), secret)
 
     def reference(self, name: str, secret: str) -> str:
-        """Return the reference that replaces a secret."""
         return reference_to(self._place(f"{name}-", {VALUE: secret}))
 
     def _place(self, prefix: str, values: dict[str, str]) -> str:
@@ -130,7 +129,6 @@ class Intake:
 
 
 def marked(entry: Mapping[str, Any]) -> list[str]:
-    """Return the names of the secrets that an entry is marked to have."""
     own = entry.get("vgd")
     names = own.get("secrets") if isinstance(own, Mapping) else None
     return [str(name) for name in names] if isinstance(names, list) else []

@@ -58,8 +58,6 @@ _Stored = Mapping[str, Mapping[str, str]]
 
 
 class SecretStore:
-    """The secrets of one user."""
-
     def __init__(
         self, folder: Path, registry: Registry, external: ExternalSecrets | None = None
     ) -> None:

@@ -159,7 +159,6 @@ def _is_blank(values: list[Any]) -> bool:
 
 
 def _plain(values: list[Any]) -> list[Any]:
-    """Return values with each file as its bytes or its URL."""
     return [(each.url or each.data) if isinstance(each, File) else each for each in values]
 
 

@@ -45,7 +45,6 @@ class McpSession:
     """
 
     def __init__(self, link: RouterLink, on_tools_changed: Callable[[], None]) -> None:
-        """Begin to connect."""
         self.process = ServerProcess(link.target) if "command" in link.target.options else None
         self.opening = Exchange({})
         self.began_s = time.monotonic()
@@ -66,7 +65,6 @@ class McpSession:
 
     @property
     def is_connecting(self) -> bool:
-        """Whether the handshake is under way."""
         return not self._settled.is_set()
 
     @property
@@ -255,7 +253,6 @@ async def listing(fetch: Callable[..., Awaitable[Any]], name: str) -> list[dict[
 
 
 def as_data(model: Any) -> dict[str, Any]:
-    """Return a value of the SDK as JSON data."""
     return dict(model.model_dump(mode="json", by_alias=True, exclude_none=True))
 
 

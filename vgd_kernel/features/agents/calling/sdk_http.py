@@ -88,8 +88,6 @@ class _LimitedStream(httpx2.AsyncByteStream):
 
 
 class SiteAuth(httpx2.Auth):
-    """Adds the router's credentials to each request."""
-
     def __init__(self, site: Site) -> None:
         self._site = site
 

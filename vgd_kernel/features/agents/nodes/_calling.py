@@ -40,7 +40,6 @@ def router_of(service: Callable[[Any], Any]) -> Router:
 
 
 def answered(msg: Message, reply: Reply) -> Message:
-    """Return a message with the reply in it."""
     return {**msg, "payload": reply.payload, **reply.properties}
 
 

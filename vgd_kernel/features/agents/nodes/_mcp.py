@@ -26,7 +26,6 @@ MODULES, EXTRA = ("mcp",), "agents"
 
 
 def server_field() -> Any:
-    """Declare the server of a node."""
     return config_field(
         "mcp server",
         title="Server",
@@ -36,7 +35,6 @@ def server_field() -> Any:
 
 
 def call_of(link: Link, operation: str, payload: Any = None) -> Call:
-    """Return a call of an operation of the link's server."""
     return Call(replace(link.target.address, operation=operation), payload)
 
 
@@ -72,7 +70,6 @@ class ServerTools:
         return {tool["name"]: tool for tool in reply.payload}
 
     async def tools(self) -> Sequence[Tool]:
-        """Return the tools that the server has now."""
         return [self.as_tool(tool, self._caller) for tool in (await self.listed()).values()]
 
     def as_tool(

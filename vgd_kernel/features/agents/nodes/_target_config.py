@@ -46,7 +46,6 @@ TARGET_FORM: Form = {
 
 
 def login_field() -> Any:
-    """Declare the kind of credentials."""
     description = "Enter the token, key, password or client secret in the Secret field."
     return Field(default="none", title="Authentication", description=description)
 

@@ -137,7 +137,6 @@ class RemoteAgent:
         self._caller = router_of(ctx.service).caller(ctx)
 
     def call_of(self, operation: str, payload: Any = None, **options: Any) -> Call:
-        """Return a call of the agent."""
         return Call(replace(self.link.target.address, operation=operation), payload, options)
 
     def listen(self, own_url: str) -> None:

@@ -88,7 +88,6 @@ class A2aSend(CallingNode):
     )
 
     def start(self, ctx: Context) -> Receive:
-        """Resume stored tasks and return the handler."""
         agent = shared_by(ctx, self.agent, "a2a agent")
         return OpenTasks(ctx, self, agent, self.days * 86400).receive
 

@@ -93,8 +93,6 @@ class Offer:
 
 
 def offer_of_flow(flow: BaseFlow, id: str) -> Offer:
-    """Return an offer of a flow in this process."""
-
     def base() -> str:
         where = flow._current_run()._inquire("run.http", node=id)
         origin = origin_of(where["host"], where["port"])

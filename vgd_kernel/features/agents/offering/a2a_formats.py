@@ -103,7 +103,6 @@ def parts_of(answer: Answer) -> list[types.Part]:
 
 
 def data_part(value: Any) -> types.Part:
-    """Return JSON data as a part."""
     return types.Part(data=ParseDict(_exact(value), Value()))
 
 
@@ -127,7 +126,6 @@ def _of_block(block: dict[str, Any]) -> types.Part:
 
 
 def agent_message(task: types.Task, parts: Iterable[types.Part]) -> types.Message:
-    """Return a message of the agent about a task."""
     ids = {"message_id": uuid.uuid4().hex, "task_id": task.id, "context_id": task.context_id}
     return types.Message(role=types.Role.ROLE_AGENT, parts=parts, **ids)
 

@@ -143,7 +143,6 @@ class Handler(RequestHandler):
 
     @validate_request_params
     async def on_list_tasks(self, params: Any, context: ServerCallContext) -> Any:
-        """Return a page of the caller's tasks."""
         validate_history_length(params)
         if params.HasField("page_size"):
             validate_page_size(params.page_size)
@@ -161,7 +160,6 @@ class Handler(RequestHandler):
 
     @validate_request_params
     async def on_cancel_task(self, params: Any, context: ServerCallContext) -> types.Task:
-        """Cancel a task and the flow's work on it."""
         job = self._job(params.id, context)
         if job.call is None:
             raise errors.TaskNotCancelableError

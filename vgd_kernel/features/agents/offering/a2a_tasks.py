@@ -113,7 +113,6 @@ class Tasks:
                 queue.put_nowait(None)
 
     def add(self, call: IncomingCall, message: types.Message, context_id: str) -> TaskEntry:
-        """Return the task for a new call."""
         task = types.Task(id=call.id, context_id=context_id)
         job = self.jobs[call.id] = TaskEntry(task, call.caller, is_known=False)
         self.note(job, message)
@@ -123,7 +122,6 @@ class Tasks:
         return job
 
     def note(self, job: TaskEntry, message: types.Message) -> None:
-        """Add a message to the history of a task."""
         job.task.history.append(message)
         job.task.history[-1].task_id = job.task.id
         job.task.history[-1].context_id = job.task.context_id
@@ -132,7 +130,6 @@ class Tasks:
         job.call, call.listener = call, partial(self._on_event, job, call)
 
     async def persist(self, job: TaskEntry) -> None:
-        """Wait until the task's current state is stored."""
         job.is_known = True
         await self._ctx.persist(*self._store(job))
 
@@ -163,7 +160,6 @@ class Tasks:
                 return
 
     def set_status(self, job: TaskEntry, state: Any, parts: list[types.Part] | None = None) -> None:
-        """Change the state of a task and notify its listeners."""
         task = job.task
         status = types.TaskStatus(
             state=state, message=agent_message(task, parts) if parts else None

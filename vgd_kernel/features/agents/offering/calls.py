@@ -291,7 +291,6 @@ class Calls:
         await self._ctx.answer_question(question.id, answer)
 
     def cancel(self, call: IncomingCall, reason: str = "The caller canceled the call.") -> None:
-        """Cancel a call and the flow's work on it."""
         self._end(call, CallFailedError(reason, "ECANCELED"))
 
     def release(self, call: IncomingCall) -> str:

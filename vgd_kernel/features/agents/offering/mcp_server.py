@@ -377,7 +377,6 @@ def tool_result(answer: Answer) -> types.CallToolResult:
 
 
 def resource_result(answer: Answer, uri: str, media_type: str) -> types.ReadResourceResult:
-    """Return the content of a resource."""
     return types.ReadResourceResult.model_validate(
         {"contents": [_contents(answer, uri, media_type)]}
     )

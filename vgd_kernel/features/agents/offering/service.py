@@ -44,7 +44,6 @@ class OfferService:
     """Implements `vgd_kernel.features.agents.offers.Offers`."""
 
     def open(self, ctx: Context, terms: OfferSettings) -> None:
-        """Serve an offer until its node stops."""
         OfferApp(ctx, terms)
 
 
@@ -96,7 +95,6 @@ class OfferApp:
             self._ready.set()
 
     async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
-        """Authenticate and route a request."""
         if scope["type"] != "http":
             await send({"type": "websocket.close"})
             return

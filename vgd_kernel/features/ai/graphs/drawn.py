@@ -73,8 +73,6 @@ class Steps(Protocol):
 
 
 class DrawnGraph:
-    """Makes the StateGraph of a shape."""
-
     def __init__(self, shape: GraphShape, steps: Steps, names: Mapping[str, str]) -> None:
         """``names`` maps node IDs to their LangGraph node names."""
         self._shape = shape

@@ -88,8 +88,6 @@ class MessageSerializer:
 
 
 class DrawnProgram:
-    """Implements `Program` for the nodes downstream of a ``langgraph`` node."""
-
     def __init__(self, ctx: Context, steps: GraphSteps, saver: JournalSaver) -> None:
         """Compile the graph as it is drawn now."""
         self.shape: GraphShape = steps.shape
@@ -163,7 +161,6 @@ class DrawnProgram:
         return {each.id: _question(each.value) for each in interrupts}
 
     def node_of(self, name: str) -> str:
-        """Return the id of a step."""
         return self._ids.get(name, name)
 
     def shown(self, values: Any) -> Any:

@@ -68,7 +68,6 @@ class Records:
     """
 
     def __init__(self, ctx: Context) -> None:
-        """Read the node's state."""
         self._ctx = ctx
         threads = [
             Thread(key.removeprefix(_RECORD), record)
@@ -84,7 +83,6 @@ class Records:
         return list(self._threads.values())
 
     def get(self, id: str) -> Thread | None:
-        """Return a thread, None when there is none."""
         return self._threads.get(id)
 
     def find(self, id: str) -> Thread:
@@ -109,7 +107,6 @@ class Records:
         return self._threads[id]
 
     def mark(self, thread: Thread, status: Status, *, error: str = "", node: str = "") -> None:
-        """Give a thread another status."""
         self.counts[thread.status] -= 1
         self.counts[status] += 1
         thread.record |= {"status": status, "error": error, "node": node}
@@ -117,7 +114,6 @@ class Records:
         self._threads[thread.id] = self._threads.pop(thread.id)
 
     async def save(self, thread: Thread) -> None:
-        """Persist the new pages and the record of a thread."""
         pages, thread.unsaved = thread.unsaved, set()
         await self._ctx.persist(*pages, _RECORD + thread.id)
 
@@ -129,7 +125,6 @@ class Records:
             await self.save(thread)
 
     async def rewrite(self, thread: Thread, journal: bytes) -> None:
-        """Replace a thread's journal."""
         old, start = _pages(thread), (thread.record["size"] // PAGE_BYTES + 1) * PAGE_BYTES
         thread.record |= {"start": start, "size": start}
         self._extend(thread, journal)

@@ -32,7 +32,6 @@ class Connection:
         self.model = self.create()
 
     def create(self) -> Any:
-        """Return LangChain's model."""
         from langchain.chat_models import init_chat_model
 
         settings = self.settings
@@ -56,20 +55,17 @@ class Connection:
         return model
 
     def arguments(self, parameters: Parameters) -> dict[str, Any]:
-        """Return LangChain's arguments for one request."""
         return present(stop=parameters.stop)
 
     async def stream(
         self, turns: Sequence[Turn], functions: Functions, parameters: Parameters
     ) -> AsyncGenerator[Any]:
-        """Yield the chunks of one answer."""
         chunks = self.with_tools(functions).astream(turns, **self.arguments(parameters))
         async with aclosing(chunks):
             async for chunk in chunks:
                 yield chunk
 
     def with_tools(self, functions: Functions) -> Any:
-        """Return the model with tools bound to it."""
         tools = [{"type": "function", "function": function} for function in functions]
         try:
             return self.model.bind_tools(tools) if tools else self.model
@@ -98,5 +94,4 @@ class Connection:
 
 
 def present(**values: Any) -> dict[str, Any]:
-    """Return the values that are not None."""
     return {name: value for name, value in values.items() if value is not None}

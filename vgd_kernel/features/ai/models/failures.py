@@ -183,7 +183,6 @@ def empty(settings: ModelSettings) -> ModelError:
 
 
 def timed_out(settings: ModelSettings) -> ModelError:
-    """Return the error for a model that stays silent."""
     return ModelError(
         f"{settings.url or 'the provider'} sent no data for {settings.timeout_s:g} s. If the "
         "model is slow, increase the chat model's timeout.",

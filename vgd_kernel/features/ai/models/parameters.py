@@ -61,7 +61,6 @@ class Parameters:
 
     @classmethod
     def of(cls, settings: ModelSettings, schema: Mapping[str, Any] | None = None) -> Parameters:
-        """Return the parameters that a chat model is configured with."""
         described = {"name": "answer", "schema": dict(schema or {}), "strict": False}
         return cls(
             settings.temperature,

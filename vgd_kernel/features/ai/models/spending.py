@@ -43,7 +43,6 @@ def spending(ctx: Context) -> dict[str, dict[str, Any]]:
 
 
 def spend(ctx: Context, usage: Usage) -> None:
-    """Add to the sums."""
     sums = spending(ctx)
     for spent in sums.values():
         _add(spent, usage)
@@ -56,7 +55,6 @@ def _add(spent: dict[str, Any], usage: Usage) -> None:
 
 
 def record_usage(ctx: Context, usage: Usage) -> None:
-    """Add to the sums, and to the metrics of the node."""
     if usage.requests:
         spend(ctx, usage)
     amounts = usage.to_json()
@@ -99,7 +97,6 @@ class TokenCount:
         self._billed: float | None = None
 
     def add(self, message: Any) -> None:
-        """Count what a LangChain message or chunk reports."""
         from langchain_core.messages.ai import add_usage
 
         before, report, metadata = self.tokens, message.usage_metadata, message.response_metadata

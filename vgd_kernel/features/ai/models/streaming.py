@@ -220,7 +220,6 @@ class ThinkFilter:
         self._is_answering = False
 
     def feed(self, text: str) -> str:
-        """Return the part of the answer that a chunk adds."""
         if self._is_answering:
             return text
         self._held += text

@@ -20,7 +20,6 @@ def author_of(settings: ModelSettings) -> str:
 
 
 def last_question(turns: Sequence[Turn]) -> int:
-    """Return the index of the user's last turn."""
     return max((index for index, turn in enumerate(turns) if turn["role"] == "user"), default=0)
 
 
@@ -54,7 +53,6 @@ def outgoing(
 
 
 def texts_of(content: Any) -> list[str]:
-    """Return the texts in the content of a turn."""
     blocks = content if isinstance(content, list) else [content]
     return [block.get("text", "") if isinstance(block, dict) else block or "" for block in blocks]
 

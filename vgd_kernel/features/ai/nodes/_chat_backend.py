@@ -69,7 +69,6 @@ class ChatBackend:
         return checked
 
     async def about(self) -> Json:
-        """Return the chat's title, greeting and limits."""
         config, ctx = self._chat.config, self._chat.ctx
         return {
             "title": config.name or str(ctx.env("NR_FLOW_NAME") or "Chat"),
@@ -100,7 +99,6 @@ class ChatBackend:
         return await self._chat.stored(ChatStore.image, (await self._turn(turn)).id)
 
     async def ratings(self) -> list[Json]:
-        """Return the rated turns of all conversations."""
         return [turn.view() for turn in await self._chat.stored(ChatStore.rated)]
 
     async def case(self, conversation: str, name: str, live: bool = False) -> Json:

@@ -215,7 +215,6 @@ class Conversations:
             answering.finish(node, msg)
 
     async def write(self, turn: ChatTurn) -> None:
-        """Store a turn's current state."""
         is_over = not turn.is_open
         await self.stored(ChatStore.save, turn.id, turn.rating, turn.to_text())
         if is_over:
@@ -430,7 +429,6 @@ class OpenTurn:
             self._ctx.cancel(self.turn.id)
 
     def leave(self) -> None:
-        """Stop listening."""
         for forget in self._forget:
             forget()
 

@@ -89,8 +89,6 @@ def _document() -> tuple[str, bytes, bytes]:
 
 
 class ChatPage:
-    """Serves the page of one *chat in* node."""
-
     def __init__(self, chat: Conversations) -> None:
         self._chat = chat
         self._visitor_rate = RateLimiter(VISITOR_PER_MINUTE, strict=True)

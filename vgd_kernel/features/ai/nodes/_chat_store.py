@@ -68,7 +68,6 @@ class ChatStore:
             self._connection.close()
 
     def headings(self, visitor: str | None) -> list[Json]:
-        """Return the newest conversations."""
         rows = self._rows(
             f"SELECT id, title, time, visitor FROM conversations c WHERE {_VISIBLE} "  # noqa: S608
             "ORDER BY time DESC, rowid DESC LIMIT :most",
@@ -93,7 +92,6 @@ class ChatStore:
         return bool(self._turns("json_extract(record, '$.is_untrusted')", visitor=visitor))
 
     def rated(self) -> list[ChatTurn]:
-        """Return the rated turns of all conversations."""
         return self._turns("t.rating != 0", visitor=None)
 
     def _turns(self, condition: str, **values: Any) -> list[ChatTurn]:
@@ -147,7 +145,6 @@ class ChatStore:
             connection.execute(query, (rating, record, id))
 
     def delete(self, conversation: str) -> None:
-        """Delete a conversation with its turns, images and documents."""
         with self._open() as connection:
             connection.execute("DELETE FROM conversations WHERE id = ?", (conversation,))
 

@@ -117,7 +117,6 @@ class ChatTurn:
         self.is_untrusted |= bool(self.sources or msg.get("untrusted"))
 
     def add_usage(self, usage: Any) -> None:
-        """Add the tokens and cost of a model response."""
         for key in ("input_tokens", "output_tokens", "cost") if isinstance(usage, Mapping) else ():
             amount = usage.get(key)
             if isinstance(amount, (int, float)) and 0 <= amount < float("inf"):

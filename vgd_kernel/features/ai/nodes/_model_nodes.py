@@ -29,23 +29,19 @@ CHAT_FORM: Form = {
 
 
 def model_field() -> Any:
-    """Declare the chat model that a node asks."""
     return config_field("chat model", title="Model", required=True)
 
 
 def system_field(title: str = "Instructions") -> Any:
-    """Declare the system prompt."""
     return code_field(title=title, language="text", description="The system prompt.")
 
 
 def stream_field() -> Any:
-    """Declare whether chunks are sent to the output."""
     text = "For http response and websocket out. The chat and run.pieces() always stream."
     return Field(default=False, title="Stream the response in chunks", description=text)
 
 
 def memory_field() -> Any:
-    """Declare how much of a session is remembered."""
     text = "Number of earlier question and answer pairs from msg.session that the model sees."
     return Field(default=20, ge=0, le=1_000, title="Conversation memory (turns)", description=text)
 

@@ -16,7 +16,6 @@ _JSON = (("Content-Type", "application/json; charset=utf-8"), ("Cache-Control", 
 
 
 def url_field() -> Any:
-    """Declare where a node's questions are served."""
     return text_field(
         title="HTTP path for answers",
         description="A path on the flows' port, such as /questions. Leave empty to disable.",

@@ -19,7 +19,6 @@ ATTEMPTS = 2
 async def ask_for_json(
     client: ModelClient, ctx: Context, turns: Sequence[Turn], schema: Mapping[str, Any]
 ) -> tuple[Any, Usage]:
-    """Return the object from `ask_for_object`, and its usage."""
     value, reply = await ask_for_object(client, ctx, turns, schema)
     return value, reply.usage
 

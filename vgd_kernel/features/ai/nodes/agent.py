@@ -212,8 +212,6 @@ class Progress:
 
 
 class AgentLoop:
-    """Answers the messages of one agent node."""
-
     def __init__(self, ctx: Context, client: ModelClient, config: Agent) -> None:
         """Restore the approvals that are open, or answered but not yet acted on."""
         self._ctx = ctx

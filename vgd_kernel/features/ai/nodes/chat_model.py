@@ -235,12 +235,10 @@ class ChatModel(NodeWithCredentials):
         return headers
 
     async def choices(self, field: str, service: FindService) -> Iterable[str]:
-        """Return the models that the provider offers."""
         models: ChatModels = service(ChatModels)
         return await models.names(self._settings())
 
     def reach(self) -> Reach:
-        """Return the host of its provider."""
         if self.provider == "other":
             return Reach(unguarded="calls a provider whose connections cannot be checked")
         return Reach(hosts=hosts_named(self.url.strip() or default_url(self.provider, self.region)))

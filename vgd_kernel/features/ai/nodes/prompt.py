@@ -48,8 +48,6 @@ class Prompt(Node):
         return self
 
     def start(self, ctx: Context) -> Receive:
-        """Compile the templates once."""
-
         def look_up(name: str) -> Any:
             scope, _, path = name.partition(".")
             if path and scope in ("flow", "global"):

@@ -40,7 +40,6 @@ REGISTERING = (
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.epilog, parser.formatter_class = REGISTERING, argparse.RawDescriptionHelpFormatter
     parser.description = textwrap.fill(parser.description or "", 78)
     parser.add_argument(

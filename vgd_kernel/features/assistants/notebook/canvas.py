@@ -62,7 +62,6 @@ class AssistantBackend:
         return self._requests.pop(id)[0].result() if task.done() else {"step": steps[-1]}
 
     def cancel(self, id: str) -> None:
-        """Stop a request."""
         if id in self._requests:
             self._requests.pop(id)[0].cancel()
 

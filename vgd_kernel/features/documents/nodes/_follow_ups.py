@@ -69,7 +69,6 @@ class Memory:
         return session, []
 
     async def add(self, session: str, question: str, answer: str = "") -> None:
-        """Remember an exchange."""
         pairs = (("user", question), ("assistant", answer))
         turns = [{"role": role, "content": text} for role, text in pairs if text]
         await self._sessions.add(session, turns, is_untrusted=True)

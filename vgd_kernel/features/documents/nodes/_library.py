@@ -211,7 +211,6 @@ class Library:
         return len(texts)
 
     async def has(self, collection: str) -> bool:
-        """Return whether the store exists and has a collection."""
         return collection in await asyncio.to_thread(self._vectors.collections, self._path)
 
     async def search_among(self, documents: Sequence[Document], **query: Any) -> list[Document]:

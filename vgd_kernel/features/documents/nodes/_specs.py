@@ -18,17 +18,14 @@ DEFAULT_FILE = "vectors.db"
 
 
 def file_field() -> Any:
-    """Declare the file of a vector store."""
     return text_field(DEFAULT_FILE, title="File", description="SQLite file of the vector store.")
 
 
 def collection_field() -> Any:
-    """Declare a collection in a vector store."""
     return text_field(DEFAULT_COLLECTION, title="Collection")
 
 
 def embeddings_field() -> Any:
-    """Declare the model that makes vectors."""
     description = "Default: all-MiniLM-L6-v2, which runs in this process."
     return config_field("embedding model", title="Embeddings", description=description)
 

@@ -36,7 +36,6 @@ class Layout:
         self._header: Line = []
 
     def text(self, lines: Sequence[Line]) -> str:
-        """Return the text of the next page."""
         header, self._header = self._header, []
         parts, done = [], 0
         for columns, block in _blocks(lines):

@@ -38,7 +38,6 @@ class Sections:
         self._place = place
 
     def text(self, block: str) -> None:
-        """Add a paragraph."""
         if block.strip():
             self._blocks.append(block.strip("\n").rstrip())
 

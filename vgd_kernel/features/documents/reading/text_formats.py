@@ -17,7 +17,6 @@ _UNDERLINE = re.compile(r"""([=\-~^*#+"'`:._])\1{2,}\s*""")
 
 
 def read_plain(text: str) -> list[Document]:
-    """Return a text as one document."""
     sections = Sections()
     sections.text(text)
     return sections.documents()

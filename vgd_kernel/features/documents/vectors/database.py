@@ -79,7 +79,6 @@ def connect(path: Path | str) -> apsw.Connection:
 
 
 def has_tables(connection: apsw.Connection) -> bool:
-    """Return whether a database has the tables of a store."""
     return bool(connection.execute("SELECT 1 FROM sqlite_schema WHERE name = 'vgd_format'").get)
 
 

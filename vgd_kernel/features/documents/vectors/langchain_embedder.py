@@ -77,7 +77,6 @@ class LangChainEmbedder:
             ) from None
 
     def passages(self, texts: Sequence[str]) -> list[Any]:
-        """Return a vector for each text."""
         prefixed = [self._choice.passage_prefix + text for text in texts]
         vectors = self._ask(self._embeddings.embed_documents, prefixed)
         if len(vectors) != len(texts):

@@ -106,7 +106,6 @@ class Nearest:
             self._has_fresh_vec0(collection)
 
     def drop(self) -> None:
-        """Remove both indexes."""
         self._drop_vec0()
         self._drop_side_index()
 

@@ -58,7 +58,6 @@ class SideIndex:
     @classmethod
     @one_core()
     def build(cls, ids: Ids, read: ReadVectors) -> Self:
-        """Return the index of some rows."""
         lists = int(2 * math.sqrt(len(ids)))  # faiss's guide has 4 √n: four times the training
         shuffled = np.random.default_rng(0).permutation(ids)
         _, sample = read(shuffled[: lists * TRAINING_ROWS_PER_LIST])

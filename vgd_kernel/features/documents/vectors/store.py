@@ -92,7 +92,6 @@ class SqliteStore:
             self._connection.close()
 
     def collections(self) -> list[Collection]:
-        """Return all collections, by name."""
         with self.using() as connection:
             rows = connection.execute("SELECT * FROM vgd_collections ORDER BY name")
             return [Collection(*row) for row in rows]

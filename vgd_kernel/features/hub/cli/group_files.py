@@ -17,7 +17,6 @@ PERMISSION = {"list": "flows:read", "get": "flows:read", "put": "jobs:change", "
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     listing = verbs.add_parser("list", help="list a folder")
     listing.add_argument(

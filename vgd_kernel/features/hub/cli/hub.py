@@ -32,7 +32,6 @@ PERMISSION = ""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "--folder", type=Path, default=Path(), metavar="DIR",
         help="hub folder (default: the current folder)",
@@ -76,7 +75,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Carry out one verb."""
     from vgd_kernel.features.hub.folder import HubFolder
     from vgd_kernel.features.hub.process import HubProcess
     from vgd_kernel.features.hub.spaces.folder import spaces_folder

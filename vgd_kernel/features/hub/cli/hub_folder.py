@@ -11,7 +11,6 @@ from vgd_kernel.settings import read_settings
 
 
 def hub_in(folder: Path) -> HubNote | None:
-    """Return the hub in a folder, or None."""
     if (note := read_note(folder)) is not None:
         return note
     spaces = read_settings(folder)[SpaceSettings]

@@ -29,7 +29,6 @@ _NAME = re.compile(r"(?!vgd(-|$))(?!.*\.(json|jsonl|lock)$)\w[\w.+@-]{0,127}")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     verbs = parser.add_subparsers(dest="deed", required=True, metavar="VERB")
     verbs.add_parser("list", help="list users with their roles and groups")
     add = verbs.add_parser("add", help="add a user; as root, also create their system account")

@@ -49,7 +49,6 @@ _OPTIONS = {
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.formatter_class = argparse.RawDescriptionHelpFormatter
     parser.epilog = EPILOG
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
@@ -69,7 +68,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the verb, and print the resulting limits."""
     texts = {name: text for name in RESOURCES if (text := getattr(arguments, name, None))}
     fields = {name: None if text.lower() == "none" else text for name, text in texts.items()}
     if arguments.verb == "set" and not fields:

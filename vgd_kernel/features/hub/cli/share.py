@@ -30,7 +30,6 @@ _RECEIVED_COLUMNS = ("kind", "title", "space", "may", "by")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     add = verbs.add_parser("add", help="share something, or change the recipient's access")
     remove = verbs.add_parser("rm", help="revoke a share")
@@ -60,7 +59,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the verb, and print the affected shares."""
     with server() as client:
         match arguments.verb:
             case "add":

@@ -17,7 +17,6 @@ PERMISSION = ""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "--folder", type=Path, metavar="DIR", help="folder of the spaces (VGD_SPACES_DIR)"
     )
@@ -33,7 +32,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the verb, and print the locked spaces."""
     from vgd_kernel.features.hub.spaces.folder import spaces_folder
     from vgd_kernel.features.hub.spaces.locks import SpaceLocks
     from vgd_kernel.settings import read_settings

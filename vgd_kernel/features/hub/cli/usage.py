@@ -19,7 +19,6 @@ PERMISSION = "workers:read"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument(
         "--during", default="30 days", metavar="TIME",
         help='such as "last month", today or 2026-11; counted in whole days (default: 30 days)',

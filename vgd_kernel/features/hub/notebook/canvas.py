@@ -12,8 +12,6 @@ if TYPE_CHECKING:
 
 
 def attach(backend: CanvasBackend) -> None:
-    """Add the question ``hosting.spaces``."""
-
     def spaces() -> dict[str, Any]:
         """Return the ``space`` in use, the ``groups`` to deploy to, and what is ``refused``."""
         client = known_server()

@@ -38,7 +38,6 @@ class _Handler(VGDHandler):
 class FilesHandler(_Handler):
     @allowed("flows:read")
     async def get(self) -> None:
-        """List a folder."""
         folder = self.get_query_argument("folder", "")
         self.answer(await asyncio.to_thread(self.files().listing, folder))
 
@@ -66,7 +65,6 @@ class FileHandler(_Handler):
 
     @allowed("jobs:change")
     async def delete(self, path: str) -> None:
-        """Delete a file."""
         await asyncio.to_thread(self.files().remove, path)
         self.set_status(204)
         self.finish()

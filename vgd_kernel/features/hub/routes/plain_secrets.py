@@ -39,7 +39,6 @@ _JOB_FIELDS = {"notify": "a notification", "parameters": "the job's parameters"}
 class PlainSecretsHandler(VGDHandler):
     @allowed("spaces:read")
     async def get(self) -> None:
-        """List the secrets."""
         await self._list(move=False)
 
     @allowed("secrets:change")

@@ -27,13 +27,11 @@ class SpacesHandler(VGDHandler):
 class SharesHandler(VGDHandler):
     @allowed("spaces:read")
     async def get(self) -> None:
-        """Return what this space shares."""
         await self.platform()
         self.answer({"shares": []})
 
     @allowed("spaces:share")
     async def post(self) -> None:
-        """Share something."""
         await self.platform()
         raise FlowError(ALONE)
 
@@ -41,7 +39,6 @@ class SharesHandler(VGDHandler):
 class ShareHandler(VGDHandler):
     @allowed("spaces:share")
     async def delete(self, id: str) -> None:
-        """Withdraw a share."""
         await self.platform()
         raise FlowError(ALONE)
 

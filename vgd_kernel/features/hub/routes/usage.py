@@ -57,7 +57,6 @@ class LimitHandler(VGDHandler):
 
     @allowed("workers:change")
     async def delete(self, name: str) -> None:
-        """Lift all limits of a name."""
         usage = (await self.platform())[Usage]
         before = await asyncio.to_thread(usage.file.remove, name)
         await usage.refresh()

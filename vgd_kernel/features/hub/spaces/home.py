@@ -95,7 +95,6 @@ def home_of(name: str, settings: SpaceSettings, folder: Path) -> SpaceHome:
 
 
 def find_account(name: str) -> Account | None:
-    """Return an account of this machine, None when there is none of that name."""
     try:
         entry = posix.getpwnam(name)
     except (KeyError, AttributeError):  # Windows has no such accounts

@@ -37,7 +37,6 @@ class HubNote:
     account: str = ""
 
     def settings(self) -> SpaceSettings:
-        """Return it as the settings of spaces."""
         return SpaceSettings(
             spaces_dir=self.spaces, spaces_files=self.files, spaces_account=self.account
         )

@@ -33,7 +33,6 @@ class SpaceLocks:
             ) from None
 
     def add(self, name: str) -> None:
-        """Lock a space."""
         with locked(self._turns):
             self._write({**self.all(), name: time.time()})
 

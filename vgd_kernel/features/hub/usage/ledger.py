@@ -36,7 +36,6 @@ which describes the day's last limit enforcement."""
 
 
 def day_of(moment_s: float) -> str:
-    """Return the day of a moment."""
     return datetime.fromtimestamp(max(0.0, min(moment_s, 1e11))).astimezone().date().isoformat()
 
 

@@ -103,7 +103,6 @@ class LimitFile:
         self.path = path
 
     def read(self) -> dict[str, Limits]:
-        """Return the limits by name."""
         try:
             rows = json.loads(self.path.read_bytes())
             return {str(name): Limits.model_validate(fields) for name, fields in rows.items()}

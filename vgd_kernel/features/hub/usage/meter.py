@@ -82,11 +82,9 @@ class Meter:
         self._at_s = time.monotonic()
 
     def follow(self, run: ActiveRun) -> None:
-        """Measure a run from now on."""
         self._active_runs[run] = None
 
     async def read(self) -> UsageSample:
-        """Take a sample."""
         await asyncio.sleep(self._at_s + MIN_INTERVAL_S - time.monotonic())
         cards = list(self._deployments.controller.machine.workers.values())
         runs = list(self._active_runs)

@@ -25,7 +25,6 @@ class ProcessTree:
 
 
 def process_trees(pids: Collection[int]) -> dict[int, ProcessTree]:
-    """Return the process tree of each PID that exists."""
     if not pids:
         return {}
     children: defaultdict[int, list[psutil.Process]] = defaultdict(list)

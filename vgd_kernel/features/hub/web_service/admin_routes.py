@@ -115,7 +115,6 @@ class _Limit(_AdminHandler):
 
 
 def hub_routes(prefix: str) -> list[tuple[str, type[web.RequestHandler]]]:
-    """Return the routes below the prefix of the service."""
     handlers = {
         "audit": _Audit, "audit/changes": _Changes, "usage": _Usage, "limits": _Limits,
         "limits/(.+)": _Limit,

@@ -37,13 +37,11 @@ class HubHandler(HubOAuthenticated, web.RequestHandler):  # type: ignore[misc]  
 
     @property
     def sharing(self) -> ShareManager:
-        """The shares of the hub."""
         sharing: ShareManager = self.settings["vgd_sharing"]
         return sharing
 
     @property
     def has_token(self) -> bool:
-        """Whether the user is known by a token."""
         return bool(getattr(self, "_token_authenticated", False))
 
     async def known_user(self) -> User | None:
@@ -72,7 +70,6 @@ class HubHandler(HubOAuthenticated, web.RequestHandler):  # type: ignore[misc]  
         return user
 
     def role_of(self, user: User) -> frozenset[str]:
-        """Return the permissions of a user's roles."""
         settings: RightsSettings = self.settings["vgd_rights"]
         return granted([*settings.roles.get(user["name"], ()), *hub_roles(user, settings)])
 
@@ -124,7 +121,6 @@ class HubHandler(HubOAuthenticated, web.RequestHandler):  # type: ignore[misc]  
             super().log_exception(kind, error, trace)
 
     def write_error(self, status_code: int, **kwargs: Any) -> None:
-        """Write an error as the API does."""
         self.set_header("Content-Type", "application/json")
         text = self.error_text(kwargs)
         self.finish(json.dumps({"message": text, "reason": self._reason.replace(" ", "")}))

@@ -140,7 +140,6 @@ class ReportHandler(_ProxyHandler):
         self.set_header("Content-Security-Policy", POLICY)
 
     async def get(self, space: str, job: str) -> None:
-        """Show the report."""
         if user := await self.page_user():
             path = f"jobs/{quote(job, safe='')}/report"
             try:
@@ -153,7 +152,6 @@ class ReportHandler(_ProxyHandler):
             await self.forward(person, f"{path}?{self.request.query}")
 
     def write_error(self, status_code: int, **kwargs: Any) -> None:
-        """Write an error as a page."""
         self.finish(no_report_page(self.error_text(kwargs)))
 
 
@@ -225,7 +223,6 @@ class SpaceHandler(_ProxyHandler, websocket.WebSocketHandler):
         return None if self._source is None else self._source.protocol
 
     def open(self, *arguments: str) -> None:
-        """Start forwarding frames."""
         assert self._source is not None
         self._pump = asyncio.get_running_loop().create_task(relay(self._source, self))
         self.sharing.watchers.add(self)
@@ -266,7 +263,6 @@ class SpaceHandler(_ProxyHandler, websocket.WebSocketHandler):
         await send_on(message, self._source)
 
     def on_close(self) -> None:
-        """Close the connection to the space, too."""
         self.sharing.watchers.discard(self)
         if self._pump is not None:
             self._pump.cancel()
@@ -289,7 +285,6 @@ class SpaceHandler(_ProxyHandler, websocket.WebSocketHandler):
 
 
 def routes(prefix: str) -> list[tuple[str, type[web.RequestHandler]]]:
-    """Return the routes of the service below its prefix."""
     api = f"{prefix}spaces/([^/]+)/{API}"
     return [
         (prefix, SpacesHandler),

@@ -182,7 +182,6 @@ class Owners:
         return str(created["token"])
 
     def close(self) -> None:
-        """Forget the tokens."""
         if self._folder is not None:
             self._folder.cleanup()
 

@@ -284,7 +284,6 @@ class RelayHandler(web.RequestHandler):
         return await self.relay.admit(space, purpose, login.decode("latin-1").partition(":")[2])
 
     def body(self, model: type[BodyT]) -> BodyT:
-        """Return the request's JSON."""
         try:
             return model.model_validate_json(self.request.body)
         except ValidationError as error:
@@ -298,7 +297,6 @@ class RelayHandler(web.RequestHandler):
             super().log_exception(kind, error, trace)
 
     def write_error(self, status_code: int, **kwargs: Any) -> None:
-        """Write an error as JSON."""
         error, message = (kwargs.get("exc_info") or (None, None))[1], self._reason
         if isinstance(error, web.HTTPError) and error.log_message:
             message = error.log_message % error.args

@@ -65,7 +65,6 @@ class BrokerHandler(RelayHandler, websocket.WebSocketHandler):
         return "mqtt" if "mqtt" in subprotocols else None
 
     def open(self, *arguments: str) -> None:
-        """Start forwarding the broker's packets."""
         self._tasks.spawn(self._pump())
         self._tasks.spawn(self._recheck(arguments[0]))
 

@@ -210,7 +210,6 @@ class RunningSpaces:
             logger.warning("space %s: %s", name, error)
 
     async def _stop_if_idle(self, space: _Space) -> None:
-        """Stop a space that has nothing to do."""
         async with space.lock:
             server = space.server
             if server is not None and not await asyncio.to_thread(_has_work, server.place):

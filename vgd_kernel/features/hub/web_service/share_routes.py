@@ -87,7 +87,6 @@ class SharesHandler(_SpaceApiHandler):
     """``/shares``."""
 
     async def get(self, space: str) -> None:
-        """Return what a space shares."""
         await self.member(space, "spaces:read")
         shares = [each.model_dump() for each in self.sharing.all() if each.space == space]
         self.finish({"shares": shares})
@@ -150,7 +149,6 @@ class ShareHandler(_SpaceApiHandler):
     """``/shares/{id}``."""
 
     async def delete(self, space: str, id: str) -> None:
-        """Withdraw a share."""
         _, person = await self.member(space, "spaces:share")
         withdrawn = await self.sharing.withdraw(
             lambda share: (share.space, share.id) == (space, id),

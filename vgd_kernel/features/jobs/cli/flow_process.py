@@ -61,7 +61,6 @@ WARM_UP_FLOW = (
     {"id": "in", "type": "inject", "z": "tab", "wires": [["out"]]},
     {"id": "out", "type": "debug", "z": "tab", "wires": []},
 )
-"""The flow that `warm_up` runs."""
 
 PROGRESS_S = 0.25
 """Minimum time between progress reports: a node may change its status with every message."""

@@ -19,7 +19,6 @@ PERMISSION = ""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.add_argument("notebook", metavar="NOTEBOOK", type=Path, help="a .ipynb file")
     parser.add_argument(
         "-o", "--output", metavar="FILE", type=Path,

@@ -73,7 +73,6 @@ FOLLOW_S = 1.0
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     add = verbs.add_parser("add", help="add a job")
     add.add_argument("target", metavar="FILE", help="notebook (.ipynb) or flow (.flow.json)")

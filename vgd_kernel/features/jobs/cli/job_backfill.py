@@ -28,7 +28,6 @@ _COLUMNS = ("id", "state", "first", "last", "runs")
 
 
 def add_backfill_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     parser.epilog = EPILOG
     what = parser.add_mutually_exclusive_group()
     what.add_argument(

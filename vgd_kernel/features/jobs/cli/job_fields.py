@@ -50,7 +50,6 @@ def _some_of(words: tuple[str, ...]) -> Callable[[str], list[str]]:
 
 
 def add_fields(parser: argparse.ArgumentParser) -> None:
-    """Declare the fields of a job."""
     when = parser.add_mutually_exclusive_group()
     when.add_argument(
         "--cron", metavar="TEXT",
@@ -153,7 +152,6 @@ def add_fields(parser: argparse.ArgumentParser) -> None:
 
 
 def add_parameters(parser: argparse.ArgumentParser) -> None:
-    """Declare values of parameters."""
     parser.add_argument(
         "-p", "--parameter", action="append", default=[], metavar="NAME=VALUE",
         help="parameter value: text, JSON, True, False or None; can be repeated",
@@ -241,7 +239,6 @@ def refuse_unused(
 
 
 def read_fields(arguments: argparse.Namespace) -> dict[str, Any]:
-    """Return the fields of a job that arguments name."""
     trigger: dict[str, Any] = {"kind": "none"}
     if arguments.cron is not None:
         trigger = {"kind": "cron", "cron": arguments.cron}

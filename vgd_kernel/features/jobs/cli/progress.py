@@ -13,7 +13,6 @@ if TYPE_CHECKING:
 
 
 POLL_S = 0.5
-"""Polling interval for progress."""
 
 
 def watch_run(client: Client, job: str, run: str, *, timeout_s: float) -> dict[str, Any]:

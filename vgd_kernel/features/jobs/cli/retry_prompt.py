@@ -10,7 +10,6 @@ from vgd_kernel.cli.terminal import say
 
 
 def add_yes(parser: argparse.ArgumentParser) -> None:
-    """Declare ``--yes``."""
     parser.add_argument(
         "--yes", action="store_true",
         help="do not ask before a retry that may overwrite the files of a newer run",

@@ -99,7 +99,6 @@ def with_times_of(injects: Collection[Inject], plan: JobPlan) -> tuple[JobPlan, 
 
 
 def all_notes(workflow: Workflow, of_engine: Iterable[str]) -> tuple[str, ...]:
-    """Return the notes on the flow, on its plan, and those of one engine."""
     return (*workflow.notes, *_plan_notes(workflow), *of_engine)
 
 

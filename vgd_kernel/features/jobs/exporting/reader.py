@@ -169,7 +169,6 @@ class _Reader:
         return notebook
 
     def _payload(self, node: Node) -> Any:
-        """Return the payload that an inject node sends."""
         inject = self.injects[node["id"]] = _config(Inject, node)
         payload = None
         for prop in inject.props:

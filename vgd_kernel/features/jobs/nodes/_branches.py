@@ -62,7 +62,6 @@ def branches_of(upstream: Upstream, id: str) -> list[Branch]:
 
 
 def is_step(node: UpstreamNode) -> bool:
-    """Return whether a node is a workflow step."""
     return node.config is not None and node.config.spec.step
 
 

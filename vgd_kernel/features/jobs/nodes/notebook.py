@@ -115,11 +115,9 @@ class Notebook(Node):
         return bool(self.notebook)
 
     def input_files(self) -> Iterable[Input]:
-        """Return its notebook."""
         return inputs_named(self.notebook)
 
     def reach(self) -> Reach:
-        """Return its notebook and the executed copy."""
         return replace(super().reach(), write=[self.output] if self.output else [])
 
     def start(self, ctx: Context) -> Receive:

@@ -127,11 +127,9 @@ class SendEmail(NodeWithCredentials):
         return (int(port) if port.isdecimal() else 0) if port else _PORTS[self.security]
 
     def input_files(self) -> Iterable[Input]:
-        """Return the file that it attaches."""
         return inputs_named(self.file)
 
     def reach(self) -> Reach:
-        """Return its file and its server."""
         read, host = super().reach().read, self.host.strip()
         if not host:
             return Reach(read=read, unguarded=_THROUGH_PLATFORM)

@@ -35,7 +35,6 @@ def scheduled_file(file: Path) -> Path:
 
 
 def runs_file(job: Json, file: Path, server: Client, space: str) -> bool:
-    """Return whether a job of a server runs a file."""
     target = Path(job["target"])
     if space.startswith("@"):  # a group's space has a copy
         return target.name == file.name

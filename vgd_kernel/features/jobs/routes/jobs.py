@@ -30,13 +30,11 @@ class JobFields(Body):
 class JobsHandler(VGDHandler):
     @allowed("jobs:read", share="any")
     async def get(self) -> None:
-        """Return all jobs."""
         jobs = await (await self.platform())[Schedule].describe_all()
         await answer(self, f'{{"jobs": {jobs}}}')
 
     @allowed("jobs:change")
     async def post(self) -> None:
-        """Add a job."""
         fields = await _fields(self)
         schedule = (await self.platform())[Schedule]
         job = await schedule.create(fields, owner=self.user)
@@ -65,7 +63,6 @@ class CheckHandler(VGDHandler):
 class JobHandler(VGDHandler):
     @allowed("jobs:read", share="job")
     async def get(self, id: str) -> None:
-        """Return one job."""
         await answer(self, await (await self.platform())[Schedule].describe(id))
 
     @allowed("jobs:change", share="job")
@@ -95,7 +92,6 @@ async def _fields(handler: VGDHandler) -> dict[str, Any]:
 
 
 async def _changed(schedule: Schedule, id: str) -> dict[str, Any]:
-    """Return a changed job with its warnings."""
     return {**await schedule.describe(id), **await schedule.remarks(id)}
 
 
@@ -109,7 +105,6 @@ class SandboxBody(Body):
 class SandboxHandler(VGDHandler):
     @allowed("jobs:read", share="job")
     async def get(self, id: str) -> None:
-        """Return the access of a job of a flow."""
         platform = await self.platform()
         target = (await platform[Schedule].get(id)).target
         self.answer(await asyncio.to_thread(platform[JobSandboxes].describe, id, target))
@@ -165,8 +160,6 @@ class ResumeHandler(VGDHandler):
 
 
 class JobWatch(StoredWatch):
-    """Describes changes of jobs for the audit log."""
-
     async def read(self, key: str) -> Facts | None:
         """Return a job's fields, with its trigger in words."""
         stored = await asyncio.to_thread((await self.handler.platform()).store[JobTable].get, key)

@@ -80,7 +80,6 @@ class ReportHandler(VGDHandler):
         self.finish(content)
 
     def set_default_headers(self) -> None:
-        """Default to JSON."""
         super().set_default_headers()
         self.set_header("Content-Type", "application/json")
 

@@ -72,11 +72,9 @@ class Graph:
         return _reach(ids, self._outgoing)
 
     def kind(self, id: str) -> type[Node] | None:
-        """Return the class of a node; None if its type is unknown."""
         return self._registry.get(self.nodes[id]["type"]) if id in self.nodes else None
 
     def config(self, id: str) -> Node | None:
-        """Return the configuration of a node; None if its type is unknown or it is invalid."""
         if id not in self._configs:
             kind = self.kind(id)
             try:
@@ -86,12 +84,10 @@ class Graph:
         return self._configs[id]
 
     def is_step(self, id: str) -> bool:
-        """Return whether a node is a workflow step."""
         kind = self.kind(id)
         return kind is not None and kind.spec.step
 
     def has_step(self, ids: Iterable[str]) -> bool:
-        """Return whether one of some nodes is a workflow step."""
         return any(map(self.is_step, ids))
 
     def runs_notebook(self, id: str) -> bool:

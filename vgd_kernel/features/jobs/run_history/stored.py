@@ -126,7 +126,6 @@ class StoredRun:
         return {**self.summary(), "note": note, "flow": self.index["flow"], "nodes": nodes}
 
     def content(self, name: str) -> bytes:
-        """Return a value as it is stored."""
         if not _VALUE_NAME.fullmatch(name):
             raise HistoryError("The index of this history is damaged.")
         return self._read(name)
@@ -227,7 +226,6 @@ def why_not_whole(side: Mapping[str, Any]) -> str:
 
 
 def value_names(node: Mapping[str, Any]) -> set[str]:
-    """Return the names of the values that a node of an index refers to."""
     names = {side["value"] for side in (node["input"], node["failed"], *node["outputs"])}
     return (names | {node.get("display", "")}) - {""}
 

@@ -18,7 +18,6 @@ if TYPE_CHECKING:  # notebooks that record a result import this package
     from vgd_kernel.model.distribution.placement import Placement
 
 OnProgress = Callable[["Progress"], None]
-"""Receives the progress of a run."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,8 +37,6 @@ class Outcome:
 
 @runtime_checkable
 class JobRunner(Protocol):
-    """Runs notebooks and flows."""
-
     async def run(
         self,
         target: Path,

@@ -126,8 +126,6 @@ class Use:
 
 
 class NotebookCache:
-    """The cached runs of the notebooks in one folder."""
-
     def __init__(self, folder: Path) -> None:
         self._folder = folder / RUNS / "cache"
 
@@ -183,7 +181,6 @@ class NotebookCache:
         (self._folder / f"{key}.json").unlink(missing_ok=True)
 
     def keep(self, key: str, run: CachedRun) -> None:
-        """Remember a run under its key."""
         self._folder.mkdir(parents=True, exist_ok=True)
         entry = asdict(run) | {"output": str(run.output)}
         (self._folder / f"{key}.json").write_text(

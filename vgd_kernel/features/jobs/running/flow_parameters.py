@@ -47,7 +47,6 @@ def read_flow(path: Path) -> FlowDocument:
 
 
 def flow_parameters(entries: Iterable[Entry]) -> dict[str, Parameter]:
-    """Return the parameters of a flow by name."""
     parameters = {
         str(pair["name"]): _parameter(pair)
         for entry in entries

@@ -53,7 +53,6 @@ NOTEBOOK_VARIABLE = "VGD_NOTEBOOK"
 
 
 KERNEL_START_VARIABLE = "VGD_KERNEL_START_S"
-"""Environment variable with the startup timeout for kernels."""
 
 
 def new_folder(target: Path) -> Path:

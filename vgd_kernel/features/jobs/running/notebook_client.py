@@ -128,8 +128,6 @@ def kernel_options(rules: Mapping[str, Any] | None) -> Iterator[dict[str, Any]]:
 
 
 class JobEngine(Engine):  # type: ignore[misc]  # papermill has no types
-    """Executes a notebook with a `JobClient`."""
-
     @classmethod
     def execute_managed_notebook(cls, nb_man: Any, kernel_name: str, **options: Any) -> Any:
         """Execute the notebook; the options are those of the client."""
@@ -332,7 +330,6 @@ class OutputBudget:
         self.clear_cell()
 
     def clear_cell(self) -> None:
-        """Forget the outputs of the current cell."""
         self._cell = self._printed = 0
 
     def admit(self, kind: str, content: Mapping[str, Any]) -> tuple[Mapping[str, Any] | None, str]:

@@ -55,7 +55,6 @@ def read_notebook(path: Path) -> dict[str, Any]:
 
 
 def code_of(notebook: Mapping[str, Any]) -> list[str]:
-    """Return the source of each code cell."""
     return ["".join(cell["source"]) for cell in notebook["cells"] if cell["cell_type"] == "code"]
 
 

@@ -91,7 +91,6 @@ class Notebooks:
         guard: Guard = NO_GUARD,
         step: StepRun | None = None,
     ) -> NotebookResult:
-        """See `NotebookRunner.run`."""
         notebook = await asyncio.to_thread(notebook.absolute)
         report = progress or _ignore
         runs = Path(guard.output_folder or notebook.parent)

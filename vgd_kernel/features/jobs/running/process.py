@@ -86,7 +86,6 @@ class RunProcessPool:
             loop.call_later(IDLE_S, _give_up, waiting, started)
 
     async def close(self) -> None:
-        """Stop the waiting processes."""
         started = [each for waiting in self._waiting.values() for each in waiting]
         self._waiting.clear()
         for each in await asyncio.gather(*started):

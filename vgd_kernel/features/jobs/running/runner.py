@@ -108,7 +108,6 @@ class Runner:
         source: Path | None = None,
         sandbox: Mapping[str, Any] | None = None,
     ) -> Outcome:
-        """See `JobRunner.run`."""
         retried = (variables or {}).get(RETRY_VARIABLE)
         fills = (variables or {}).get(FILLS_VARIABLE, "").split()
         prepared = await asyncio.to_thread(
@@ -184,13 +183,11 @@ class Runner:
         )
 
     def expect(self, targets: Sequence[Path]) -> None:
-        """See `JobRunner.expect`."""
         flows = sum(target.name.endswith(FLOW) for target in targets)
         self._processes.expect(self._flow_command, flows)
         self._processes.expect(NOTEBOOK_COMMAND, len(targets) - flows)
 
     async def close(self) -> None:
-        """See `JobRunner.close`."""
         await self._processes.close()
 
 

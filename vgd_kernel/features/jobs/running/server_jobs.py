@@ -37,7 +37,6 @@ class ServerJobs:
         offered: Mapping[str, Any] | None = None,
         progress: Callable[[str], None] | None = None,
     ) -> NotebookResult:
-        """See `JobStarter.run`."""
         client = await asyncio.to_thread(self._connect)
         try:
             return await self._run(client, job, parameters, offered or {}, progress)

@@ -13,7 +13,6 @@ FORMATS = {"ipynb": "Notebook", "html": "HTML", "json": "Results"}
 
 class VGDEnvironments(EnvironmentManager):  # type: ignore[misc]  # jupyter_scheduler has no types
     def list_environments(self) -> list[RuntimeEnvironment]:
-        """Return the environment of this server."""
         return [
             RuntimeEnvironment(
                 name="vgd",
@@ -30,5 +29,4 @@ class VGDEnvironments(EnvironmentManager):  # type: ignore[misc]  # jupyter_sche
         return ""
 
     def output_formats_mapping(self) -> dict[str, str]:
-        """Return the formats with their names."""
         return FORMATS

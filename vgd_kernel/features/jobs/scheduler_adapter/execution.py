@@ -52,12 +52,10 @@ class VGDExecution(ExecutionManager):  # type: ignore[misc]  # jupyter_scheduler
                 Path(self.staging_paths[format]).write_text(text, encoding="utf-8", newline="\n")
 
     def supported_features(self) -> dict[JobFeature, bool]:
-        """Return the supported parts of the form."""
         offered = {"job_name", "parameters", "output_formats", "stop_job", "delete_job"}
         return {feature: feature.value in offered for feature in JobFeature}
 
     def validate(self, input_path: str) -> bool:
-        """Return whether a file can run."""
         try:
             read_parameters(Path(input_path))
         except VgdError:

@@ -37,11 +37,9 @@ class ApprovalTable:
         return Approval(**json.loads(rows[0][0])) if rows else None
 
     def jobs(self) -> list[str]:
-        """Return the ids of the jobs that have one."""
         return [job for (job,) in self._database.read("SELECT job FROM job_approval")]
 
     def put(self, job: str, approval: Approval | None) -> None:
-        """Replace or remove the approval of a job."""
         with self._database.transaction() as connection:
             connection.execute("DELETE FROM job_approval WHERE job = ?", (job,))
             if approval is not None:

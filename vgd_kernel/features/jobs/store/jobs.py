@@ -61,7 +61,6 @@ class JobTable:
         return [_read(*row) for row in rows]
 
     def get(self, id: str) -> DueJob | None:
-        """Return one job, None when there is none."""
         rows = self._database.read("SELECT body, due, had FROM scheduled_job WHERE id = ?", (id,))
         return _read(*rows[0]) if rows else None
 

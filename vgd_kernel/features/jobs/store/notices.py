@@ -9,7 +9,6 @@ from vgd_kernel.system.sqlite import Database
 
 
 def insert_notice(connection: sqlite3.Connection, notice: Notice) -> None:
-    """Add a notice within a transaction."""
     connection.execute("INSERT INTO job_notice (body) VALUES (?)", (notice.model_dump_json(),))
 
 

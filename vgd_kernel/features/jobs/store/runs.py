@@ -52,7 +52,6 @@ class RunTable:
         self._database = database
 
     def get(self, id: str) -> JobRun | None:
-        """Return one run, None when there is none."""
         rows = self._database.read("SELECT body FROM scheduled_run WHERE id = ?", (id,))
         return JobRun.model_validate_json(rows[0][0]) if rows else None
 
@@ -111,7 +110,6 @@ class RunTable:
         return dict(rows)
 
     def last(self) -> dict[str, JobRun]:
-        """Return the newest run of each job, by the job's id."""
         newest = (
             "WHERE rowid IN (SELECT (SELECT r.rowid FROM scheduled_run r WHERE r.job = j.id "
             "ORDER BY r.scheduled DESC, r.rowid DESC LIMIT 1) FROM scheduled_job j)"
@@ -119,7 +117,6 @@ class RunTable:
         return {run.job: run for run in self._read(newest)}
 
     def last_of(self, job: str) -> JobRun | None:
-        """Return the newest run of a job, None when there is none."""
         runs = self._read("WHERE job = ? ORDER BY scheduled DESC, rowid DESC LIMIT 1", job)
         return runs[0] if runs else None
 

@@ -89,7 +89,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the subcommand."""
     from vgd_kernel.features.serving.registry import Registry
 
     settings = read_settings(Path.cwd())

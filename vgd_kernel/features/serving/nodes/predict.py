@@ -88,7 +88,6 @@ class Predict(NodeWithCredentials):
     shipped: dict[str, Any] = hidden_field({})
 
     async def choices(self, field: str, service: FindService) -> Iterable[str]:
-        """Return the registered models."""
         return await asyncio.to_thread(service(Predictions).names)
 
     def oversteps(self, policy: Policy) -> str:
@@ -99,7 +98,6 @@ class Predict(NodeWithCredentials):
         return "" if host and policy.allows(host, port) else f"calls the service {self.url}"
 
     def reach(self) -> Reach:
-        """Return the host of its service."""
         return Reach(hosts=[self._address()] if self.run_in == "service" else [])
 
     def start(self, ctx: Context) -> Receive:

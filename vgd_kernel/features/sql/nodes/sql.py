@@ -295,7 +295,6 @@ class Sql(NodeWithCredentials):
         return len(self.table_names()) > 1
 
     def table_names(self) -> list[str]:
-        """Return the names of the input tables."""
         return list(dict.fromkeys(filter(None, map(str.strip, self.tables.split(",")))))
 
     def statements(self) -> str:
@@ -354,7 +353,6 @@ class Sql(NodeWithCredentials):
         return [await form_preview(self, field, service)]
 
     def input_files(self) -> Iterable[Input]:
-        """Return its database file."""
         access = "read" if self.read_only else database_access(self._all_sql())
         return inputs_named(self.database().file, access=access)
 

@@ -23,8 +23,6 @@ class _Anthropic(ChatAnthropic):  # type: ignore[misc]  # its package is not ana
 
 
 class Adapter(Connection):
-    """Uses langchain-anthropic."""
-
     def create(self) -> Any:
         return _Anthropic(
             model=self.settings.model,

@@ -23,8 +23,6 @@ _TOP_LEVEL = ("guardrailConfig", "performanceConfig", "requestMetadata", "servic
 
 
 class Adapter(Connection):
-    """Uses langchain-aws."""
-
     def create(self) -> Any:
         settings = self.settings
         config = Config(

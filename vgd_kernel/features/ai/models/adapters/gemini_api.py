@@ -17,8 +17,6 @@ _TOP_LEVEL = ("generationconfig", "safetysettings", "cachedcontent", "toolconfig
 
 
 class Adapter(Connection):
-    """Uses langchain-google-genai."""
-
     def create(self) -> Any:
         settings = self.settings
         model = ChatGoogleGenerativeAI(

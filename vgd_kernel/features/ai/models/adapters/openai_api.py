@@ -45,8 +45,6 @@ class _Azure(_KeepsExtras, AzureChatOpenAI):
 
 
 class Adapter(Connection):
-    """Uses langchain-openai."""
-
     def create(self) -> Any:
         settings = self.settings
         http = self.http_client(openai.DefaultAsyncHttpxClient)

@@ -21,8 +21,6 @@ from vgd_kernel.model.errors import FlowError
 
 
 class Adapter(Connection):
-    """Uses langchain-openrouter."""
-
     def create(self) -> Any:
         settings = self.settings
         if unknown := settings.options.keys() - ChatRequest.model_fields.keys():
