@@ -126,7 +126,6 @@ class Forwarder:
         A change is sent only to a leader that has just answered, and never twice.
 
         Args:
-            handler: The request.
             place: The tunnel to the leader; it closes when another server is elected.
             until_s: Monotonic time at which the request stops waiting for a leader.
 

@@ -30,9 +30,7 @@ class Person:
 
     Attributes:
         username: The unique name.
-        name: The display name.
         permissions: The sorted permissions from their roles.
-        address: The client's IP address.
         space: The space that they are in. Empty on a standalone server.
         is_partial: The permissions apply only to this request and do not reflect their role,
             because it used a cookie or accesses a share.
@@ -113,7 +111,6 @@ def has_token(provider: Any, handler: Any) -> bool:
 
     Args:
         provider: The server's ``jupyter_server.auth.IdentityProvider``.
-        handler: The request.
     """
     token, own = provider.get_token(handler) or "", provider.token or ""
     return bool(own) and secrets.compare_digest(token.encode(), own.encode())

@@ -114,7 +114,6 @@ class Reply:
     """The response to a call.
 
     Attributes:
-        payload: The answer.
         properties: Further properties for the message, such as ``statusCode`` or ``task``.
         is_cached: The target was not asked, so this says nothing about its health.
         parts: The whole answer, for `vgd_kernel.model.llm.tools.ToolResult.parts`.

@@ -72,7 +72,6 @@ class Material:
     """An MCP resource or prompt that a node shares.
 
     Attributes:
-        schema: The JSON Schema of its arguments.
         timeout_s: How long the flow may take to produce it.
         output: Sends a message to the nodes that produce it.
         uri: A resource's URI; an RFC 6570 template when it has ``{variables}``.

@@ -84,6 +84,5 @@ class Router(Protocol):
         """Return what a node calls through; once, in ``start``.
 
         Args:
-            ctx: The node's context.
             send_again: Handles the message of a dead letter anew; None: the node keeps none.
         """

@@ -97,7 +97,6 @@ class Conversation:
         """Edit the draft as requested, and return the model's words.
 
         Args:
-            request: What the person wrote.
             ask: Sends a message to the agent, and returns its answer.
             earlier: Earlier requests, each with its answer.
             repairs: How often the model is sent back to a proposal with errors.

@@ -22,12 +22,10 @@ class Draft:
     """A flow with the edits so far.
 
     Attributes:
-        base: The flow before the edits.
         check: Does what ``flow.check()`` does.
         selection: The ids of the nodes that the person has selected.
         tab: The id of the tab that the person sees.
         observations: Sentences about the flow's data and errors, which have passed `privacy`.
-        document: The flow with the edits.
     """
 
     base: FlowDocument

@@ -218,7 +218,6 @@ class Listing(NamedTuple):
     """The entries at or below a path; a source in neither `files` nor `others` was removed.
 
     Attributes:
-        files: The files to read.
         others: Files that are not read, and folders that were not entered.
         skipped: The reason, for those of `others` that no pattern excludes.
         mounts: The mount points above and below the path.

@@ -121,7 +121,6 @@ class VectorStore:
 
         Args:
             question: The query, as a string or a vector.
-            collection: The collection to search.
             count: The maximum number of passages, up to 1,000.
             where: A filter on metadata, such as ``{"page": {"$lte": 10}}``.
             mode: For a string query: ``vectors`` (semantic), ``words`` (keyword) or ``hybrid``.

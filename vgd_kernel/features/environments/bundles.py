@@ -26,7 +26,6 @@ class Bundle(msgspec.Struct, frozen=True):
     """An environment, independent of any machine.
 
     Attributes:
-        lock: Its packages.
         files: The hash of each module and file, by its path in the flow's folder.
         has_data: The flow lists files, which it expects at relative paths.
     """
@@ -66,9 +65,6 @@ def collect(
     """Copy a flow's modules and files into the cache, and return the hash of its bundle. Blocks.
 
     Args:
-        entries: The flow.
-        folder: Its folder.
-        lock: Its packages.
         cache: Gets the files.
         refusal: Returns why its sandbox may not read a path.
 

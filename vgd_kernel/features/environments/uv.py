@@ -56,11 +56,7 @@ async def run_uv(
     """Run uv and return its output; canceling the call ends it.
 
     Args:
-        *arguments: Its command line.
-        folder: Its working directory.
-        variables: Further environment variables.
         is_configured: Whether this machine's ``uv.toml`` and ``UV_*`` variables apply.
-        timeout_s: When to give up.
         on_messages: Gets its warnings and other messages in full.
 
     Raises:

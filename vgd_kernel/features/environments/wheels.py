@@ -33,7 +33,6 @@ async def install(
     """Install this machine's wheels of a lock, and verify their hashes.
 
     Args:
-        lock: The packages.
         cache: Has the wheels.
         *options: Options of ``uv pip install`` that say where, with absolute paths.
         skip: See `Lock.select`.

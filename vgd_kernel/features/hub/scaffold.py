@@ -28,7 +28,6 @@ def create_hub(
     """Write the configuration, keys and guide, preserving existing users and spaces.
 
     Args:
-        path: The folder to create.
         address: The hub's public address. Its other ports are the next free ones.
         accounts: See `HubSettings.hub_accounts`.
         account_of_spaces: The system account to create for group spaces.

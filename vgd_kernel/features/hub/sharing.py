@@ -81,7 +81,6 @@ class Share(SharePlan):
 
     Attributes:
         id: 16 random hex digits.
-        space: The space that contains the item.
         title: The display name: a job's name at the time of sharing, or else ``name``.
         by: The user who shared it.
         created: Seconds since the epoch.

@@ -75,8 +75,6 @@ class Approvals:
         """Let a job run its files as they are now.
 
         Args:
-            job: The job.
-            by: Who approves.
             reviewed: The ``digest`` of `review`; empty: whatever is there.
 
         Raises:

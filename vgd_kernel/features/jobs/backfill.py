@@ -30,11 +30,9 @@ def plan(
     it is queued or running.
 
     Args:
-        job: The job.
         start: ISO date or time, in the job's zone unless it has an offset.
         end: Likewise, and included: a date means its whole day. Empty or in the future: now.
         now: Seconds since the epoch.
-        runs: The job's run history.
         rerun: Also run the times that have succeeded.
 
     Raises:

@@ -97,9 +97,7 @@ def new_run(
     """Return a queued run, or a skipped one if the job has too many already.
 
     Args:
-        job: Its job.
         scheduled: When it was due, seconds since the epoch.
-        id: Its id.
         busy: The number of the job's active and queued runs.
         limits: See `Limits`.
         cause: Why it runs.

@@ -36,10 +36,8 @@ class Notification:
         to: ``log``, ``mailto:ADDRESS``, ``flow:DEPLOYMENT/NODE``, a URL that gets ``body``, an
             Apprise URL, or ``slack:`` and a webhook URL that gets ``text``.
         subject: One line.
-        text: The full text.
         topic: The topic of the message to a flow.
         body: JSON object for webhooks and flows.
-        level: The log level.
         shown_to: The name that errors use for a secret URL.
         attachments: Files, for email only.
         id: Hexadecimal digits that identify its email in every attempt.

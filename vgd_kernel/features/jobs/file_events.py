@@ -43,7 +43,6 @@ class Place:
 
     Attributes:
         pattern: The files, as a `Path.glob` pattern.
-        folder: The watched folder.
         deep: Subfolders are watched too.
         identity: Device and inode number.
     """

@@ -88,7 +88,6 @@ class Scan:
 
     Attributes:
         ended: When it ended, monotonic seconds.
-        took_s: Its duration.
         settled: It agreed with the previous scan.
     """
 
@@ -103,7 +102,6 @@ def pause_s(
     """Return the delay before the next scan of a job's files.
 
     Args:
-        last: The previous scan.
         all_took_s: The total duration of the latest scans of all jobs.
         look_s: The minimum delay.
         news: A change was reported.

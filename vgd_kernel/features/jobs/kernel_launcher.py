@@ -34,8 +34,6 @@ class Rules(TypedDict):
     """The files and variables that a kernel may use besides libraries and its scratch folder.
 
     Attributes:
-        readable: Readable files and folders.
-        writable: Writable files and folders.
         listable: Folders that it may list.
         variables: Its entire environment.
         limits: The `Policy` fields that limit its time and memory.

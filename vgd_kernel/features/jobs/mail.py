@@ -59,8 +59,6 @@ class Mail:
     Attributes:
         to: Addresses, separated by commas.
         subject: One line.
-        text: The body.
-        attachments: Its files.
         space: The hub space that sends it, which a header names; empty outside a hub.
         is_html: The body is HTML.
         cc: Further addresses.

@@ -74,11 +74,7 @@ class CronTrigger(TimeTrigger):
 
 
 class IntervalTrigger(TimeTrigger):
-    """Runs repeatedly, starting one interval after the job was created.
-
-    Attributes:
-        every_s: Seconds from due time to due time.
-    """
+    """Runs repeatedly, starting one interval after the job was created."""
 
     kind: Literal["interval"] = "interval"
     every_s: Seconds = Field(ge=1, allow_inf_nan=False)
@@ -289,7 +285,6 @@ class JobRun(_Part):
 
     Attributes:
         id: Unique, 16 hex digits.
-        job: Id of the job.
         state: Its state; ``queued`` also while it waits for a retry.
         attempt: Number of the attempt, from 1.
         cause: Why it runs: ``schedule``, ``asked by ada``, ``after nightly``, ….
@@ -364,9 +359,6 @@ class Notice(_Part):
     Attributes:
         to: As in `Notify`.
         on: The occasion.
-        name: The job's name.
-        run: The finished run.
-        owner: The job's owner.
         attach: As in `Notify`.
     """
 

@@ -23,12 +23,8 @@ class QueuedRun:
     """A queued run.
 
     Attributes:
-        run: Its id.
-        job: Its job's id.
         at_once: The job's concurrency limit.
         awaited: Another run waits for it, so it ignores the overall limit to avoid a deadlock.
-        name: Its job's name.
-        is_backfill: It belongs to a backfill.
         is_retry: An earlier attempt of it has failed or was interrupted.
     """
 

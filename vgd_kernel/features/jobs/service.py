@@ -77,10 +77,7 @@ class Schedule:
         """Set up the scheduler without starting it.
 
         Args:
-            store: Stores jobs and runs.
-            runner: Executes targets.
             root: The folder of the targets; nothing outside of it runs.
-            settings: See `ScheduleSettings`.
             clock: Wall-clock seconds.
             may_run: Returns why an owner may not run jobs, or None.
             send: Sends a message to a node of a deployment.
@@ -149,7 +146,6 @@ class Schedule:
 
         Args:
             fields: As in `jobs.model.JobPlan`; ``target`` is the only one needed.
-            owner: Who makes it.
 
         Raises:
             FieldError: A field cannot be used; nothing was added.
@@ -320,7 +316,6 @@ class Schedule:
         """Queue one run of a job, and return it.
 
         Args:
-            id: The job's id.
             parameters: Overrides for this run.
             cause: The reason that users see.
             resumes: Id of an earlier run, whose parameters are the defaults. Unchanged notebooks of

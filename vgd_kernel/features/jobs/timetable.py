@@ -70,7 +70,6 @@ def read_time(job: Job, text: str, *, field: str, is_end: bool = False) -> float
     """Return an ISO date or time in seconds since the epoch; without an offset, in the job's zone.
 
     Args:
-        job: The job.
         text: Such as ``2026-03-01`` or ``2026-03-01T06:00``.
         field: Its name, for the error.
         is_end: It ends a range: a date means its last second, a repeated hour its second pass.

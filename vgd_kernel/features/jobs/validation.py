@@ -109,7 +109,6 @@ class JobValidator:
         """Return a job with its target as a relative path and its parameters typed.
 
         Args:
-            job: The job.
             now: Seconds since the epoch.
             stored: The job before a change. What is unchanged may be over, or have no effect.
 

@@ -58,8 +58,6 @@ class Batcher:
     """Queues and batches the requests for one model version.
 
     Attributes:
-        version: The model version.
-        waiting_rows: The number of queued rows.
         batches: The number of batches run so far.
         rows: The number of rows in them.
         users: Requests and jobs in progress; the version is not unloaded until they finish.

@@ -53,11 +53,8 @@ class ModelService:
         """Load the active versions, and return once the service is listening.
 
         Args:
-            registry: The model registry.
-            names: The models to serve.
             host: The address to listen on. A non-loopback one gets a generated token by default.
             port: 0 picks a free port.
-            token: The bearer token.
             capacity: Replica and batch limits.
             cluster: The cluster for the replicas; None runs them in this process.
 

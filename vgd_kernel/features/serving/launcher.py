@@ -32,13 +32,9 @@ def start_service(
     """Start a service and wait until it listens; see `ModelService`.
 
     Args:
-        registry: The model registry.
-        names: The models to serve.
-        host: The address to listen on.
         port: 0 picks a free port.
         token: The bearer token; may be empty.
         replicas: The minimum and maximum on a Dask cluster; None runs one in this process.
-        batch_rows: The maximum rows per batch.
         scheduler: Returns the cluster's address; called only if ``replicas`` is set.
         identity: The folder with the TLS identity for the cluster.
 

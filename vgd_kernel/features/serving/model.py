@@ -17,7 +17,6 @@ class Prediction:
     """A model's result.
 
     Attributes:
-        model: The model's name.
         model_type: ``onnx``, ``sklearn``, ``python`` or ``huggingface``.
         version: The version that computed it.
         prediction: The first output: one value for one row, a list for several.
@@ -54,8 +53,6 @@ class Predictions(Protocol):
         """Return a local model that lasts until the node stops; its first use loads it.
 
         Args:
-            ctx: The node's context.
-            model: The model's name.
             where: ``auto`` or ``sandbox``.
             shipped: The versions that the server sent with a deployment, if any.
         """

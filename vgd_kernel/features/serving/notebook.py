@@ -124,7 +124,6 @@ class ModelRegistry:
         """Serve models over HTTP until you call the service's ``stop()`` or the kernel stops.
 
         Args:
-            names: The model names.
             host: The address to listen on. For a non-loopback address, a token is generated if you
                 do not provide one.
             port: The port. 0 picks a free one; see the service's ``url``.

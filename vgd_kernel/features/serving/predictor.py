@@ -46,7 +46,6 @@ class Predictor:
     """Implements `vgd_kernel.features.serving.model.Predicting`; use it from one event loop.
 
     Attributes:
-        name: The model's name.
         batchers: The loaded versions by number.
         problem: Why the selected versions are not active; otherwise empty.
     """

@@ -26,8 +26,6 @@ class Scaler:
         """Return the desired number of replicas.
 
         Args:
-            now_s: The current time.
-            replicas: The current number of replicas.
             busy: The number that are running a batch.
             waiting: The number of queued requests.
         """

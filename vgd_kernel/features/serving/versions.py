@@ -69,13 +69,8 @@ class Version(msgspec.Struct, frozen=True):
     """An immutable version of a model.
 
     Attributes:
-        name: The model's name.
         version: Its number, starting at 1.
-        sha256: The file's hash.
-        size_bytes: The file's size.
         recipe: How to load it.
-        signature: Its inputs and outputs.
-        added_by: The account that added it.
         added_at: Seconds since 1970.
         source: Its origin, for display.
         metrics: Evaluation metrics from its author.

@@ -34,7 +34,6 @@ class Incoming(NamedTuple):
         data: An Arrow table for DuckDB, else rows; or the error if an optional one is invalid.
         is_optional: It is a list within an object, which may be meant as a parameter; a stored
             table with its name takes precedence.
-        zones: The time zones of its columns.
         mentions: For a server, `Script.names` of the script that reads it.
     """
 

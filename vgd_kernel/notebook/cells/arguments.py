@@ -24,7 +24,6 @@ class Loss(NamedTuple):
     """An expression with a variable, which an edit replaces.
 
     Attributes:
-        code: The expression.
         value: The value that it would need to stay; `UNKNOWN` if none would do.
     """
 

@@ -23,7 +23,6 @@ class CellNames:
 
     Attributes:
         inputs: The variables that it reads before it assigns them.
-        assigned: The variables that it assigns.
         keys: The strings by which it may look up a node, as in ``flow["key"]``.
         labels: The names and IDs that it gives to nodes.
     """

@@ -73,9 +73,7 @@ def extracted(
     """Return the edits that move an expression to a statement of its own, if it builds anything.
 
     Args:
-        text: The cell.
         statement: The statement that has the expression.
-        code: The expression.
         variable: The variable that the new statement sets; empty for none.
         instead: What takes the place of the expression.
     """
@@ -221,7 +219,6 @@ def chain_text(targets: str, head: str, links: Sequence[tuple[str, Sequence[str]
 
     Args:
         targets: What precedes the expression, such as ``name = ``.
-        head: The start of the chain.
         links: For each call: ``.method``, its arguments and the subscripts after it.
     """
     links = [(head + links[0][0], *links[0][1:]), *links[1:]]

@@ -186,7 +186,6 @@ class Editor:
         """Continue with other code if it works, and return whether it does.
 
         Args:
-            draft: The code.
             fixes: The differences that it must resolve.
             may_cause: The kinds of differences that it may add, besides references and early wires.
         """

@@ -71,7 +71,6 @@ def layout_key(
 
     Args:
         records: The notebook's records by key.
-        name: The flow's name.
         cell_id: The cell that creates the flow.
         cells: The IDs of all code cells.
         taken: The keys of the other flows in this kernel.

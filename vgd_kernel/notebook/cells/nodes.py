@@ -46,7 +46,6 @@ class _New:
     """The call for a new entry.
 
     Attributes:
-        entry: The entry.
         arguments: Those of its type's method; None if it needs ``flow.place``.
         sources: The outputs that the method is called on.
     """

@@ -86,7 +86,6 @@ class Execution:
 
     Attributes:
         cell: The execution.
-        source: The cell's text.
         changes: Its changes to the flow, with live IDs.
         calls: Its building calls when it ran.
     """
@@ -114,7 +113,6 @@ class Recorder:
 
     Attributes:
         executions: The executions that used the flow, oldest first.
-        namespace: The notebook's variables.
     """
 
     def __init__(self, flow: BaseFlow) -> None:

@@ -59,8 +59,6 @@ class Draft:
 
     Attributes:
         flow_class: `Flow`.
-        name: The flow's name.
-        registry: Its node types.
         variable: Its variable; empty if it has none.
         texts: The code cells by ID, in order.
         tab: The live ID of the tab that the first node makes.
@@ -94,7 +92,6 @@ class Step:
 
     Attributes:
         call: Its mark.
-        statement: Its statement.
         code: The call in the text; None in an opaque statement.
         node: The live ID of the entry that it returned or changed.
         before: That entry before the call, with fresh IDs.
@@ -161,7 +158,6 @@ class Replay(Values):
     """The flow that a draft builds, and which code made what.
 
     Attributes:
-        draft: The code.
         flow: The flow, with fresh IDs.
         fresh: The fresh ID of each live ID, also of nodes that the code removes again.
         live: The reverse.
@@ -182,7 +178,6 @@ class Replay(Values):
         """Replay a draft.
 
         Args:
-            draft: The code.
             earlier: The replay before an edit. Calls that have the same arguments take their
                 fields from it, which is much faster, but leaves the positions wrong; see `placed`.
             meant: The `keys` before an edit, which may have changed names and IDs.

@@ -230,7 +230,6 @@ class CellSession:
         Args:
             update: The action's Yjs update, in Base64.
             sources: The cells as the page has them.
-            page: The page.
             step: Its name for the action.
             replay: Whether this is the undo or redo of that action.
             choices: The user's answers to earlier replies with the state ``choice``.

@@ -92,7 +92,6 @@ def order_inputs(editor: Editor, previous: Mapping[str, Mapping[str, Any]]) -> N
     """Give the target an ``order`` wherever the code alone would order a node's inputs otherwise.
 
     Args:
-        editor: The edit.
         previous: The entries with their positions before it. A move overrides a written order.
     """
     replay, target, changed = editor.replay, editor.target, dict[str, Entry]()

@@ -116,8 +116,6 @@ class FlowFiles:
 
         Args:
             id: The same for all chunks of a file.
-            name: The name of the file.
-            size: Its size in bytes.
             offset: Where the chunk belongs.
             data: The chunk in base64.
 

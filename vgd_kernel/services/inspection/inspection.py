@@ -35,15 +35,12 @@ class Inspection:
     A feature adds questions with ``attach(inspection)`` in its ``questions.py``.
 
     Attributes:
-        run: The current run, or None.
         values: The values that were previewed, including those of earlier runs.
-        breakpoints: The user's breakpoints.
         recordings: The current or last recording.
         retention: The last inputs and outputs of the nodes.
         data: Answers questions about the retained data.
         steps: The last inputs of workflow steps, for a run that starts in the middle.
         revision: Returns the number of the running revision; 0 outside a deployment.
-        questions: All supported questions.
     """
 
     def __init__(self, ref_offset: int = 0) -> None:

@@ -154,7 +154,6 @@ class Retention:
 
     Attributes:
         policy: What is retained of the next run.
-        run_id: The id of the last run.
         complete: Ids of nodes of which every message is retained, as far as memory allows.
     """
 

@@ -39,7 +39,6 @@ class Snapshot:
 
     Attributes:
         msg: The copy.
-        size_bytes: Its estimated size.
         omitted: A sentence about what it lacks; empty if it is whole.
         is_shared: It holds an object that was not copied.
         object_cells: The number of table cells that had to be inspected one by one.

@@ -33,7 +33,6 @@ class CredentialSet:
     """Credentials by node ID.
 
     Attributes:
-        values: The credentials.
         dirty: Whether they differ from what was saved.
         referring: IDs of the entries that have secret references or marks.
         from_store: Adds such an entry's secrets from the user's secret store.

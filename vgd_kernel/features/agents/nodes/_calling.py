@@ -48,7 +48,6 @@ class CallHandler:
 
     Attributes:
         caller: Has the node's status and dead letters.
-        receive: The handler.
     """
 
     def __init__(

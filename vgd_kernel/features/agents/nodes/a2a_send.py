@@ -105,7 +105,6 @@ class _Task:
         token: The key in the state, which also authenticates push notifications.
         time: When it was sent, in epoch seconds.
         id: The agent's task ID; empty until it is known.
-        state: The last reported state.
         said: Characters of the response that were already streamed.
         known: Set when the task is stored or has finished.
         notified: Set by a push notification.

@@ -97,7 +97,6 @@ class Gate:
 
         Args:
             headers: With lowercase names.
-            peer: The client's address.
             is_open: The resource needs no key, like an agent card.
 
         Raises:

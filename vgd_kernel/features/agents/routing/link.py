@@ -38,10 +38,8 @@ class RouterLink:
     """Implements `vgd_kernel.features.agents.router.Link`, and `Site` for its connection.
 
     Attributes:
-        service: Returns the platform's services.
         ctx: The context of the owning node; None for a form.
         inquiries: Asks the user questions during a call; None if that is not possible.
-        token_folder: The directory for OAuth tokens.
     """
 
     def __init__(

@@ -169,7 +169,6 @@ def cost_of(
     The first call for a hosted model loads the list, so make it in a thread.
 
     Args:
-        settings: The model.
         tokens: LangChain's ``usage_metadata``.
         billed: The cost that OpenRouter reports with an answer.
     """

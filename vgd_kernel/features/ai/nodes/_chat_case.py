@@ -108,8 +108,6 @@ def case_of(
 
     Args:
         node: Id of the *chat in* node.
-        name: Of the case.
-        turns: The conversation.
         images: Id of a turn to its image.
         passages: Of the documents that were attached up to each turn, by its id.
         is_live: The models are asked again.

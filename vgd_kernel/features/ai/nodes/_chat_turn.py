@@ -30,8 +30,6 @@ class ChatTurn:
     Attributes:
         id: Also the ``_msgid`` of its message.
         time: When it began, in epoch seconds.
-        text: What the person wrote.
-        document: The name of the attached document.
         gaps: The parts of that document that could not be read.
         revision: Grows with each change.
         tools: ``id``, ``name``, ``args``, ``result`` (None until there is one), ``failed``.

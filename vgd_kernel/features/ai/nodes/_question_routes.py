@@ -28,7 +28,6 @@ def serve_questions(
     """Serve open questions of the run until the node stops.
 
     Args:
-        ctx: The node's context.
         url: The path; nothing is served when it is empty.
         token: What requests must have as ``Authorization: Bearer``; empty: anybody may ask.
         is_served: Selects the questions to serve.

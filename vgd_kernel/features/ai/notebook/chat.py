@@ -119,7 +119,6 @@ class Chat:
         """Send a message and wait for the response or a follow-up question; see `reply`.
 
         Args:
-            text: The message.
             image: A PNG, JPEG, GIF or WebP file to attach.
             document: A file that the *load* node can read. It stays with the conversation.
             timeout_s: The timeout in seconds. A timeout or an interrupt cancels the response.

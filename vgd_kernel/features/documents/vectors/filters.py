@@ -29,12 +29,7 @@ _ALL = "SELECT id FROM vgd_chunks WHERE collection = ?1"
 
 
 class Filter:
-    """A filter as a statement that gives the ids of the chunks that pass.
-
-    Attributes:
-        sql: The statement.
-        parameters: Its parameters.
-    """
+    """A filter as a statement that gives the ids of the chunks that pass."""
 
     def __init__(self, collection: int, where: Mapping[str, Any]) -> None:
         """Translate a filter.

@@ -319,9 +319,7 @@ class SqliteStore:
         """Return the best passages first; a text that several sources have comes once.
 
         Args:
-            collection: Where to search.
             text: The question, for the search by words.
-            vector: Its vector.
             model: What made the vector; empty: not known.
             count: Most passages.
             where: A filter, see `vgd_kernel.features.documents.vectors.filters`.

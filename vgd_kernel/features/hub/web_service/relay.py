@@ -96,8 +96,6 @@ class Relay:
         """Configure the relay.
 
         Args:
-            folder: The folder of the spaces.
-            settings: The service's settings.
             variables: The environment for all spaces, before credentials are removed.
             owners: Provides users' permissions.
             url: The service's origin, as the spaces reach it.

@@ -110,7 +110,6 @@ class SpacePods:
         """Create or update a space's pod, and block until it responds.
 
         Args:
-            space: Its name.
             service: Variables of the service; the pod gets those that are settings.
             own: Further variables of this space.
 

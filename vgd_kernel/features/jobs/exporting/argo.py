@@ -56,7 +56,6 @@ def to_argo(workflow: Workflow, *, image: str = "", claim: str = "") -> Export:
     """Return the YAML file.
 
     Args:
-        workflow: What is written.
         image: The image that runs the notebooks; this version's server image when empty.
         claim: The PersistentVolumeClaim with the notebooks; named like the workflow when empty.
 

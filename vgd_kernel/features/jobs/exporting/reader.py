@@ -41,7 +41,6 @@ def read_workflow(document: FlowDocument, folder: Path, plan: JobPlan) -> Workfl
     """Return the workflow of a flow.
 
     Args:
-        document: The flow.
         folder: What the paths of its notebooks are relative to; they are read for their parameters.
         plan: Schedule, retries, and values of the flow's parameters.
 

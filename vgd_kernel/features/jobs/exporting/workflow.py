@@ -33,8 +33,6 @@ class Step:
     """One notebook of a workflow.
 
     Attributes:
-        id: Its node's id.
-        title: Its display name.
         notebook: The path, as in the node.
         output: The path for an additional executed copy; may be empty.
         after: Ids of the steps that it waits for.
@@ -76,7 +74,6 @@ class Export:
     """The generated code for an engine.
 
     Attributes:
-        code: The file's content.
         notes: A sentence for each thing that is not exported or behaves differently.
     """
 

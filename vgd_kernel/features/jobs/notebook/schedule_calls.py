@@ -44,8 +44,6 @@ class Receipt:
     """The call that created a job or last updated it.
 
     Attributes:
-        job: The job ID.
-        space: The job's space.
         cell: The cell's key; see `_key_of`.
         position: How many jobs the cell had scheduled before.
         arguments: Digests of the name, the target, the parameters and the trigger.

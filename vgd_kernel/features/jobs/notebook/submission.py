@@ -59,7 +59,6 @@ class Submission:
         """Create or update the job, and return it.
 
         Args:
-            target: The job's ``target``.
             is_named: The user chose the name, so it identifies a job whatever that runs.
             switching: The IDs of jobs that run the same flow from another file.
         """

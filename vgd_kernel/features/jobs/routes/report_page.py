@@ -71,9 +71,7 @@ def report_page(
     """Render the page. Its links are only query strings, so they work at any URL.
 
     Args:
-        job: The job.
         run: The run that produced the report.
-        page: The report.
         files: Names of the downloads.
         runs: All runs of the job, newest first.
         error: The reason for a failure, if the reader may see it.

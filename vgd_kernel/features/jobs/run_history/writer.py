@@ -55,7 +55,6 @@ class HistoryWriter:
     """Records the runs of one `Run`: one for each document that it is given.
 
     Attributes:
-        run_folder: The folder of the job's run.
         retried: The run that this one continues; the nodes that do not run again are taken from it.
         facts: Further keys of the index.
         must_run: The run has failed if it ends without any node having run.

@@ -58,7 +58,6 @@ class JobRunner(Protocol):
         Args:
             target: A ``.ipynb`` or a ``.flow.json``.
             parameters: Values for its parameters; see `targets`.
-            run: Id of the run.
             folder: The run's folder, created if needed. It gets the executed copy, the log
                 (`folder.LOG`), the record and the files of the run.
             progress: Called on the loop.

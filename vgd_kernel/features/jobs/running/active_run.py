@@ -14,7 +14,6 @@ class ActiveRun:
     """One attempt of a run.
 
     Attributes:
-        run: The run's id.
         began_s: Start time on the monotonic clock.
         ended_s: End time; None while it runs.
         pid: Its process; 0 while it has none on this machine.

@@ -204,8 +204,6 @@ def key_of(
     """Return the digest of all that a run depends on, 64 hex digits.
 
     Args:
-        notebook: The notebook.
-        values: Its parameters.
         inputs: Files that it reads, relative to its folder; ``*`` and ``**`` stand for several.
         due_time: Of the job's run. It counts if the notebook `reads_due_time`.
         lineage: Describes the work before it in a flow.
@@ -319,7 +317,6 @@ def local_code(notebook: Path, sources: list[str]) -> dict[str, str]:
     line that imports or runs something, there or in another such file. So it errs toward too many.
 
     Args:
-        notebook: The notebook.
         sources: Its own code.
     """
     folder, pending = notebook.parent, list(sources)

@@ -27,11 +27,9 @@ class Order:
     """A request to a worker to run a job.
 
     Attributes:
-        run: Id of the run.
         target: Path of the notebook or the flow on the server.
         text: Its content; a flow includes its secrets.
         folder: Folder of the run on the server.
-        parameters: Values of its parameters.
         resume: Id of the run to resume, if the worker sees that run's folder.
         kernel: Name of the kernel that runs a notebook; empty for the notebook's own.
         environment: Variables of the run that a worker cannot know: the server, the due time.

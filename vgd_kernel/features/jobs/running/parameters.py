@@ -61,7 +61,6 @@ class Parameter:
     """One parameter.
 
     Attributes:
-        name: Its name.
         default: Its value when none is given, None when that is not a plain value.
         kind: ``bool``, ``int``, ``float``, ``str``, ``list``, ``dict``, or empty: anything.
         help: What it is for; may be empty.

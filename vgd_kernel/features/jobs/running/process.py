@@ -48,7 +48,6 @@ class Started(NamedTuple):
     """A process that waits for its task.
 
     Attributes:
-        process: The process.
         output: The read end of its standard error pipe, which the caller must close.
     """
 

@@ -71,7 +71,6 @@ class Runner:
     """The `JobRunner` of the platform.
 
     Attributes:
-        on_start: Called for each run that starts.
         give: Adds its secrets to a flow that is sent to a worker.
         cache: The cache for building Python environments; without it, each run builds its own.
     """
@@ -196,9 +195,7 @@ class _Prepared:
     """A run that is ready to start; its folder exists.
 
     Attributes:
-        folder: The run's folder.
         output: The path for the executed copy of a notebook; None for a flow.
-        task: The task for the process.
         environment: Variables in addition to those of all runs.
         record: The record that is written to its folder.
         entries: Its flow; empty for a notebook.

@@ -20,7 +20,6 @@ class DueJob:
     """A stored job with its due times.
 
     Attributes:
-        job: The job.
         due: Its next due time in seconds since the epoch, if any.
         had: Its last handled due time, if any.
     """
