@@ -28,7 +28,7 @@ from jupyter_server.services.contents.filemanager import FileContentsManager
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.moves import Move
 from vgd_kernel.services.server_discovery import ServerPlace
-from vgd_kernel.system.tasks import cancel_and_wait
+from vgd_kernel.system.tasks import cancel_and_wait, wait_for_event
 from vgd_server.flow_files import flows_on_disk
 from vgd_server.forwarding import ElsewhereError
 
@@ -84,9 +84,7 @@ class MoveFollower:
             self._start()
             self._attempted.clear()
             self._retry_now.set()
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(WAIT_S):
-                    await self._attempted.wait()
+            await wait_for_event(self._attempted, WAIT_S)
 
     async def close(self) -> None:
         """Make a last attempt, and log what could not be reported."""
@@ -175,9 +173,7 @@ class MoveFollower:
                         logger.warning("The move of %s will be reported again: %s", old, error)
                     is_failing = True
                     self._attempted.set()
-                    with contextlib.suppress(TimeoutError):
-                        async with asyncio.timeout(RETRY_S):
-                            await self._retry_now.wait()
+                    await wait_for_event(self._retry_now, RETRY_S)
                     continue
                 except Exception:  # boundary: later moves are still followed
                     logger.exception("Could not update references after the move of %s.", old)

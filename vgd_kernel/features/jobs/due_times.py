@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 import secrets
 from collections.abc import Callable
@@ -14,7 +13,7 @@ from vgd_kernel.features.jobs.execution import Execution
 from vgd_kernel.features.jobs.store.jobs import DueJob, DueUpdate, JobTable
 from vgd_kernel.features.jobs.timetable import CronError
 from vgd_kernel.system.sqlite import UnwritableError
-from vgd_kernel.system.tasks import cancel_and_wait
+from vgd_kernel.system.tasks import cancel_and_wait, wait_for_event
 
 MAX_SLEEP_S = 60.0
 """Maximum sleep, so that a changed system time is noticed."""
@@ -76,9 +75,7 @@ class DueTimes:
             ready = self._queue.next_ready()
             if ready is not None:
                 upcoming.append(ready)
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(max(0.0, min(upcoming) - self._clock())):
-                    await self._execution.changed.wait()
+            await wait_for_event(self._execution.changed, max(0.0, min(upcoming) - self._clock()))
 
     async def _take_due(self, now: float) -> float:
         """Store and queue the runs that are due; return when to check again."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 import secrets
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -21,6 +20,7 @@ from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.sqlite import UnwritableError
+from vgd_kernel.system.tasks import wait_for_event
 
 T = TypeVar("T")
 
@@ -164,9 +164,7 @@ class Execution:
         """Wait until a run has ended or the timeout expires."""
         end = self._ends.get(run_id)
         if end is not None:
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(timeout_s):
-                    await end.wait()
+            await wait_for_event(end, timeout_s)
 
     async def cancel(self, run_id: str, reason: str) -> None:
         """Cancel a queued or active run, without retries; a finished run is unaffected."""
@@ -373,9 +371,7 @@ class Execution:
                 if not is_logged:
                     logger.error("%s The run's result will be saved as soon as possible.", error)
                 is_logged = True
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(WRITE_AGAIN_S):
-                    await self._closing.wait()
+            await wait_for_event(self._closing, WRITE_AGAIN_S)
             if self._closing.is_set():
                 raise ClosingError
 

@@ -32,7 +32,7 @@ from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.store.triggers import JobFileTable, Marks
 from vgd_kernel.services.store import Store
-from vgd_kernel.system.tasks import cancel_and_wait
+from vgd_kernel.system.tasks import cancel_and_wait, wait_for_event
 
 MAX_SHARE = 0.1
 """Maximum share of time spent scanning: 50,000 files are scanned every few seconds. Only the second
@@ -175,9 +175,7 @@ class FileTriggers:
                 ended = time.monotonic()
                 self._scans[job.id] = Scan(ended, ended - began, self._before[job.id] == seen)
             upcoming = min(map(self._next_scan, jobs), default=None)
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(upcoming and upcoming - time.monotonic()):
-                    await self._wake.wait()
+            await wait_for_event(self._wake, upcoming and upcoming - time.monotonic())
 
     def _next_scan(self, job: Job) -> float:
         """Return the time of a job's next scan, in monotonic seconds."""

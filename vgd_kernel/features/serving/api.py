@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import hmac
 import time
 from collections.abc import Iterable, Iterator, Mapping
@@ -55,6 +54,7 @@ from vgd_kernel.features.serving.rows import (
 from vgd_kernel.features.serving.versions import Version
 from vgd_kernel.model.errors import PeerError, VgdError
 from vgd_kernel.system.http import is_local_host, is_own_origin
+from vgd_kernel.system.tasks import wait_for_event
 
 _VERSION = metadata.version("visualgriddev")
 
@@ -105,8 +105,7 @@ class _Routes:
     async def job(self, id: str, wait_s: Annotated[float, Query(ge=0, le=60)] = 0) -> Response:
         """Return a job's progress and `result` or `error`; wait up to `wait_s` for it."""
         job = self._jobs.get(id)
-        with contextlib.suppress(TimeoutError):
-            await asyncio.wait_for(job.ended.wait(), wait_s)
+        await wait_for_event(job.ended, wait_s)
         return json_response(job.to_json())
 
     async def remove_job(self, id: str) -> Response:

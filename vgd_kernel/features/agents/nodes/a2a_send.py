@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import secrets
 from dataclasses import dataclass, field
 from typing import Any
@@ -27,6 +26,7 @@ from vgd_kernel.model.llm.streaming import TEXT, Pieces
 from vgd_kernel.model.message import clone_value
 from vgd_kernel.model.node import config_field
 from vgd_kernel.system.retry import backoff_s
+from vgd_kernel.system.tasks import wait_for_event
 
 MAX_TASKS = 10_000
 """Limit of open tasks per node; further messages wait, which slows the flow's sources."""
@@ -234,9 +234,7 @@ class OpenTasks:
                 )
             if not (follows and pieces.is_heard):
                 pause_s = backoff_s(polls, first_s, agent.look_every_s)
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(min(pause_s, left_s)):
-                        await task.notified.wait()
+                await wait_for_event(task.notified, min(pause_s, left_s))
                 polls += 1
 
     def _thread(self, msg: Message) -> dict[str, str]:

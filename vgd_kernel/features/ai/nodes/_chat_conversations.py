@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import re
 import secrets
 import sqlite3
@@ -35,6 +34,7 @@ from vgd_kernel.model.llm.streaming import ERROR, TEXT, Piece
 from vgd_kernel.model.runtime.folders import absolute_file, default_file
 from vgd_kernel.model.runtime.platform_context import observer_context, platform
 from vgd_kernel.model.services import Workplace, Workplaces
+from vgd_kernel.system.tasks import wait_for_event
 
 ResultT = TypeVar("ResultT")
 
@@ -310,9 +310,7 @@ class OpenTurn:
     async def change_after(self, revision: int, wait_s: float) -> None:
         """Wait until the turn is newer than a revision, or the time is up."""
         if self.turn.revision <= revision and self.turn.is_open:
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(wait_s):
-                    await self._changed.wait()
+            await wait_for_event(self._changed, wait_s)
 
     # Flow events
 

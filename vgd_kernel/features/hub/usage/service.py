@@ -37,7 +37,7 @@ from vgd_kernel.features.jobs.model import Job
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.system.signals import send_signal
-from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet, wait_for_event
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.service import Deployments
@@ -182,11 +182,9 @@ class Usage:
     async def _run(self) -> None:
         written_s = time.monotonic()
         while True:
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(
-                    SAMPLE_S if self._own or self._of_hub else IDLE_SAMPLE_S
-                ):
-                    await self._closing.wait()
+            await wait_for_event(
+                self._closing, SAMPLE_S if self._own or self._of_hub else IDLE_SAMPLE_S
+            )
             if self._ending.is_set():
                 return
             try:
