@@ -23,6 +23,7 @@ from vgd_kernel.engine.execution.graph_steps import Outcome
 from vgd_kernel.engine.execution.shared_state import to_record
 from vgd_kernel.features.ai.step_totals import recounted
 from vgd_kernel.model.document.graphs import GraphShape
+from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.llm.questions import Question
 from vgd_kernel.model.message import SHARED_KEYS, UNDEFINED, Message, clone
 
@@ -123,13 +124,7 @@ class DrawnGraph:
 
     def _upstream(self, id: str) -> set[str]:
         """Return the steps from which a letter may still come to a step."""
-        upstream: set[str] = set()
-        pending = [id]
-        while pending:
-            more = self._sources[pending.pop()] - upstream
-            upstream |= more
-            pending += more
-        return upstream
+        return set(reachable(self._sources[id], self._sources.__getitem__))
 
     def _route(self, id: str) -> RunnableLambda[FlowState, list[str]]:
         """Return the conditional edge of a node with several outputs."""

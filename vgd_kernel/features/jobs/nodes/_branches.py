@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from vgd_kernel.model import Node
 from vgd_kernel.model.catalog.community import Guest
 from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.runtime.platform_context import UpstreamNode
 
 Upstream = Mapping[str, UpstreamNode]
@@ -109,12 +110,7 @@ def _branch(upstream: Upstream, sender: str, last: str, first: str) -> Branch:
 
 def leading_to(upstream: Upstream, id: str) -> frozenset[str]:
     """Return a node and all nodes before it."""
-    reached, pending = {id}, [id]
-    while pending:
-        senders = set(upstream[pending.pop()].senders) - reached
-        reached |= senders
-        pending += senders
-    return frozenset(reached)
+    return frozenset(reachable([id], lambda each: upstream[each].senders))
 
 
 def _combines(upstream: Upstream, id: str) -> bool:

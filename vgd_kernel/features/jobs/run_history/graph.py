@@ -14,7 +14,7 @@ from vgd_kernel.features.jobs.running.cache import files_in_key
 from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, expand
 from vgd_kernel.model.document.pins import without_pin
-from vgd_kernel.model.document.wiring import wires_of
+from vgd_kernel.model.document.wiring import reachable, wires_of
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.node import BUILTIN_MODULES, Node, config_references
 from vgd_kernel.model.python.environment import declarations, python_sources
@@ -228,12 +228,7 @@ def _mentioned(variables: list[Mapping[str, Any]], settings: Any) -> list[Mappin
 
 
 def _reach(starts: Iterable[str], steps: Mapping[str, list[str]]) -> list[str]:
-    order = [id for id in dict.fromkeys(starts) if id in steps]
-    seen = set(order)
-    for id in order:  # it grows
-        order += [other for other in dict.fromkeys(steps[id]) if other not in seen]
-        seen.update(steps[id])
-    return order
+    return reachable((id for id in starts if id in steps), steps.__getitem__)
 
 
 def _stamps(names: Iterable[str], folder: Path) -> dict[str, list[int]]:

@@ -132,7 +132,7 @@ class Retry:
         for id in (id for id in new.nodes if id in plan.nodes):
             if id in broken and not self._restarts_whole(id):
                 self._replay_failed(plan, id)
-            elif id in path or id in broken or self._was_waiting(plan, id):
+            elif id in path or id in broken or self._was_waiting(id):
                 self._replay_all(plan, id, regenerated=path)
                 if new.combines(id) or not self._stored.index.get("is_partial"):
                     continue  # it gets all of its messages again
@@ -339,7 +339,7 @@ class Retry:
         is_single = node["received"] <= 1 or node["is_left_out"]
         return bool(has_all_failed or is_single or self._old.combines(id))
 
-    def _was_waiting(self, plan: RetryPlan, id: str) -> bool:
+    def _was_waiting(self, id: str) -> bool:
         """Return whether a later node needs the messages that it had received once more."""
         node = self._stored.nodes.get(id)
         if not self._new.combines(id):
