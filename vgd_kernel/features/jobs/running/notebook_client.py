@@ -8,10 +8,11 @@ import sys
 import tempfile
 import threading
 from collections.abc import Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from pathlib import Path
 from typing import Any
 
+import psutil  # type: ignore[import-untyped]  # it has no types
 from jupyter_client.manager import AsyncKernelManager
 from nbclient.exceptions import DeadKernelError
 from papermill.clientwrap import PapermillNotebookClient
@@ -26,11 +27,11 @@ from vgd_kernel.features.jobs.running.kernel_exit import (
     KernelEndedError,
     has_exited_cleanly,
 )
-from vgd_kernel.features.jobs.running.kernel_limits import limited
 from vgd_kernel.features.jobs.running.masking import masked, masked_output
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import RESULT_TYPE
-from vgd_kernel.model.security.confinement import Policy
+from vgd_kernel.model.security.confinement import Policy, SandboxError
+from vgd_kernel.services.confinement.meter import Meter
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 
 _LAUNCHER = "vgd_kernel.features.jobs.kernel_launcher"
@@ -376,3 +377,36 @@ def _size(value: Any) -> int:
     if isinstance(value, dict):
         return sum(len(key) + _size(item) for key, item in value.items())
     return sum(map(_size, value)) if isinstance(value, list) else 8
+
+
+# Applies a sandbox's time and memory limits to the kernel of a notebook.
+
+POLL_S = 0.05
+
+
+@contextmanager
+def limited(pid: int, policy: Policy) -> Iterator[None]:
+    """Kill a started kernel if it exceeds a limit during the block.
+
+    Raises:
+        SandboxError: It was killed.
+    """
+    process, done, errors = psutil.Process(pid), threading.Event(), list[SandboxError]()
+    data_bytes = process.memory_info().data + (policy.memory_mib << 20)
+    if not 0 <= process.rlimit(psutil.RLIMIT_DATA)[1] < data_bytes:
+        process.rlimit(psutil.RLIMIT_DATA, (data_bytes, data_bytes))
+
+    def watch(meter: Meter) -> None:
+        while not errors and not done.wait(POLL_S):
+            if error := meter.look(1, is_loading=False, has_sent=False):
+                errors.append(error)
+                with suppress(psutil.NoSuchProcess):
+                    process.kill()
+
+    threading.Thread(target=watch, args=[Meter(process, policy)], daemon=True).start()
+    try:
+        yield
+    finally:
+        done.set()
+        if errors:
+            raise errors[0]
