@@ -1,7 +1,5 @@
 """Generates the cell for a whole flow."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Database tables of trigger state: the files that a job has seen, and handled messages."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Iterable, Mapping

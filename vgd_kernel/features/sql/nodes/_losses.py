@@ -1,7 +1,5 @@
 """Names the stored columns whose type changes the values that are written to them."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 from collections.abc import Iterator, Mapping
