@@ -39,11 +39,16 @@ _READ_ONLY = {
 _CATALOGS = frozenset({"information_schema", "mysql", "performance_schema", "sys"})
 _REFUSED_AS_READ_ONLY, _CANCELLED = "25006", "57014"  # SQLSTATE
 _UNDEFINED_NAMES = ("42703", "42P01", "3F000")  # a column, a table or a schema
+_TYPE_MISMATCHES = ("42883", "42804")  # of a function or an operator, and of a column
 _MYSQL_REFUSALS = (1044, 1045, 1049)  # the account or the database name is wrong
 _MYSQL_DUPLICATE = 1062  # what INSERT IGNORE is meant to skip
 _MYSQL_COMMITS = frozenset({"create", "alter", "drop", "truncate", "rename"})
 _MYSQL_TYPES = {(1, 1): "BOOLEAN", 4: "FLOAT", 11: "TIME", 245: "JSON"}  # by code (and length)
 _NO_ZONES = "This server's times have no zone. Convert them to UTC without a zone, or to text."
+_UNTYPED = (
+    "(An empty incoming column is text, and codes may have been read as numbers. PostgreSQL "
+    'converts neither: set the types in "read table".)'
+)
 _LOWERCASE = (
     'Column "{alias}" is named "{name}" on PostgreSQL. Write AS "{alias}" for its capitals.'
 )
@@ -401,6 +406,8 @@ class ServerDriver:
         has_capitals = any(re.search(rf'[".]{folded(x)}\b', text) for x in words if x != folded(x))
         if state in _UNDEFINED_NAMES and has_capitals:
             text += " (PostgreSQL reads unquoted names as lowercase; quote tables and columns.)"
+        if state in _TYPE_MISMATCHES and "payload" in map(str.lower, words):
+            text += f" {_UNTYPED}"
         if re.search(r"Incorrect (date|\w*time) value: '[^']*:\d\d[.\d]*(Z|[-+][\d:]+)'", text):
             text += f" {_NO_ZONES}"
         if self._is_mysql and _MYSQL_COMMITS & {*self._verbs[1:]}:

@@ -140,7 +140,7 @@ class SqliteDriver:
 
     def _comparing_times(self, sql: str, values: Sequence[Any]) -> str:
         """Add the collation only if a stored column needs it, because no index can then be used."""
-        if (collated := collate_times(sql, values)) == sql:
+        if collate_times(sql, values) == sql:
             return sql
         columns: list[Any] = self._connection.execute(_TIME_COLUMNS).fetchall()
         result = sql
@@ -148,11 +148,11 @@ class SqliteDriver:
             if re.search(rf"(?i)(?<!\w){re.escape(names[2])}(?!\w)", sql):
                 schema, table, column = map(quoted, names)
                 first = f"SELECT {column} FROM {schema}.{table} WHERE {column} NOT NULL LIMIT 1"  # noqa: S608 - quoted
-                clock = str(self._connection.execute(first).get)[10:]
-                if clock.startswith("T"):
-                    return collated
+                stored = str(self._connection.execute(first).get)
+                if (clock := stored[10:]).startswith("T") or re.search(r"[-+Z]", clock):
+                    return collate_times(sql, values, stored=stored)
                 if clock == " 00:00:00":  # a day, as pandas and "write table" store it
-                    result = collate_times(sql, values, only_days=True)
+                    result = collate_times(sql, values, only_days=True, stored=stored)
         return result
 
     def execute_many(self, statement: Statement, rows: Sequence[Sequence[Any]]) -> int:

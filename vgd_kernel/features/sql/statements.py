@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
-from itertools import pairwise
+from itertools import pairwise, takewhile
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError, MessageError
@@ -474,6 +474,17 @@ def inserted_names(
         if "where" in rest and "from" not in rest[: rest.index("where")]:
             rest = rest[: rest.index("where")]
         items = _items(rest[2:] if rest[:1] == ["values"] else rest[1:])
-        sources = [unquoted("".join(item).removeprefix(":")) for item in items]
-        pairs = zip(incoming if {*sources} <= {"*", "?"} else sources, targets, strict=False)
+        sources = [_source(item) for item in items]
+        if {*sources} <= {"?"}:
+            sources = list(incoming)
+        elif "*" in sources:  # the width of a second one is unknown
+            star = sources.index("*")
+            sources[star:] = [*incoming, *takewhile("*".__ne__, sources[star + 1 :])]
+        pairs = zip(sources, targets, strict=False)
         yield from ((source, types.get(target, "")) for source, target in pairs)
+
+
+def _source(item: list[str]) -> str:
+    """Return the name in an item of a select list, without DISTINCT and an alias."""
+    item = item[item[:1] == ["distinct"] :]
+    return unquoted("".join(item[:1] if item[1:2] == ["as"] else item).removeprefix(":"))

@@ -64,6 +64,7 @@ COLLATE = f" COLLATE {COLLATION}"
 _MIDNIGHT = "0000-00-00T00:00:00"
 _DAY = re.compile(r"\d{4}-\d\d-\d\d")
 _TIME = re.compile(rf"{_DAY.pattern}( \d\d:\d\d.*)?")
+_ZONED = re.compile(rf"{_DAY.pattern}T[\d:.]+(Z|[-+]\d\d:\d\d)")
 _COMPARES = re.compile(r"(?i)[<>=]|\b(?:between|in)\b")
 _VALUE = re.compile(
     r"(?i)(?:(?P<start>(?:>=|<|\bbetween)\s*)|(?P<list>\s(?:not\s+)?in\s*\(\s*))?"
@@ -92,11 +93,15 @@ def compare_times(first: str, second: str) -> int:
     return int(keys[0] > keys[1]) - int(keys[0] < keys[1])
 
 
-def collate_times(sql: str, values: Sequence[Any], *, only_days: bool = False) -> str:
+def collate_times(
+    sql: str, values: Sequence[Any], *, only_days: bool = False, stored: str | None = None
+) -> str:
     """Give the collation to literals and parameters such as ``2024-01-31`` or ``2024-01-31 13:00``.
 
     As text, they come before every time of that day that is stored with a ``T``. That is right
     only for a day after ``>=``, ``<`` or ``BETWEEN``, which can therefore use an index.
+
+    A time with an offset gets it unless text compares it rightly with ``stored``, a stored time.
     """
     texts = (sql, *(value for value in values if isinstance(value, str)))
     if not (_COMPARES.search(sql) and any(map(_DAY.search, texts))):
@@ -110,8 +115,18 @@ def collate_times(sql: str, values: Sequence[Any], *, only_days: bool = False) -
             number = int(token["number"] or highest + 1)
             highest, value = max(highest, number), by_number.get(number)
         time = _TIME.fullmatch(value) if isinstance(value, str) else None
-        if not time or (only_days if time[1] else token["start"]):
+        if zoned := not time and isinstance(value, str) and _ZONED.fullmatch(value):
+            is_needed = stored is None or _needs_instants(stored, zoned[1])
+        else:
+            is_needed = bool(time and not (only_days if time[1] else token["start"]))
+        if not is_needed:
             return token[0]
         return COLLATE + token[0] if token["list"] else token[0] + COLLATE  # IN uses the left one's
 
     return _VALUE.sub(collated, sql)
+
+
+def _needs_instants(stored: str, offset: str) -> bool:
+    """Return whether a stored time has an offset, unless it is UTC and spelled like the other."""
+    is_same_utc = offset in ("Z", "+00:00") and stored.endswith(offset) and "T" in stored
+    return bool(_ZONED.fullmatch(stored.replace(" ", "T"))) and not is_same_utc

@@ -901,3 +901,37 @@ def test_a_batch_is_one_transaction(desk):
     msgs = send_all(live, [{"payload": id} for id in (1, 2, 3, 1)])
     assert sorted(msg["payload"] for msg in msgs if "error" in msg) == [1, 3]
     assert [row["id"] for row in desk.rows()] == [1, 2]
+
+
+@only("duckdb", POSTGRESQL, MARIADB)
+@pytest.mark.parametrize(
+    "query",
+    [
+        "DELETE FROM @ WHERE n = :n; INSERT INTO @ (v) SELECT v FROM payload",
+        "INSERT INTO @ (v, n) SELECT DISTINCT v AS amount, :n FROM payload",
+        "INSERT INTO @ SELECT p.*, :n FROM payload p",
+    ],
+)
+def test_a_rounded_incoming_column_is_named_beside_parameters(desk, query):
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (v DECIMAL(8, 2), n INTEGER)"
+    with desk.start(query) as live:
+        assert "error" not in call(live, payload=pd.DataFrame({"v": [12.345]}), params={"n": 1})
+        assert any("may round" in line.text for line in live.logs())
+
+
+@only("sqlite", "duckdb", POSTGRESQL)
+@pytest.mark.parametrize("zone", ["Europe/Berlin", "UTC"])
+def test_a_zoned_parameter_is_compared_as_an_instant(desk, zone):
+    times = pd.to_datetime(["2026-12-14T23:30Z", "2026-12-15T00:30Z"]).tz_convert(zone)
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (id INTEGER, t TIMESTAMPTZ)"
+    desk.rows("INSERT INTO @ SELECT * FROM payload", pd.DataFrame({"id": [1, 2], "t": times}))
+    for other in ("UTC", "Asia/Tokyo"):
+        moment = {"t": pd.Timestamp("2026-12-15T00:30Z").tz_convert(other)}
+        for operator in (">=", "="):
+            assert desk.rows(f"SELECT id FROM @ WHERE t {operator} :t", moment) == [{"id": 2}]
+
+
+@only(POSTGRESQL)
+def test_an_empty_column_that_is_summed_says_what_to_do(desk):
+    empty = pd.DataFrame({"v": pd.Series([None], dtype="string")})
+    assert "set the types" in outcome(desk, "SELECT sum(v) AS total FROM payload", empty)

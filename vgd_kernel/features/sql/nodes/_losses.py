@@ -2,13 +2,14 @@
 
 import contextlib
 import re
+from collections import ChainMap
 from collections.abc import Iterator, Mapping
 from itertools import islice
 from typing import Any
 
-from vgd_kernel.features.sql.incoming import NUMERIC, TEMPORAL
-from vgd_kernel.features.sql.model import Database
-from vgd_kernel.features.sql.statements import inserted_names
+from vgd_kernel.features.sql.incoming import NUMERIC, TEMPORAL, is_table
+from vgd_kernel.features.sql.model import Arguments, Database
+from vgd_kernel.features.sql.statements import inserted_names, words_of
 
 CHECKED_ROWS = 20_000
 
@@ -28,10 +29,17 @@ _ADDS_ZERO = 'turns a float such as 4711 into "4711.0". Convert it to integers o
 _CLOCK = re.compile(r":\d\d[.\d]*\s*(Z|UTC|[-+]\d[\d:]*)?$")
 
 
-def losses(values: Any, sql: str, database: Database, tables: Mapping[str, Any]) -> Iterator[str]:
+def losses(
+    message: Arguments, sql: str, database: Database, tables: Mapping[str, Any]
+) -> Iterator[str]:
     """Yield the warnings for a message; ``tables`` has the column types, by lowercase names."""
-    columns = columns_of(values)
-    inserted = inserted_names(sql, database.dialect, tables, list(columns))
+    payload, words = message.payload, words_of(sql, database.dialect)
+    named = payload if isinstance(payload, Mapping) and not database.table else {"payload": payload}
+    read = [x for name, x in named.items() if database.table or str(name).lower() in words]
+    inputs = read if database.table else [*filter(is_table, read), message.values]
+    sources = list(map(columns_of, inputs))
+    columns = ChainMap(*sources)
+    inserted = inserted_names(sql, database.dialect, tables, list(sources[0]))
     adds_zero = database.engine != "server" or (database.table and database.dialect != "mysql")
     for name, type in tables.get(database.table.lower(), {}).items() or inserted:
         cells, effect = islice(columns.get(name, ()), CHECKED_ROWS), ""

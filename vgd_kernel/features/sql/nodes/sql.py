@@ -463,9 +463,8 @@ def handler(node: Sql, ctx: Context) -> Receive:
                 types.update(await stored_types(connection))
         warnings = await mismatches(compared, sql, database, types, connection)
         if has_stored:
-            written = (each.payload if node.table else each.values for each in values)
-            found = (text for each in written for text in losses(each, sql, database, types))
-            warnings += await asyncio.to_thread(list[str], found)
+            changes = (text for each in values for text in losses(each, sql, database, types))
+            warnings += await asyncio.to_thread(list[str], changes)
             warnings += dropped_rows(values[0], sql, database, results[0])
         attempts.add_warnings(warnings)
         return [replace(results[0], warnings=[*results[0].warnings, *warnings]), *results[1:]]
