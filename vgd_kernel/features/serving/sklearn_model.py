@@ -179,7 +179,7 @@ def _text_columns(estimator: Any, names: list[Any], is_text: bool = True) -> set
     return set()
 
 
-def _codes(estimator: Any, names: list[int]) -> dict[int, dict[float | None, str | None]]:
+def _codes(estimator: Any, names: list[int]) -> dict[int, dict[float | None, object]]:
     """Return, by input column, the fitted spelling of each number, and None if it was fitted."""
     if getattr(estimator, "n_features_in_", len(names)) != len(names):
         return {}
@@ -196,15 +196,16 @@ def _codes(estimator: Any, names: list[int]) -> dict[int, dict[float | None, str
         return {name: {None: None} for name in names if estimator.missing_values is None}
     else:
         parts = [(step, names) for step in _first_steps(estimator) if step is not estimator]
-    found: dict[int, dict[float | None, str | None]] = {}
+    found: dict[int, dict[float | None, object]] = {}
     for name, codes in (pair for step, own in parts for pair in _codes(step, own).items()):
         found.setdefault(name, {}).update(codes)
     return found
 
 
-def _spellings(categories: Any) -> dict[float | None, str | None]:
+def _spellings(categories: Any) -> dict[float | None, object]:
     texts = [x for x in categories if isinstance(x, str) and _NUMBER.fullmatch(x)]
-    codes: dict[float | None, str | None] = {_number(x): x for x in sorted(texts, key=len)[::-1]}
+    codes: dict[float | None, object] = {_number(x): x for x in sorted(texts, key=len)[::-1]}
+    codes |= {int(x): x for x in categories if type(x) is bool}  # some databases return 0 and 1
     if any(x is None for x in categories) and not any(map(_is_missing, categories)):
         codes[None] = None
     return codes
