@@ -389,6 +389,8 @@ async def test_a_viewer_gets_no_value_of_a_deployment_not_even_of_a_later_revisi
     await service.share("deployment", "pumps", "ben")
     stream = f"{service.url.replace('http', 'ws')}spaces/ada/vgd/api/deployments/pumps/stream"
     async with connect(stream, additional_headers=as_token("ben"), proxy=None) as socket:
+        while not (await next_frame(socket, "live"))["nodes"]:
+            pass  # the worker retains messages only once it is watched
         poll = asyncio.ensure_future(ask("ben", "GET deployments/pumps/messages?wait_s=30"))
         await ask("ada", "PUT deployments/pumps", {"flow": plain_flow(site)})
         assert plain("header") in str(await ask("ada", "GET deployments/pumps/messages?wait_s=30"))
