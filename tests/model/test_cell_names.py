@@ -58,3 +58,8 @@ def test_imports_functions_and_classes_are_definitions_with_their_text():
 
 def test_functions_of_the_notebook_may_change_what_they_get():
     assert names_of("fill(rows)", 0, ["fill"]).changes == {"rows"}
+
+
+def test_a_function_named_top_has_locals_like_any_other():
+    names = names_of("def top(n):\n    return n + k", 0)
+    assert names.definitions["top"].reads == {"k"}

@@ -271,7 +271,10 @@ class Literals:
         if not isinstance(value, (list, tuple, set, frozenset, dict)):
             self._left -= len(text)
         if self._left < 0:
-            raise NoLiteralError(f"is too large a {self._kind} to copy into the flow")
+            raise NoLiteralError(
+                f"is too large a {self._kind} to copy into the flow "
+                f"(over {MAX_CHARACTERS:,} characters as code)"
+            )
         return text
 
     def _whole(self, value: Any, depth: int) -> str:

@@ -134,7 +134,11 @@ def _outer(
         symbols = table.get_symbols()
         for symbol in symbols:
             is_free = symbol.is_free() and symbol.get_name() not in around
-            if symbol.is_referenced() and (symbol.is_global() or is_free):
+            # in a function named "top", older versions of `symtable` call the locals global too
+            is_global = symbol.is_declared_global() or (
+                symbol.is_global() and not symbol.is_local()
+            )
+            if symbol.is_referenced() and (is_global or is_free):
                 yield symbol.get_name()
         seen_inside = table.get_type() != "class"  # methods do not see the names of their class
         own = {symbol.get_name() for symbol in symbols if symbol.is_local() and seen_inside}
