@@ -172,6 +172,14 @@ def test_unattended_code_adds_jobs_unless_it_asks_to_replace(session, caplog):
         run("120, replace=True")
 
 
+def test_replace_warns_of_a_namesake_that_runs_another_file(session, caplog):
+    other = "import vgd_kernel as vgd\nflow = vgd.Flow('other')\nflow.inject(once=True).debug()\n"
+    session.run(f"{other}flow.schedule(60, name='rides')", is_unattended=True)
+    session.run("flow.schedule(60, replace=True)", is_unattended=True)
+    assert len(session.jobs()) == 2
+    assert "was not replaced" in caplog.text
+
+
 def ask(flow, question, **args):
     answer = engine_loop().wait(flow.canvas.questions.frame({"question": question, "args": args}))
     assert "error" not in answer, answer

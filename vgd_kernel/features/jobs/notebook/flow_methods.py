@@ -63,9 +63,10 @@ class FlowJobs(BaseFlow):
             timezone: The IANA time zone for a cron expression. Defaults to the local time zone.
             space: On a JupyterHub, the ``@GROUP`` space to run in. The file is copied there.
             bring_packages: Allow runs to install the Python packages that the flow declares.
-            replace: True updates the job with the same name, if there is one. False always adds a
-                job. By default, a notebook cell that you run again updates the job that it made.
-                Scripts and unattended notebooks add a job, and warn if it is a duplicate.
+            replace: True updates the job that ``name`` names, or else the one of the same name and
+                file. False always adds a job. By default, a notebook cell that you run again
+                updates the job that it made. Scripts and unattended notebooks add a job, and warn
+                if it is a duplicate.
             fields: Other job settings, such as ``retries={"times": 3}`` or ``timeout_s=600``.
 
         Raises:

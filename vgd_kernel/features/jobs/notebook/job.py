@@ -73,9 +73,10 @@ def schedule(
             with your name in that space. If it does not exist locally, it is treated as a path in
             that space.
         files: Additional files or folders to copy, up to 25 MB per file.
-        replace: True updates the job with the same name, if there is one. False always adds a
-            job. By default, a notebook cell that you run again updates the job that it made.
-            Scripts and unattended notebooks add a job, and warn if it is a duplicate.
+        replace: True updates the job that ``name`` names, or else the one of the same name and
+            file. False always adds a job. By default, a notebook cell that you run again updates
+            the job that it made. Scripts and unattended notebooks add a job, and warn if it is a
+            duplicate.
         fields: Other job settings, such as ``retries=3``, ``timeout_s=600``,
             ``on_interrupt="fail"`` for a job that is unsafe to repeat after a server restart, or
             ``notify=[{"to": "mailto:…", "on": ["success"], "attach": ["pdf", "tables"]}]``.

@@ -83,6 +83,12 @@ class Submission:
         else:
             job = self._server.create_job(target, **self._plan)
             self._warn_about(twins)
+            if self._replace and namesakes:
+                logging.getLogger(__name__).warning(
+                    'The job "%s" (ID %s) runs another file, %s, so it was not replaced, and now '
+                    "both run. Remove one, and pass name= to replace a job whatever it runs.",
+                    name, namesakes[0]["id"], namesakes[0]["target"],
+                )  # fmt: skip
         _created[job["id"]] = self._plan
         if self._call:
             self._call.record(job["id"], self._receipt)
