@@ -10,13 +10,12 @@ from __future__ import annotations
 import contextlib
 import json
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import Any
 
 from vgd_kernel.model.checks.secrets import name_in_text, secrets_in_text
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.security.literal_secrets import (
     Replace,
     is_secret_name,
@@ -147,7 +146,7 @@ def masked_value(place: str, value: Any, replace: Replace = lambda *_: REDACTED)
     return text
 
 
-def refuse_masked_copy(new: Iterable[Entry], old: Iterable[Entry]) -> None:
+def refuse_masked_copy(new: Iterable[Mapping[str, Any]], old: Iterable[Mapping[str, Any]]) -> None:
     """Raise `FlowError` if a flow has masks where the version that it replaces has hidden values.
 
     Elsewhere, the mask is ordinary text: a flow may write it on purpose.
