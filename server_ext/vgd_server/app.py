@@ -1,5 +1,7 @@
 """The Jupyter extension app: registers the handlers, and starts and stops the platform."""
 
+from __future__ import annotations
+
 import contextlib
 import logging
 from collections.abc import Callable

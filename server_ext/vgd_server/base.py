@@ -1,5 +1,7 @@
 """The base class of the REST handlers: request parsing, platform access and JSON errors."""
 
+from __future__ import annotations
+
 import contextlib
 import json
 import os

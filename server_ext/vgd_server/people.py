@@ -1,5 +1,7 @@
 """Resolves a request's user and permissions from Jupyter's identity provider and settings."""
 
+from __future__ import annotations
+
 import getpass
 import json
 import re

@@ -1,5 +1,7 @@
 """``vgd draw FILE``: render a flow as SVG."""
 
+from __future__ import annotations
+
 import argparse
 import json
 from pathlib import Path

@@ -4,6 +4,8 @@ git config merge.flow.driver "vgd merge %O %A %B"
 echo "*.flow.json merge=flow" >> .gitattributes
 """
 
+from __future__ import annotations
+
 import argparse
 import json
 import sys

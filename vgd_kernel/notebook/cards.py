@@ -1,5 +1,7 @@
 """HTML cards that display notebook objects: a title, key facts and a table."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Mapping, Sequence
 from html import escape
 from typing import Any

@@ -4,6 +4,8 @@
 ``_NAME`` replaces the command NAME in a cell; features add theirs in ``notebook/commands.py``.
 """
 
+from __future__ import annotations
+
 import argparse
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor

@@ -1,5 +1,7 @@
 """Reports to a canvas which nodes are stale, and which results the latest run reused."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping
 from typing import Any
 

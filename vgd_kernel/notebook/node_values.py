@@ -3,6 +3,8 @@
 Call these on the engine's thread. They return exactly what was sent, or raise an error.
 """
 
+from __future__ import annotations
+
 import json
 import keyword
 import re

@@ -1,5 +1,7 @@
 """Serializes a failed message for a deployment's dead-letter queue, with secrets redacted."""
 
+from __future__ import annotations
+
 import json
 import time
 from typing import Any

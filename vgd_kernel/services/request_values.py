@@ -1,5 +1,7 @@
 """Converts Python values to JSON for requests to the server."""
 
+from __future__ import annotations
+
 import datetime
 import json
 import os

@@ -1,5 +1,7 @@
 """Parses and validates the model parameters that a message overrides."""
 
+from __future__ import annotations
+
 from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError

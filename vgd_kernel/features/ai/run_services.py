@@ -1,5 +1,7 @@
 """Registers the run services for language models (`ChatModels`) and graphs (`Graphs`)."""
 
+from __future__ import annotations
+
 from vgd_kernel.features.ai.chat_models import ChatModels
 from vgd_kernel.features.ai.graph_model import Graphs
 from vgd_kernel.features.ai.graphs import LangGraphs

@@ -1,5 +1,7 @@
 """A copy of a flow that a model reads and edits. It is checked, and never started."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property

@@ -1,5 +1,7 @@
 """The tools that build a flow. ``vgd mcp`` gives them a server's client, the Assistant a draft."""
 
+from __future__ import annotations
+
 import re
 from collections.abc import Callable, Sequence
 from typing import Annotated, Any, Protocol

@@ -1,5 +1,7 @@
 """Describes a flow's data to a model: columns, types, errors and, with consent, samples."""
 
+from __future__ import annotations
+
 import json
 from collections.abc import Iterator, Mapping
 from itertools import islice

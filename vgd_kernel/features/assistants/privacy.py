@@ -1,5 +1,7 @@
 """Filters model input: it never includes secrets, and includes flow data only with consent."""
 
+from __future__ import annotations
+
 import builtins
 import re
 from collections.abc import Iterable, Iterator, Mapping

@@ -3,6 +3,8 @@
 Symbolic links are created last, so that nothing is ever written through one.
 """
 
+from __future__ import annotations
+
 import contextlib
 import os
 import shutil

@@ -1,5 +1,7 @@
 """Reads the literal values in JavaScript without running it. Pure."""
 
+from __future__ import annotations
+
 import json
 import re
 from collections.abc import Iterator, Sequence

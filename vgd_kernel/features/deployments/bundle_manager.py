@@ -1,5 +1,7 @@
 """Locks a revision's Python environment at deploy time, and supplies it to workers."""
 
+from __future__ import annotations
+
 import asyncio
 from collections.abc import Callable
 from pathlib import Path

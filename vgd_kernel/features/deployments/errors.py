@@ -1,5 +1,7 @@
 """Exception classes for deployments and workers."""
 
+from __future__ import annotations
+
 from vgd_kernel.model.errors import FlowError, WorkerLostError
 
 

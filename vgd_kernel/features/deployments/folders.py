@@ -1,5 +1,7 @@
 """Resolves the folder in which a deployment runs on a worker."""
 
+from __future__ import annotations
+
 from pathlib import Path
 
 from vgd_kernel.engine.folder import ANY_ACCESS, APPENDING, READING, RunFolder

@@ -1,5 +1,7 @@
 """Summarizes the instances of a deployment that runs on each device of a group. Pure."""
 
+from __future__ import annotations
+
 from collections.abc import Sequence
 from typing import Any, Literal
 

@@ -1,5 +1,7 @@
 """Lists the Python modules of flows and workers, and adapts node type names to a worker."""
 
+from __future__ import annotations
+
 import contextlib
 import pkgutil
 import sys

@@ -1,5 +1,7 @@
 """Sends a server the secrets that were extracted from a flow when it was saved locally."""
 
+from __future__ import annotations
+
 import contextlib
 from pathlib import Path
 

@@ -17,6 +17,8 @@ replies on open connections (*tcp out*, *websocket out*) runs wherever they are 
 finds the one that ``msg._session`` names.
 """
 
+from __future__ import annotations
+
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

@@ -9,6 +9,8 @@ context. ``vgd check`` reports where that matters.
 are needed. Comments and disabled nodes are omitted.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any

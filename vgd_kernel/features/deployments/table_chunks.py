@@ -1,5 +1,7 @@
 """Encodes held messages with arrays or tables for a replica's state, in the wire format."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 from typing import Any, NoReturn
 

@@ -4,6 +4,8 @@ Both appear as a second link with the same key. A clone is proven only if the fi
 responds. Fingerprints merely identify which machine is the original.
 """
 
+from __future__ import annotations
+
 import asyncio
 import contextlib
 

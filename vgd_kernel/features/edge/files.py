@@ -1,5 +1,7 @@
 """The `EdgeFiles` service: opens outbox and cache files, and serializes their messages."""
 
+from __future__ import annotations
+
 import hashlib
 import re
 from collections.abc import Iterator

@@ -1,5 +1,7 @@
 """Finds and runs uv."""
 
+from __future__ import annotations
+
 import asyncio
 import re
 import shutil

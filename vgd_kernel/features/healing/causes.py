@@ -1,5 +1,7 @@
 """Classifies an error as caused by bad input or by a broken node. Pure."""
 
+from __future__ import annotations
+
 import re
 from typing import Literal
 

@@ -1,5 +1,7 @@
 """REST routes for incidents, actions, healing rules and the dead-letter queue."""
 
+from __future__ import annotations
+
 from typing import Any, Literal
 
 from pydantic import Field

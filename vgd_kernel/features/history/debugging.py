@@ -1,5 +1,7 @@
 """Computes the pins that give the current flow the input of a stored run, for debugging."""
 
+from __future__ import annotations
+
 import json
 from typing import Any
 

@@ -1,5 +1,7 @@
 """The table of recorded messages of deployments."""
 
+from __future__ import annotations
+
 import json
 from collections import Counter
 from collections.abc import Iterable

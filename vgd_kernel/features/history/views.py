@@ -1,5 +1,7 @@
 """Views of a stored run or message: its flow, a node's data, and a comparison with another."""
 
+from __future__ import annotations
+
 import asyncio
 import json
 from collections.abc import Mapping

@@ -4,6 +4,8 @@ Jupyter Book writes ``remove-output`` and ``hide-output``, nbconvert's documenta
 ``remove_output``. A report may be printed or mailed, so what is hidden is removed too.
 """
 
+from __future__ import annotations
+
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -1,5 +1,7 @@
 """Errors for unknown jobs and invalid job fields."""
 
+from __future__ import annotations
+
 from collections.abc import Sequence
 
 from vgd_kernel.model.errors import FlowError

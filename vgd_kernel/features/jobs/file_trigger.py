@@ -9,6 +9,8 @@ known. A file that changed while a run had other programs active may or may not 
 starts the job once, but not again if it also changes during that run.
 """
 
+from __future__ import annotations
+
 import asyncio
 import contextlib
 import logging

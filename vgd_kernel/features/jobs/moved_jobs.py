@@ -1,5 +1,7 @@
 """Updates the paths in jobs and their runs after a file or folder has moved. Blocks."""
 
+from __future__ import annotations
+
 from pathlib import Path
 from typing import Any
 

@@ -1,5 +1,7 @@
 """Stores each flow job's sandbox settings, and builds the variables that confine its runs."""
 
+from __future__ import annotations
+
 from pathlib import Path, PurePosixPath
 from typing import Any
 

@@ -1,5 +1,7 @@
 """Runs commands in the container ``worker`` of pods, as ``kubectl exec`` does."""
 
+from __future__ import annotations
+
 import asyncio
 import contextlib
 import json

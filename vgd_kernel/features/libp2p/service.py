@@ -4,6 +4,8 @@ Only ``vgd libp2p install`` installs it, never a flow. A peer reports that it is
 automatically once it is installed.
 """
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -1,5 +1,7 @@
 """Formats mesh snapshots as text, and parses the times that users request."""
 
+from __future__ import annotations
+
 import contextlib
 import math
 import re

@@ -1,5 +1,7 @@
 """Enrolls and supervises the etcd member that runs beside a server."""
 
+from __future__ import annotations
+
 import contextlib
 import logging
 import os

@@ -1,5 +1,7 @@
 """Brings a follower's SQLite file up to date, from log entries or from a snapshot."""
 
+from __future__ import annotations
+
 import asyncio
 import logging
 import tempfile

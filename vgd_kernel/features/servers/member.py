@@ -4,6 +4,8 @@ A dedicated thread renews the lease, so neither a busy event loop nor a slow sna
 leadership.
 """
 
+from __future__ import annotations
+
 import asyncio
 import contextlib
 import logging

@@ -1,5 +1,7 @@
 """Tracks the statuses that servers publish in ``server/NAME``. No I/O."""
 
+from __future__ import annotations
+
 import json
 import statistics
 from collections.abc import Iterable

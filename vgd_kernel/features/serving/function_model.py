@@ -1,5 +1,7 @@
 """Serves a Python function as a model."""
 
+from __future__ import annotations
+
 import ast
 import sys
 import traceback

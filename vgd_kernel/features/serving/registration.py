@@ -1,5 +1,7 @@
 """Validates a model file or Hugging Face name, and adds it to the registry."""
 
+from __future__ import annotations
+
 import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path

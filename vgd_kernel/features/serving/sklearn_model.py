@@ -1,5 +1,7 @@
 """Serves scikit-learn estimators, loaded with skops, which builds only trusted types."""
 
+from __future__ import annotations
+
 import math
 import re
 from typing import Any

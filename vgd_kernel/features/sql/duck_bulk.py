@@ -1,5 +1,7 @@
 """Turns an ``INSERT … VALUES`` for many rows into one ``INSERT … SELECT``, for DuckDB."""
 
+from __future__ import annotations
+
 from collections.abc import Sequence
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal

@@ -1,5 +1,7 @@
 """Database settings, protocols and errors of the sql node, and their sandbox policy checks."""
 
+from __future__ import annotations
+
 import re
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field

@@ -1,5 +1,7 @@
 """Stores incoming tables on MariaDB and MySQL."""
 
+from __future__ import annotations
+
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from itertools import islice

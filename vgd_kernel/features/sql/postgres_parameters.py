@@ -5,6 +5,8 @@ or one parameter, as in ``GROUP BY``. ``:name IS NULL`` implies no type, and a l
 or JSON. Only the server knows which, so it describes the statement, which does not run it.
 """
 
+from __future__ import annotations
+
 import re
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime

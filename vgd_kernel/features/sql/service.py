@@ -1,5 +1,7 @@
 """`SqlDatabases`, which opens the sql node's connections and imports drivers lazily."""
 
+from __future__ import annotations
+
 from dataclasses import replace
 
 from vgd_kernel.features.sql.confined import ConfinedConnection

@@ -1,5 +1,7 @@
 """Implements `Publishing` with the local disk and browser."""
 
+from __future__ import annotations
+
 import contextlib
 import secrets
 from collections.abc import Iterator

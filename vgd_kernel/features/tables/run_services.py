@@ -1,5 +1,7 @@
 """Provides the `Publishing` and `Planner` services to a run."""
 
+from __future__ import annotations
+
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._planning import Planner
 from vgd_kernel.features.tables.settings import TableSettings

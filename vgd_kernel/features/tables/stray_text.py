@@ -1,5 +1,7 @@
 """Detects and converts numeric columns that a few invalid cells have turned into text."""
 
+from __future__ import annotations
+
 import asyncio
 from collections.abc import Iterable
 from typing import Any

@@ -1,5 +1,7 @@
 """Determines from a worker's capabilities whether the server can upgrade it."""
 
+from __future__ import annotations
+
 from vgd_kernel.services.cluster.card import WorkerCard
 
 UPGRADE = "upgrade"

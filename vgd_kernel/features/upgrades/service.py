@@ -1,5 +1,7 @@
 """Starts, lists and cancels the upgrades of a server."""
 
+from __future__ import annotations
+
 import asyncio
 import secrets
 import time

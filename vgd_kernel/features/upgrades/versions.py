@@ -5,6 +5,8 @@
 - ``versions/ID/``: a virtual environment, named after its upgrade.
 """
 
+from __future__ import annotations
+
 import hashlib
 import logging
 import shutil

@@ -1,5 +1,7 @@
 """`Metric`, the data type that declares a Prometheus metric."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 from typing import Literal
 

@@ -1,5 +1,7 @@
 """Formats and parses byte sizes, such as ``1.5 GB``."""
 
+from __future__ import annotations
+
 import re
 
 _UNITS = ("", "k", "m", "g", "t")

@@ -1,5 +1,7 @@
 """The sandbox node: a confinement policy for a flow or some of its nodes."""
 
+from __future__ import annotations
+
 from typing import Literal
 
 from pydantic import Field

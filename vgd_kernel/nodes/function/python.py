@@ -1,5 +1,7 @@
 """The python node: runs the user's Python code on every message."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable
 from typing import Literal, Self
 

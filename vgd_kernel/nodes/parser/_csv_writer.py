@@ -1,5 +1,7 @@
 """Serializes objects and lists as CSV, in RFC 4180 and legacy mode."""
 
+from __future__ import annotations
+
 from collections.abc import Callable
 from typing import Any, Protocol
 

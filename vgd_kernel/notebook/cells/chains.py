@@ -1,5 +1,7 @@
 """Text edits of chain statements: splitting, joining, moving and laying them out."""
 
+from __future__ import annotations
+
 import ast
 import re
 from collections.abc import Iterator, Sequence

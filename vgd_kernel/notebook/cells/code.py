@@ -1,5 +1,7 @@
 """Generates the cell for a whole flow."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from typing import Any
 

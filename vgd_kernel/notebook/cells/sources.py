@@ -1,5 +1,7 @@
 """Edits of entries that come from elsewhere than building calls: a flow file, or ``%%flow``."""
 
+from __future__ import annotations
+
 import ast
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

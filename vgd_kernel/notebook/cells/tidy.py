@@ -1,5 +1,7 @@
 """Cleans up after an edit: joins chains, drops leftovers, lays out statements and imports names."""
 
+from __future__ import annotations
+
 import ast
 import re
 from collections.abc import Iterator

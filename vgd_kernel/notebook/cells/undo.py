@@ -1,5 +1,7 @@
 """Undoes or redoes an edit in code that has changed since, by merging the text that was there."""
 
+from __future__ import annotations
+
 from collections.abc import Sequence
 from dataclasses import replace
 from difflib import SequenceMatcher

@@ -1,5 +1,7 @@
 """Finds code that has not run yet, but extends a flow or sets its variables."""
 
+from __future__ import annotations
+
 import ast
 import re
 from collections.abc import Collection, Mapping

@@ -6,6 +6,8 @@ the edited flow. Copies of a notebook name the same file, so a file is trusted o
 output confirms it.
 """
 
+from __future__ import annotations
+
 import json
 import re
 from collections.abc import Collection, Mapping, Sequence

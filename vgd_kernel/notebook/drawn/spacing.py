@@ -1,5 +1,7 @@
 """Separates nodes that the code and the canvas have placed without knowing of each other."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Iterator
 
 from vgd_kernel.model.document.layout import STEP_X, STEP_Y, is_placed

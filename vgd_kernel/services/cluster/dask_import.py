@@ -1,5 +1,7 @@
 """Imports Dask without letting it configure logging for the whole process."""
 
+from __future__ import annotations
+
 import logging
 from types import ModuleType
 

@@ -4,6 +4,8 @@ Trusted handlers run one at a time, so reading and setting a counter is atomic. 
 run in parallel, so a node holds this lock from its first access until its code returns or awaits.
 """
 
+from __future__ import annotations
+
 import asyncio
 
 MAX_HOLD_S = 1.0

@@ -1,5 +1,7 @@
 """Converts between a policy and a sandbox node, which travels with the flow document."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict
 from typing import Any

@@ -6,6 +6,8 @@ the flow's files and requests each one (`inside.files`). Every argument is untru
 
 # ruff: noqa: PTH102, PTH105, PTH107, PTH112, PTH114, PTH116, PTH118 - as the worker calls them
 
+from __future__ import annotations
+
 import errno
 import io
 import os

@@ -1,5 +1,7 @@
 """The owner's sandbox grants for a deployment or job, and their database table."""
 
+from __future__ import annotations
+
 import re
 from typing import Any
 

@@ -3,6 +3,8 @@
 It is an allow list: a call that is not named fails with ``EPERM``. Source: ``seccomp(2)``.
 """
 
+from __future__ import annotations
+
 import ctypes
 import errno
 import os

@@ -5,6 +5,8 @@ call from Python (js-yaml, sax, moment) run in one isolate for the whole process
 nothing between calls and never sees an author's code.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable
 from importlib.resources import files
 

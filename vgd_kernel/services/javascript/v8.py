@@ -1,5 +1,7 @@
 """The interface and bootstrap script that direct and posted V8 isolates share."""
 
+from __future__ import annotations
+
 from collections.abc import Callable
 from typing import Protocol
 

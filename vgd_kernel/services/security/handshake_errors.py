@@ -1,5 +1,7 @@
 """Explains failed TLS handshakes in plain language."""
 
+from __future__ import annotations
+
 import logging
 import ssl
 import time

@@ -1,5 +1,7 @@
 """Formats metric samples in Prometheus's text format, version 0.0.4."""
 
+from __future__ import annotations
+
 import math
 from collections import defaultdict
 from collections.abc import Iterable

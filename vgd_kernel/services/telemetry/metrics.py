@@ -5,6 +5,8 @@ or run. Counters with a ``revision`` label restart at 0 with each revision, even
 update.
 """
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 
 from vgd_kernel.feature import parts

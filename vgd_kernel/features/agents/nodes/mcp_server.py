@@ -1,5 +1,7 @@
 """The ``mcp server`` config node: connects to an MCP server by its URL or its command."""
 
+from __future__ import annotations
+
 import re
 from typing import Literal, Self
 

@@ -1,5 +1,7 @@
 """The ``offered prompt`` node: publishes an MCP prompt that the downstream nodes render."""
 
+from __future__ import annotations
+
 from typing import Self
 
 from pydantic import Field

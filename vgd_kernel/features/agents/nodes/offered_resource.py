@@ -1,5 +1,7 @@
 """The ``offered resource`` node: publishes an MCP resource that downstream nodes produce."""
 
+from __future__ import annotations
+
 import re
 from typing import Self
 

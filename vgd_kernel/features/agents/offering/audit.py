@@ -1,5 +1,7 @@
 """Records an offer's calls and rejected requests in the log, metrics and node status."""
 
+from __future__ import annotations
+
 from collections import deque
 from typing import Any
 

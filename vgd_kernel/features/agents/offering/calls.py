@@ -5,6 +5,8 @@ even when a question has carried the message over a restart. A call that must ou
 (an A2A task, or one that waits for an answer) has a record in the node's state.
 """
 
+from __future__ import annotations
+
 import asyncio
 import secrets
 from collections.abc import Callable, Mapping

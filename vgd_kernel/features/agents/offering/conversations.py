@@ -1,5 +1,7 @@
 """Gives the calls of an offer their conversation in ``msg.history``, as *chat in* does."""
 
+from __future__ import annotations
+
 from itertools import chain
 from typing import Any, Protocol
 

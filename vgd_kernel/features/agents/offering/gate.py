@@ -5,6 +5,8 @@ A *pass* is a token for a user whom the Jupyter server has authenticated. It is 
 that lasts until the node stops, and the server requests it over its link to the worker.
 """
 
+from __future__ import annotations
+
 import hashlib
 import hmac
 import math

@@ -1,5 +1,7 @@
 """Maps a flow's question to the input that a caller must supply, and parses the caller's answer."""
 
+from __future__ import annotations
+
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,5 +1,7 @@
 """Builds authentication headers for a `Login`, and fetches and refreshes OAuth tokens."""
 
+from __future__ import annotations
+
 import asyncio
 import base64
 import json

@@ -1,5 +1,7 @@
 """The dead-letter queue: messages whose call failed, stored until they are resent or deleted."""
 
+from __future__ import annotations
+
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 

@@ -8,6 +8,8 @@ Delays double, with equal jitter, so that callers that failed together do not re
 (Brooker, "Exponential Backoff And Jitter").
 """
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 
 from vgd_kernel.features.agents.calls import CallFailedError

@@ -1,5 +1,7 @@
 """Maps HTTP statuses and network errors to call failures, for all HTTP-based protocols."""
 
+from __future__ import annotations
+
 import time
 from collections.abc import Mapping
 from http.client import responses

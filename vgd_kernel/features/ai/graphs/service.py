@@ -1,5 +1,7 @@
 """Implements the `Graphs` service, which runs ``langgraph`` nodes."""
 
+from __future__ import annotations
+
 from vgd_kernel.features.ai.graph_model import GraphSettings
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.node import Receive

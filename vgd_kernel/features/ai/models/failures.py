@@ -1,5 +1,7 @@
 """Translates provider exceptions into `ModelError` messages and codes, and retry delays."""
 
+from __future__ import annotations
+
 import json
 import re
 from collections.abc import Iterator, Mapping

@@ -3,6 +3,8 @@
 Requests always stream, so that a slow model can be distinguished from a dead one.
 """
 
+from __future__ import annotations
+
 import asyncio
 import json
 import re

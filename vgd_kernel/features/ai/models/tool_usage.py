@@ -1,5 +1,7 @@
 """Counts the model requests that are made for a tool call, also if the call then fails."""
 
+from __future__ import annotations
+
 from collections.abc import Iterator
 from contextlib import contextmanager
 

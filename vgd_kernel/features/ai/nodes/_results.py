@@ -1,5 +1,7 @@
 """Converts the result of any kind of tool to the text and images that a model gets."""
 
+from __future__ import annotations
+
 import dataclasses
 import datetime
 import hashlib

@@ -1,5 +1,7 @@
 """Converts messages to model input: text, images and the untrusted flag."""
 
+from __future__ import annotations
+
 import base64
 import json
 from typing import Any

@@ -1,5 +1,7 @@
 """``vgd palette search|add|list|remove``: packages of community nodes from npm."""
 
+from __future__ import annotations
+
 import argparse
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence

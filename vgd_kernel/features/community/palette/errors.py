@@ -1,5 +1,7 @@
 """Errors of the palette manager."""
 
+from __future__ import annotations
+
 from vgd_kernel.model.errors import FlowError
 
 

@@ -1,5 +1,7 @@
 """Extracts display information from a package's untrusted ``package.json``."""
 
+from __future__ import annotations
+
 import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path

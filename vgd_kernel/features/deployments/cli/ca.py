@@ -1,5 +1,7 @@
 """``vgd ca``: manage the certificates and join tokens of the cluster's machines and users."""
 
+from __future__ import annotations
+
 import argparse
 import asyncio
 import json

@@ -1,5 +1,7 @@
 """``vgd promote NAME``: deploy a tested revision to a stage."""
 
+from __future__ import annotations
+
 import argparse
 import sys
 from typing import Any

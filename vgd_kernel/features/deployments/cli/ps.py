@@ -1,5 +1,7 @@
 """``vgd ps``: list the deployments or workers of a server."""
 
+from __future__ import annotations
+
 import argparse
 from collections.abc import Iterator
 from typing import Any

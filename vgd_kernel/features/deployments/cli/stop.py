@@ -1,5 +1,7 @@
 """``vgd stop NAME``: stop a deployment."""
 
+from __future__ import annotations
+
 import argparse
 
 from vgd_kernel.cli.remote import print_rows, server

@@ -1,5 +1,7 @@
 """The in-memory catalog of partitioned deployments, with placement and MQTT ID checks."""
 
+from __future__ import annotations
+
 import asyncio
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace

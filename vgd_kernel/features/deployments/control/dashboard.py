@@ -5,6 +5,8 @@ scheduler's HTTP server, which listens only on loopback and has no authenticatio
 server proxies them for users who may see the workers.
 """
 
+from __future__ import annotations
+
 import asyncio
 import logging
 from importlib.util import find_spec

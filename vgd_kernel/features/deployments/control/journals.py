@@ -1,5 +1,7 @@
 """Bounded in-memory journals of deployments' logs and debug messages, saved in batches."""
 
+from __future__ import annotations
+
 import asyncio
 import time
 from collections import deque

@@ -5,6 +5,8 @@ lapses, that server renews no lease and sends no order. So one lease after its o
 next leader knows that single-instance replicas are paused on every worker it cannot reach.
 """
 
+from __future__ import annotations
+
 import asyncio
 import contextlib
 import logging

@@ -39,6 +39,8 @@ pinned replica stays missing until its worker returns, at any address. The insta
 always pinned.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any

@@ -1,5 +1,7 @@
 """Pure helpers of the placement machine: free capacity, eligibility, and reasons for waiting."""
 
+from __future__ import annotations
+
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 

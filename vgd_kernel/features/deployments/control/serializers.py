@@ -1,5 +1,7 @@
 """Serializes deployments and workers to the JSON objects of ``openapi.yaml``."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,5 +1,7 @@
 """Finds the terminal nodes (*ends*) of a flow, and matches them across revisions. Pure."""
 
+from __future__ import annotations
+
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping

@@ -1,5 +1,7 @@
 """Builds a rollout's `Observation` from the deployment's replicas and their metrics. Pure."""
 
+from __future__ import annotations
+
 from vgd_kernel.features.deployments.canary import SLOTS, Split
 from vgd_kernel.features.deployments.replicas import Copy, ReplicaSet, is_canary
 from vgd_kernel.features.deployments.rollouts.readings import Reading

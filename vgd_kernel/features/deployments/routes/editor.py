@@ -1,5 +1,7 @@
 """The REST route for editor queries that need no run: images, scripts, choices and secrets."""
 
+from __future__ import annotations
+
 import json
 from typing import Any
 

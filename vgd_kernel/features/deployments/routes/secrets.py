@@ -1,5 +1,7 @@
 """Audit log entries for changed secrets, labeled with their nodes' names in deployments."""
 
+from __future__ import annotations
+
 import asyncio
 from typing import Any
 

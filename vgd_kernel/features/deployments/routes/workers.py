@@ -1,5 +1,7 @@
 """REST routes that list and drain workers, and sign or revoke their certificates in bulk."""
 
+from __future__ import annotations
+
 import asyncio
 import time
 

@@ -1,5 +1,7 @@
 """Applies the server's wiring (`control.wiring`) to one replica's wires on a worker."""
 
+from __future__ import annotations
+
 import asyncio
 import logging
 from collections.abc import Mapping

@@ -1,5 +1,7 @@
 """Tracks the leading server from a worker, and searches for the next leader after a failover."""
 
+from __future__ import annotations
+
 import asyncio
 import contextlib
 import json

@@ -1,5 +1,7 @@
 """A worker's metrics and readiness probe, and its graceful drain on shutdown."""
 
+from __future__ import annotations
+
 import asyncio
 import logging
 

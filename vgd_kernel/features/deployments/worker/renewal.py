@@ -4,6 +4,8 @@ An endpoint requires no valid certificate, so this works after the worker's has 
 response has a new certificate if one is due, the revocation list, and the scheduler to join.
 """
 
+from __future__ import annotations
+
 import asyncio
 from dataclasses import dataclass
 

@@ -1,5 +1,7 @@
 """One flow on a worker's disk: its order, encrypted by AES-GCM, and its state."""
 
+from __future__ import annotations
+
 import asyncio
 import contextlib
 import json

@@ -1,5 +1,7 @@
 """The worker's status file, which lets `vgd worker status` work without a network or server."""
 
+from __future__ import annotations
+
 import contextlib
 import json
 import os

@@ -1,5 +1,7 @@
 """The retrieve node: finds the passages in a collection that best match a question."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Mapping
 from typing import Any, Self
 

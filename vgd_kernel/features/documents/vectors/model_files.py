@@ -1,5 +1,7 @@
 """Locates the files of a local model in a folder, or downloads them from Hugging Face."""
 
+from __future__ import annotations
+
 import platform
 import re
 from pathlib import Path

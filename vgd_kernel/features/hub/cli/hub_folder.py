@@ -1,5 +1,7 @@
 """Finds the hub that runs in a folder, for commands that use its files directly."""
 
+from __future__ import annotations
+
 import argparse
 from pathlib import Path
 

@@ -9,6 +9,8 @@
 - **Workers**, **concurrent jobs**: nothing more starts, and a deployment on too many is stopped.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Literal

@@ -1,5 +1,7 @@
 """`configure_folder`, which configures a hub created by ``vgd hub init``."""
 
+from __future__ import annotations
+
 import shlex
 import sys
 from collections.abc import Mapping, Sequence

@@ -1,5 +1,7 @@
 """The service's landing page, which lists a user's spaces and received shares."""
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping
 from typing import Any
 from urllib.parse import quote

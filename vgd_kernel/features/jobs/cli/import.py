@@ -1,5 +1,7 @@
 """``vgd import NOTEBOOK``: convert a notebook to a flow file."""  # noqa: N999 - the command is called so
 
+from __future__ import annotations
+
 import argparse
 import json
 from pathlib import Path

@@ -1,5 +1,7 @@
 """Warns before a manual retry that may overwrite the files of a newer run."""
 
+from __future__ import annotations
+
 import argparse
 import sys
 from collections.abc import Sequence

@@ -4,6 +4,8 @@ The expression is regenerated from its meaning, since the three differ in what t
 over midnight, 7 for Sunday, a step from a single value.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection
 from itertools import groupby
 

@@ -1,5 +1,7 @@
 """Finds the dependencies between a flow's notebooks, and the nodes that are not exported."""
 
+from __future__ import annotations
+
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from graphlib import CycleError, TopologicalSorter

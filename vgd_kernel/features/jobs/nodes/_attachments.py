@@ -1,5 +1,7 @@
 """Turns what a message carries into the attachments of an email. Blocks."""
 
+from __future__ import annotations
+
 import datetime
 import tempfile
 from collections.abc import Iterator, Mapping

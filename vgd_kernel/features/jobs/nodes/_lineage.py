@@ -1,5 +1,7 @@
 """Describes the work before a step, so that a cached run is reused only after the same work."""
 
+from __future__ import annotations
+
 import asyncio
 from collections.abc import Callable, Iterable
 from itertools import combinations

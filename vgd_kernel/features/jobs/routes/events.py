@@ -1,5 +1,7 @@
 """The REST route for events that trigger jobs by topic."""
 
+from __future__ import annotations
+
 from typing import Any
 
 from pydantic import Field

@@ -1,5 +1,7 @@
 """REST routes to list, create, check, change, pause, approve, sandbox and delete jobs."""
 
+from __future__ import annotations
+
 import asyncio
 from dataclasses import asdict
 from typing import Any

@@ -1,5 +1,7 @@
 """REST routes for the runs, logs and backfills of jobs, and for the calendar."""
 
+from __future__ import annotations
+
 from typing import Any
 
 from pydantic import Field

@@ -1,5 +1,7 @@
 """The flow graph as run history sees it: wires, side effects and inputs of each node."""
 
+from __future__ import annotations
+
 import glob
 import json
 import re

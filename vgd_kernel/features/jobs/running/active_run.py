@@ -1,5 +1,7 @@
 """The state of a running job, for measuring and killing its process."""
 
+from __future__ import annotations
+
 import contextlib
 import time
 from dataclasses import dataclass, field

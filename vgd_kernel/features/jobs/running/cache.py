@@ -9,6 +9,8 @@ the notebook's latest flow run used; its other entries are *superseded*. A liste
 entry belongs to an attempt that did not finish.
 """
 
+from __future__ import annotations
+
 import hashlib
 import json
 import os

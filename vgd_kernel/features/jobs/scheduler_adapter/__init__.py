@@ -1,5 +1,7 @@
 """Runs jupyter-scheduler's jobs with this package's runner (the extra ``scheduler``)."""
 
+from __future__ import annotations
+
 from typing import Any
 
 from traitlets.config import Config

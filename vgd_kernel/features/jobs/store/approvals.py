@@ -1,5 +1,7 @@
 """The database table of the approved revisions of jobs."""
 
+from __future__ import annotations
+
 import json
 from dataclasses import asdict, dataclass
 

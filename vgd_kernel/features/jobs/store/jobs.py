@@ -5,6 +5,8 @@ transaction that stores its runs, and only if it is unchanged since it was read.
 dies at any point, or a second process, neither loses nor duplicates a run.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 

@@ -1,5 +1,7 @@
 """The table of pending job notifications."""
 
+from __future__ import annotations
+
 import sqlite3
 
 from vgd_kernel.features.jobs.model import JobRun, Notice

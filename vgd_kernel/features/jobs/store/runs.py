@@ -1,5 +1,7 @@
 """The table of job runs."""
 
+from __future__ import annotations
+
 import json
 import sqlite3
 from collections.abc import Callable, Iterable

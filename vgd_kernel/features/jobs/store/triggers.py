@@ -1,5 +1,7 @@
 """Database tables of trigger state: the files that a job has seen, and handled messages."""
 
+from __future__ import annotations
+
 import hashlib
 import json
 from collections.abc import Iterable, Mapping

@@ -4,6 +4,8 @@ A revision that someone else deployed is replaced. A rollback is respected until
 changes, because deploying the same flow again would fail the same way.
 """
 
+from __future__ import annotations
+
 from vgd_kernel.features.deployments.planner import WORKER_LABEL
 from vgd_kernel.features.kubernetes.api import Json
 from vgd_kernel.features.kubernetes.operator.platform import Platform

@@ -3,6 +3,8 @@
 An event only triggers a new read, so a missed event merely delays a decision until `forget`.
 """
 
+from __future__ import annotations
+
 from collections.abc import Awaitable, Mapping
 from typing import Any
 

@@ -1,5 +1,7 @@
 """``vgd grafana``: print a Grafana dashboard for the platform's metrics."""
 
+from __future__ import annotations
+
 import argparse
 import json
 

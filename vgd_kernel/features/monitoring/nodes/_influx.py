@@ -1,5 +1,7 @@
 """Shared code of *influxdb in* and *influxdb out*: the connection, and payloads as points."""
 
+from __future__ import annotations
+
 import datetime
 import math
 from collections.abc import Iterator, Mapping

@@ -1,5 +1,7 @@
 """REST routes for alerts, their rules, and silences."""
 
+from __future__ import annotations
+
 from typing import Annotated
 
 from pydantic import Field

@@ -1,5 +1,7 @@
 """The ``/metrics`` endpoints, from which Prometheus scrapes all deployments and workers."""
 
+from __future__ import annotations
+
 import asyncio
 import contextlib
 

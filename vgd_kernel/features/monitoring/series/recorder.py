@@ -1,5 +1,7 @@
 """Records every snapshot in the time series store, and exports it to an external database."""
 
+from __future__ import annotations
+
 import asyncio
 import contextlib
 import logging

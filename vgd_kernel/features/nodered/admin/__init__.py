@@ -5,6 +5,8 @@ type are rejected, secrets inside subflows are hidden, and ``admin_cors`` applie
 including login.
 """
 
+from __future__ import annotations
+
 from vgd_kernel.features.nodered.admin.served import ServedRuntime
 
 __all__ = ("ServedRuntime",)

@@ -1,5 +1,7 @@
 """`AdminApi`, the shared state of the admin API's handlers."""
 
+from __future__ import annotations
+
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field

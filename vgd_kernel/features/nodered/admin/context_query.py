@@ -1,5 +1,7 @@
 """A serializable context query, which the process that owns the context answers."""
 
+from __future__ import annotations
+
 import contextlib
 from dataclasses import dataclass
 from typing import Any

@@ -1,5 +1,7 @@
 """``/debug``: switch debug nodes on and off."""
 
+from __future__ import annotations
+
 from vgd_kernel.engine import Run
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, status_answer

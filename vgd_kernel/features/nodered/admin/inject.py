@@ -1,5 +1,7 @@
 """``/inject/:id``: trigger an inject node, or send a message to any node."""
 
+from __future__ import annotations
+
 from typing import Any
 
 from vgd_kernel.engine import Run

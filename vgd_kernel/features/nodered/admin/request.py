@@ -1,5 +1,7 @@
 """Admin API requests, and response helpers that match Express."""
 
+from __future__ import annotations
+
 import base64
 import hashlib
 import http

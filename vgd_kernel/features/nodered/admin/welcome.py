@@ -1,5 +1,7 @@
 """``GET /``: the welcome page for programs, and for browsers if the editor is disabled."""
 
+from __future__ import annotations
+
 import html
 
 from vgd_kernel.features.nodered.admin.api import AdminApi

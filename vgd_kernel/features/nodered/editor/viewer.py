@@ -1,5 +1,7 @@
 """Inspects the run of one process for the editors; with ``--processes``, each process has one."""
 
+from __future__ import annotations
+
 from collections.abc import Callable
 from typing import Any
 

@@ -5,6 +5,8 @@ Its stores, ``--state`` file and snapshots therefore work as with one process, a
 or whose process died, starts from that copy.
 """
 
+from __future__ import annotations
+
 import logging
 from collections.abc import Collection, Container, Iterable, Iterator, Mapping
 from functools import partial

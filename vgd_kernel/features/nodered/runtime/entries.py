@@ -1,5 +1,7 @@
 """Parses and validates the entries of a flows file, storing equal values only once."""
 
+from __future__ import annotations
+
 import logging
 from typing import Any
 

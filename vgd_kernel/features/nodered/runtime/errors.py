@@ -1,5 +1,7 @@
 """Runtime errors, with the codes of Node-RED's admin API."""
 
+from __future__ import annotations
+
 from vgd_kernel.model.errors import FlowError
 
 

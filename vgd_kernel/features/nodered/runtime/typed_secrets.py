@@ -1,5 +1,7 @@
 """Moves secrets out of a flows file wherever Node-RED can still run the result; no I/O."""
 
+from __future__ import annotations
+
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -1,5 +1,7 @@
 """Moves what ``--state`` stored without ``contextStorage`` into the default store."""
 
+from __future__ import annotations
+
 import logging
 from contextlib import closing
 from pathlib import Path

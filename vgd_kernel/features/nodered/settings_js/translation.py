@@ -3,6 +3,8 @@
 Settings that are already set take precedence.
 """
 
+from __future__ import annotations
+
 import logging
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping

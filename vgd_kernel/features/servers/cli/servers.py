@@ -1,5 +1,7 @@
 """``vgd servers``: list, add and remove the servers that share state."""
 
+from __future__ import annotations
+
 import argparse
 import json
 

@@ -1,5 +1,7 @@
 """Lets a job's retry skip the writes that an earlier attempt has committed."""
 
+from __future__ import annotations
+
 import asyncio
 import contextlib
 import hashlib

@@ -1,5 +1,7 @@
 """Names the stored columns that a database compares with a message's values in its own way."""
 
+from __future__ import annotations
+
 import contextlib
 import re
 from collections.abc import Mapping, Sequence

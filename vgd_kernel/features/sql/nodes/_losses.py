@@ -1,5 +1,7 @@
 """Names the stored columns whose type changes the values that are written to them."""
 
+from __future__ import annotations
+
 import contextlib
 import re
 from collections import ChainMap

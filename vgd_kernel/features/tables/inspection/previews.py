@@ -4,6 +4,8 @@ The flow's kernel handles them: paths resolve as in a run, and a large table doe
 server.
 """
 
+from __future__ import annotations
+
 import asyncio
 import logging
 import os

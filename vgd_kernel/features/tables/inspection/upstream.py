@@ -1,5 +1,7 @@
 """Computes a node's preview input from upstream previews and the messages of earlier runs."""
 
+from __future__ import annotations
+
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -4,6 +4,8 @@ Built by hand, not by plotly.express: a stream draws a figure per message, and e
 and a DataFrame for what is a few lists here. Source: Plotly's figure reference.
 """
 
+from __future__ import annotations
+
 import datetime
 import math
 import re

@@ -4,6 +4,8 @@ The order is the same on every machine, so it follows no locale: Ä sorts with A
 French, not after Z, as in Swedish.
 """
 
+from __future__ import annotations
+
 from collections.abc import Sequence
 
 from vgd_kernel.features.tables.nodes._columns import (

@@ -1,5 +1,7 @@
 """The add column node: a column that is calculated from others."""
 
+from __future__ import annotations
+
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Literal
 

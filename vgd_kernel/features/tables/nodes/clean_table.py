@@ -1,5 +1,7 @@
 """The clean table node: fills or drops missing values, and trims, replaces or converts cells."""
 
+from __future__ import annotations
+
 from collections.abc import Iterator
 from typing import Literal
 

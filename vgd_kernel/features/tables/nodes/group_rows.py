@@ -1,5 +1,7 @@
 """The group rows node: one row with sums, averages and counts for each group."""
 
+from __future__ import annotations
+
 from collections.abc import Iterator, Sequence
 from typing import Literal
 

@@ -1,5 +1,7 @@
 """The resample node: one row for each period of time, including periods without data."""
 
+from __future__ import annotations
+
 from collections.abc import Iterator
 from typing import Literal
 

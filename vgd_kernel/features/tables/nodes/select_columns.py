@@ -1,5 +1,7 @@
 """The select columns node: selects, drops, reorders and renames columns."""
 
+from __future__ import annotations
+
 from collections.abc import Iterator
 from typing import Literal
 

@@ -1,5 +1,7 @@
 """The sort rows node: a table in the order of some columns."""
 
+from __future__ import annotations
+
 from collections.abc import Iterator
 from typing import Literal
 

@@ -1,5 +1,7 @@
 """The unique rows node: a table without its duplicates, or a sample of it."""
 
+from __future__ import annotations
+
 from collections.abc import Iterator
 from typing import Literal
 

@@ -1,5 +1,7 @@
 """The window node: ranks, running sums and other values from the rows of a group."""
 
+from __future__ import annotations
+
 from collections.abc import Iterator
 from typing import Literal
 

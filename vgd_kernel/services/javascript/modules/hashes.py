@@ -1,5 +1,7 @@
 """Hashes, derived keys and random bytes for the module ``crypto``."""
 
+from __future__ import annotations
+
 import hashlib
 import hmac
 import secrets

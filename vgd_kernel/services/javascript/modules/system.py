@@ -1,5 +1,7 @@
 """Machine and system information for the ``os`` module of JavaScript functions."""
 
+from __future__ import annotations
+
 import errno
 import getpass
 import os

@@ -1,5 +1,7 @@
 """Raw cells stored by column in Arrow arrays, before type inference."""
 
+from __future__ import annotations
+
 import datetime
 from collections import Counter
 from collections.abc import Sequence

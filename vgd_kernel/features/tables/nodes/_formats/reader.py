@@ -1,5 +1,7 @@
 """Entry point of the table reader: reads all files at a location into one table."""
 
+from __future__ import annotations
+
 import tempfile
 from dataclasses import replace
 from pathlib import Path

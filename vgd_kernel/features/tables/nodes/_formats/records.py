@@ -1,5 +1,7 @@
 """Readers for formats with named fields: JSON, JSON Lines and SQLite."""
 
+from __future__ import annotations
+
 import json
 import sqlite3
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,5 +1,7 @@
 """Resolves a location to local files: a file, folder, glob pattern, URL or archive."""
 
+from __future__ import annotations
+
 import bz2
 import glob
 import gzip

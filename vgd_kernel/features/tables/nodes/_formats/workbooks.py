@@ -1,5 +1,7 @@
 """Reads Excel (xlsx, xlsm, xlsb, xls) and LibreOffice (ods) sheets with calamine."""
 
+from __future__ import annotations
+
 import contextlib
 import re
 import zipfile

@@ -1,5 +1,7 @@
 """Renders a report as one self-contained HTML file."""
 
+from __future__ import annotations
+
 import datetime
 import json
 import re
