@@ -14,6 +14,7 @@ from vgd_kernel.features.jobs.errors import FieldError
 from vgd_kernel.features.jobs.run_report import RunReport
 from vgd_kernel.features.jobs.running.masking import masked
 from vgd_kernel.features.jobs.running.notebook_process import _at_line
+from vgd_kernel.features.jobs.running.server_jobs import _unmasked
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.validation import JobValidator, read_job
 from vgd_kernel.model.errors import FlowError, PlatformError
@@ -147,3 +148,50 @@ def test_a_shortened_line_or_status_shows_no_part_of_a_secret():
     for indent in range(80):
         line = _at_line(1, f"get('{'a' * indent}', headers={{'Shop': '{value}'}})")
         assert "Zq" not in mask.known(line)
+
+
+SIGNED = "http://plant/a?k=Zq7-signed"
+FETCH = "import vgd_kernel as vgd\nvgd.result('url', 'http://plant/a?k=' + vgd.secret('signer'))"
+
+
+def write_load(folder):
+    sources = ("url = ''\nresults = {}", "print(url, results, file=open('got.txt', 'a'))\nurl")
+    notebook = nbformat.v4.new_notebook(cells=list(map(nbformat.v4.new_code_cell, sources)))
+    notebook.cells[0].metadata["tags"] = ["parameters"]
+    notebook.metadata["kernelspec"] = {"name": "python3", "display_name": "Python"}
+    nbformat.write(notebook, folder / "load.ipynb")
+
+
+@pytest.mark.integration
+@pytest.mark.asyncio
+async def test_a_secret_in_a_result_reaches_the_next_step_and_job(tmp_path, monkeypatch):
+    monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path / "state"))
+    write(tmp_path, FETCH)
+    write_load(tmp_path)
+    flow = [
+        {"id": "t", "type": "tab"},
+        {"id": "a", "z": "t", "type": "notebook", "notebook": "weekly.ipynb", "wires": [["b"]]},
+        {"id": "b", "z": "t", "type": "notebook", "notebook": "load.ipynb", "wires": [[]]},
+    ]
+    (tmp_path / "steps.flow.json").write_text(json.dumps(flow))
+    async with run_platform(tmp_path) as platform:
+        platform.secrets.set("signer", {"value": "Zq7-signed"})
+        schedule = platform[Schedule]
+        first = await schedule.create({"target": "steps.flow.json"})
+        trigger = {"kind": "job", "job": first.id, "parameter": "results"}
+        second = await schedule.create({"target": "load.ipynb", "trigger": trigger})
+        await schedule.run_now(first.id, {})
+        for made in (first, second):
+            await schedule.wait((await schedule.runs(made.id))[0].id, timeout_s=100)
+            assert [(run.state, run.error) for run in await schedule.runs(made.id)] == [
+                ("succeeded", "")
+            ]
+        (run,) = await schedule.runs(first.id)
+    assert run.results == {"url": "http://plant/a?k=[secret]"}
+    assert _unmasked(run.model_dump(), "steps") == {"url": SIGNED}  # as a job node gets it
+    with pytest.raises(FlowError, match="result 'url' of job \"steps\" contains a secret"):
+        _unmasked(run.model_dump() | {"id": "another"}, "steps")
+    got = tmp_path / "got.txt"
+    assert got.read_text() == f"{SIGNED} {{}}\n {{'url': '{SIGNED}'}}\n"
+    files = [file for file in tmp_path.rglob("*") if file.is_file() and file != got]
+    assert [file for file in files if b"Zq7-" in file.read_bytes()] == []

@@ -24,7 +24,7 @@ from vgd_kernel.features.jobs.cli import flow_process
 from vgd_kernel.features.jobs.histories import histories_of, prepare_retry
 from vgd_kernel.features.jobs.run_history.stored import StoredRun
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
-from vgd_kernel.features.jobs.running import runner
+from vgd_kernel.features.jobs.running import Outcome, runner
 from vgd_kernel.features.jobs.running.folder import (
     APPENDS,
     RETRIED,
@@ -498,7 +498,7 @@ def with_results(folder, in_process, monkeypatch):
 
     async def run(self, notebook, values, *, folder, **_):
         parameters[notebook.stem] = dict(values)
-        return SimpleNamespace(output=notebook, results=results.get(notebook.stem, {}))
+        return Outcome(notebook, results.get(notebook.stem, {}))
 
     monkeypatch.setattr(runner.Runner, "run", run)
     for name in "abz":

@@ -309,13 +309,16 @@ class Execution:
         return ready
 
     async def _ended(self, run: JobRun, state: RunState, **facts: Any) -> None:
+        unmasked = facts.pop("unmasked", {})
         run = run.model_copy(update={"state": state, "finished": self._clock(), **facts})
         row = await asyncio.to_thread(self._store[JobTable].get, run.job)
         if row is not None:
             job = row.job
             after = await asyncio.to_thread(self._store[JobTable].after, job.id)
             starting = [each for each in after if follows(each, run.state)]
-            following = self.new_runs(starting, f"after {job.name}", run.results, after=run)
+            following = self.new_runs(
+                starting, f"after {job.name}", run.results | unmasked, after=run
+            )
             before = await asyncio.to_thread(self._store[RunTable].last_end, job.id)
             pending = notices(job, run, before)
             end = partial(

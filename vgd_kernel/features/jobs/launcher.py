@@ -36,6 +36,7 @@ from vgd_kernel.features.jobs.validation import JobValidator
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.security.recognition import is_secret_name
 from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
+from vgd_kernel.model.values.serialize import to_unredacted
 
 MAX_LOG_BYTES = 1024 * 1024
 """Limit on the part of a log in one response."""
@@ -79,8 +80,9 @@ class RunLauncher:
             return self._checks.values(job, arguments, source)
 
     def event_value(self, job: Job, value: Any) -> Any:
-        """Return a trigger's value, or a reference if its parameter has a secret's name."""
-        if is_secret_name(name := getattr(job.trigger, "parameter", "")):
+        """Return a trigger's value, or a reference if it has a secret or a secret's name."""
+        name = getattr(job.trigger, "parameter", "")
+        if is_secret_name(name) or (name and to_unredacted(value)[1]):
             with contextlib.suppress(VgdError):  # the run reports an unusable target or value
                 return self.values(job, {name: value})[name]
         return value
@@ -175,10 +177,12 @@ class RunLauncher:
             ) from None
         finally:
             self.progress.pop(run.id, None)
+        await asyncio.to_thread(self._checks.store_results, job, run.id, outcome.unmasked)
         return {
             "output": "" if outcome.output is None else self._relative(outcome.output),
             "files": tuple(self._relative(file) for file in outcome.files),
             "results": outcome.results,
+            "unmasked": outcome.unmasked,
             "warning": warning_of(self._checks.root / run.folder),
         }
 

@@ -14,10 +14,13 @@ from typing import Any
 from vgd_kernel.model.security.literal_secrets import literals_in
 from vgd_kernel.model.security.recognition import is_named_secret
 from vgd_kernel.model.security.redaction import REDACTED
+from vgd_kernel.model.values.serialize import to_unredacted
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.intake import PARAMETERS, Intake
 
 PREFIX = f"{PARAMETERS}notebook."
+RESULTS_PLACE = f"{PARAMETERS}results.{{job}}"
+"""Holds ``{RUN: [RESULTS, SECRETS]}`` for a job's last run that had secrets in its results."""
 _JSON = ".json"
 """Ends the name of a place that holds another type than a string."""
 
@@ -34,6 +37,7 @@ def secrets_in(value: Any, name: str = "") -> list[str]:
     if value is None or isinstance(value, bool) or not (text := str(value)):
         return []
     inner = literals_in({"variables": {name: text}}, None) + _CONNECTION_PASSWORD.findall(text)
+    inner += to_unredacted(text)[1]
     return [text, *inner] if is_named_secret(name, text) else inner
 
 

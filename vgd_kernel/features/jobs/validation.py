@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import re
 from collections.abc import Iterator, Mapping
@@ -25,7 +26,12 @@ from vgd_kernel.features.jobs.model import (
     TimeTrigger,
     TopicTrigger,
 )
-from vgd_kernel.features.jobs.notebook_secrets import is_reference, revealed, with_references
+from vgd_kernel.features.jobs.notebook_secrets import (
+    RESULTS_PLACE,
+    is_reference,
+    revealed,
+    with_references,
+)
 from vgd_kernel.features.jobs.running.cache import dates_files, reads_due_time
 from vgd_kernel.features.jobs.running.due_time import due_value
 from vgd_kernel.features.jobs.running.flow_parameters import STARTING, read_flow, secret_parameters
@@ -46,6 +52,7 @@ from vgd_kernel.model.registry import installed
 from vgd_kernel.model.security.literal_secrets import references_in, replace_literals
 from vgd_kernel.model.security.redaction import REDACTED
 from vgd_kernel.model.services import DUE_TIME_VARIABLE
+from vgd_kernel.model.values.serialize import to_unredacted
 from vgd_kernel.services.secrets import SecretStore
 
 _KINDS = "an object whose kind is cron, interval, once, file, job, topic or none"
@@ -261,6 +268,12 @@ class JobValidator:
         if lost := ", ".join(name for name, value in values.items() if is_reference(name, value)):
             raise FlowError(f"The secret store has no value for {lost}. Enter the parameter again.")
         return values
+
+    def store_results(self, job: Job, run: str, unmasked: Mapping[str, Any]) -> None:
+        """Put results that contain secrets in the secret store, for the job node that waits."""
+        if unmasked and self._secrets:
+            text = json.dumps({run: to_unredacted(dict(unmasked))})
+            self._secrets.set(RESULTS_PLACE.format(job=job.id), {"value": text})
 
     def parameter_warnings(self, job: Job, values: Mapping[str, Any]) -> list[str]:
         """Warn of names that a job's notebook does not declare, and of unexpected types."""

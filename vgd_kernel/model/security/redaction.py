@@ -13,6 +13,7 @@ import json
 import re
 from base64 import b64encode
 from collections.abc import Iterable, Iterator
+from contextvars import ContextVar
 from urllib.parse import quote, quote_plus
 
 REDACTED = "[secret]"
@@ -28,6 +29,9 @@ MAX_SECRETS = 1000
 
 _known: dict[str, None] = {}
 _forms: list[str] = []
+
+spared: ContextVar[list[str] | None] = ContextVar("spared", default=None)
+"""While this is a list, `redact` adds secrets to it instead of removing them."""
 
 
 def conceal(text: str) -> None:
@@ -49,7 +53,10 @@ def redact(text: str) -> str:
     if len(text) >= SHORTEST:
         for form in _forms:
             if form in text:
-                text = text.replace(form, REDACTED)
+                if (secrets := spared.get()) is None:
+                    text = text.replace(form, REDACTED)
+                else:
+                    secrets.append(form)
     return text
 
 

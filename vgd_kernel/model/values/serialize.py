@@ -20,7 +20,7 @@ from uuid import UUID
 
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.security.redaction import redact, spared
 
 MARK = "$vgd"
 """The key that marks a value without a JSON form. `preview` uses it for more kinds."""
@@ -49,6 +49,15 @@ def to_jsonable(value: Any, *, strict: bool = False, numbers: Numbers = "null") 
         MessageError: With ``strict``, names the path and the type that cannot be serialised.
     """
     return _convert(value, "msg", (), strict=strict, numbers=numbers)
+
+
+def to_unredacted(value: Any, *, strict: bool = False) -> tuple[Any, list[str]]:
+    """Return `to_jsonable` with secrets left in, and those secrets."""
+    token = spared.set(secrets := list[str]())
+    try:
+        return to_jsonable(value, strict=strict), list(dict.fromkeys(secrets))
+    finally:
+        spared.reset(token)
 
 
 def to_line(value: Any) -> str:

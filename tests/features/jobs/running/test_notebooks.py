@@ -13,6 +13,7 @@ from vgd_kernel.features.jobs.running.notebooks import Notebooks
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import read_results
 from vgd_kernel.model.security.guard import NO_GUARD
+from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.model.services import StepRun
 
 
@@ -212,3 +213,19 @@ def test_an_entry_that_a_parallel_step_removes_does_not_fail_a_step(report, monk
     known = cache.NotebookCache(report.parent)
     known.keep("key", cache.CachedRun(report, {"total": 3}, 1.0, 1.0))
     assert known.find("key", 0).results == {"total": 3}
+
+
+@pytest.mark.asyncio
+async def test_a_result_with_a_secret_is_computed_again_instead_of_reused(report):
+    class Signing(FakeRunner):
+        async def run(self, *args, **options):
+            output = (await super().run(*args, **options)).output
+            conceal("Zq7-cached")
+            return Outcome(output, {"url": "k=[secret]"}, [], {"url": "k=Zq7-cached"})
+
+    notebooks, warnings = Notebooks(Signing(), 1, {}), []
+    for _ in range(2):
+        done = await notebooks.run(report, {}, since=0, step=StepRun(warn=warnings.append))
+        assert (done.results, done.cached) == ({"url": "k=Zq7-cached"}, False)
+    assert warnings == ["report.ipynb runs again: its result 'url' contains a secret."]
+    assert not any("Zq7" in file.read_text() for file in report.parent.glob("runs/cache/*"))

@@ -36,7 +36,7 @@ from vgd_kernel.features.jobs.running.child import ParentChannel, serve
 from vgd_kernel.features.jobs.running.flow_parameters import read_flow, with_values
 from vgd_kernel.features.jobs.running.folder import APPENDS, NEW_RUN_VARIABLE, RETRIED
 from vgd_kernel.features.jobs.running.parameters import TargetError
-from vgd_kernel.features.jobs.running.results import add_result, read_results
+from vgd_kernel.features.jobs.running.results import add_result, read_results, unmasked
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.document.wiring import wires_of
@@ -121,7 +121,7 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
         watcher.record_last_values()
     if verdict.failures:
         raise TargetError(f"{file.name}: {verdict.reason}")
-    return read_results(folder)
+    return read_results(folder) | unmasked
 
 
 def _plan_retry(folder: Path, document: FlowDocument, history: HistoryWriter) -> Retry:

@@ -10,7 +10,7 @@ from typing import Any
 
 from vgd_kernel.features.jobs.running.results import RESULT_TYPE, add_result
 from vgd_kernel.model.runtime.append_log import add_warning
-from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.model.values.serialize import to_jsonable, to_unredacted
 
 
 def result(name: str, value: Any) -> None:
@@ -26,13 +26,19 @@ def result(name: str, value: Any) -> None:
     Raises:
         MessageError: The value is not JSON-serializable.
     """
-    plain = to_jsonable(value, strict=True)
+    plain, secrets = to_unredacted(value, strict=True)
     if "ipykernel" not in sys.modules and (folder := _run_folder()) is not None:
         add_result(folder, name, plain)
         return
     from IPython.display import display
 
-    bundle = {RESULT_TYPE: {"name": name, "value": plain}, "text/plain": f"{name} = {value!r}"}
+    text = f"{name} = {value!r}"
+    if mask := getattr(sys, "vgd_mask", None):  # the client passes on the value and saves it masked
+        for secret in secrets:
+            mask(secret)
+    else:
+        plain, text = to_jsonable([plain, text])
+    bundle = {RESULT_TYPE: {"name": name, "value": plain}, "text/plain": text}
     display(bundle, raw=True)
     if hasattr(sys, "vgd_files") and (change := _change(value)):  # in a step
         from vgd_kernel.services.run_record import APPENDS_VARIABLE

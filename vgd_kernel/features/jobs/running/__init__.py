@@ -28,11 +28,13 @@ class Outcome:
         output: The executed copy of a notebook; None for a flow.
         results: The values recorded by ``vgd_kernel.result(name, value)``.
         files: The other files in its folder.
+        unmasked: The real values of the results in which a secret is masked; never stored as is.
     """
 
     output: Path | None = None
     results: dict[str, Any] = field(default_factory=dict)
     files: list[Path] = field(default_factory=list)
+    unmasked: dict[str, Any] = field(default_factory=dict, repr=False)
 
 
 @runtime_checkable

@@ -28,6 +28,7 @@ from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_n
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.security.guard import Guard
 from vgd_kernel.model.services import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
+from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.system.files import atomic_writer, file_stamp
 from vgd_kernel.system.live_files import file_digest, is_side_file
 
@@ -182,7 +183,7 @@ class NotebookCache:
 
     def keep(self, key: str, run: CachedRun) -> None:
         self._folder.mkdir(parents=True, exist_ok=True)
-        entry = asdict(run) | {"output": str(run.output)}
+        entry = asdict(run) | {"output": str(run.output), "results": to_jsonable(run.results)}
         (self._folder / f"{key}.json").write_text(
             json.dumps(entry) + "\n", encoding="utf-8", newline="\n"
         )

@@ -17,6 +17,7 @@ from vgd_kernel.features.jobs.running import written
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.values.serialize import to_unredacted
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.services.redacted_output import print_no_secrets
 from vgd_kernel.system.process import BROKEN_PIPE, descendants, kill_all, kill_descendants, runs
@@ -99,6 +100,7 @@ def serve(carry_out: Callable[[dict[str, Any], ParentChannel], dict[str, Any]]) 
     threading.Thread(target=reports.wait_for_stop, daemon=True).start()
     try:
         answer: dict[str, Any] = {"results": carry_out(task, reports)}
+        answer["secrets"] = to_unredacted(answer["results"])[1]
     except VgdError as error:
         answer = {"error": redact(str(error))}
         if isinstance(error, SandboxError):

@@ -31,6 +31,7 @@ from vgd_kernel.features.jobs.running.masking import masked, masked_output
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import RESULT_TYPE
 from vgd_kernel.model.security.confinement import Policy, SandboxError
+from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.confinement.meter import Meter
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 
@@ -231,6 +232,7 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
             self._task["unmasked"].append(msg["content"])  # later steps need the real values
         if kind == "vgd_secret":
             self._secrets.add(msg["content"]["value"])
+            conceal(msg["content"]["value"])
             return None
         if kind == "execute_input":
             self._cell_began.set()

@@ -24,6 +24,7 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import notebook_results
 from vgd_kernel.model.security.confinement import Policy, SandboxError
+from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.confinement.meter import memory_error
 from vgd_kernel.system.patches import defer_iri_grammar
 
@@ -64,6 +65,8 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
 
     notebook, kernel = Path(task.get("source", task["target"])), task.get("kernel", "")
     at, task = _Cells(reports), {**task, "unmasked": []}
+    for secret in task["secrets"]:
+        conceal(secret)
     try:
         executed = _execute_on_free_ports(notebook, task, at)
     except SandboxError as error:

@@ -46,7 +46,7 @@ from vgd_kernel.features.jobs.running.parameters import (
     in_types,
     type_warnings,
 )
-from vgd_kernel.features.jobs.running.results import add_result
+from vgd_kernel.features.jobs.running.results import add_result, masked_names
 from vgd_kernel.features.jobs.running.targets import undeclared
 from vgd_kernel.model.runtime.append_log import WARNINGS, add_warning
 from vgd_kernel.model.security.guard import NO_GUARD, Guard
@@ -116,6 +116,10 @@ class Notebooks:
         )
         use = await asyncio.to_thread(cache.use, notebook, key, step.flow_run, step.continued_s)
         before = await asyncio.to_thread(_reusable, cache, use, key, step, since, guard)
+        if before is not None and (names := masked_names(before.results)):
+            step.warn(f"{notebook.name} runs again: its result {names[0]!r} contains a secret.")
+            await asyncio.to_thread(cache.forget, key)
+            before = None
         if (result := before) is not None:
             step.warn(reuse_warning(notebook.name, result.begun, is_memoized=step.is_memoized))
         else:
@@ -213,7 +217,9 @@ class Notebooks:
                     step.warn(" ".join(file.read_text("utf-8").splitlines()))
                     file.unlink()
             assert outcome.output is not None, "a notebook leaves its executed copy"
-            return CachedRun(outcome.output, outcome.results, begun, time.time() - begun)
+            return CachedRun(
+                outcome.output, outcome.results | outcome.unmasked, begun, time.time() - begun
+            )
 
 
 def _reusable(

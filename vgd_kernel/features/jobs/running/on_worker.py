@@ -123,6 +123,6 @@ async def _run(
             running.cancel()  # the server has canceled the task
     worker.log_event(topic_of(order), "ended")
     try:
-        return (await running).results, ""
+        return (outcome := await running).results | outcome.unmasked, ""
     except VgdError as error:
         return {}, str(error)

@@ -18,6 +18,7 @@ from vgd_kernel.features.jobs.running.active_run import ActiveRun
 from vgd_kernel.features.jobs.running.folder import LOG, last_line
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.security.confinement import SandboxError
+from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.services.run_record import FOLDER_VARIABLE
 from vgd_kernel.system.process import PIPE, Process, kill_tree, start
@@ -180,6 +181,8 @@ async def carry_out(
         raise SandboxError(answer["error"], answer["violation"])
     if "error" in answer:
         raise TargetError(str(answer["error"]))
+    for secret in answer.get("secrets", ()):
+        conceal(secret)
     results: dict[str, Any] = answer["results"]
     return results
 

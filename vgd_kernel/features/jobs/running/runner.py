@@ -37,7 +37,7 @@ from vgd_kernel.features.jobs.running.node_types import text_for_worker
 from vgd_kernel.features.jobs.running.orders import BUNDLE_PATH, Order
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.process import RunProcessPool, carry_out
-from vgd_kernel.features.jobs.running.results import RESULTS
+from vgd_kernel.features.jobs.running.results import RESULTS, masked_names
 from vgd_kernel.features.jobs.running.targets import FLOW, kind_of, typed_values
 from vgd_kernel.features.jobs.settings import KERNEL_START_S
 from vgd_kernel.model.distribution.placement import Placement
@@ -48,8 +48,10 @@ from vgd_kernel.model.python.environment import Entries, declarations
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.runtime.append_log import UNKNOWN, add_warning, store
 from vgd_kernel.model.security.literal_secrets import reference_to
+from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, RESUMED_SINCE
 from vgd_kernel.model.telemetry.tracing import TRACE_VARIABLE
+from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.services.run_record import APPENDS_VARIABLE, HISTORY, read_record, write_record
 
 NOTEBOOK_COMMAND = (
@@ -151,7 +153,9 @@ class Runner:
                 results = await self._here(prepared, progress, active)
             files = await asyncio.to_thread(files_of, prepared.folder)
             others = [file for file in files if file != prepared.output]
-            outcome, error = Outcome(prepared.output, results, others), ""
+            masked = {name: to_jsonable(results[name], numbers="kept") for name in results}
+            unmasked = {name: results[name] for name in masked_names(masked)}
+            outcome, error = Outcome(prepared.output, masked, others, unmasked), ""
         except VgdError as failure:
             error = str(failure)
             raise
@@ -228,6 +232,11 @@ def _prepare(
     """
     target, folder = target.absolute(), folder.absolute()
     source = source or target
+    if names := masked_names(parameters):
+        raise TargetError(
+            f"The value for {names[0]!r} contains [secret] in place of a secret. Have "
+            f"{target.name} read the secret itself with vgd.secret(NAME), and pass only the rest."
+        )
     values = typed_values(source, parameters)
     output, environment = None, dict[str, str]()
     entries: Entries = ()
@@ -278,6 +287,8 @@ def _order(
     target, record = Path(prepared.task["target"]), prepared.record
     values, source = prepared.task["parameters"], Path(prepared.task["source"])
     text = text_for_worker(source, give)
+    for secret in prepared.task.get("secrets", ()):  # it may come back in a result
+        conceal(secret)
     if prepared.output is None:  # those of a flow may refer to secrets
         values = give([{"id": "", "type": "", "values": values}])[0]["values"]
     elif names := _NAMED_SECRET.findall(text.decode("utf-8", "replace")):
@@ -285,6 +296,7 @@ def _order(
         for name in names:
             with suppress(VgdError):  # the notebook reports it, if it reaches that call
                 secrets[name] = give([{"id": "", "type": "", "v": reference_to(name)}])[0]["v"]
+                conceal(secrets[name])
         variables = {**variables, SECRETS_VARIABLE: json.dumps(secrets)}
     needed = [*(prepared.folder / HISTORY / RETRIED).glob("*"), *prepared.folder.glob(RESULTS)]
     files = {

@@ -3,15 +3,22 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.reporting.tracer import current_trace
 from vgd_kernel.features.jobs.model import ENDED
+from vgd_kernel.features.jobs.notebook_secrets import RESULTS_PLACE
+from vgd_kernel.features.jobs.running.results import masked_names
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.registry import installed
+from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.model.services import NotebookResult
 from vgd_kernel.services.run_record import FOLDER_VARIABLE, read_record
+from vgd_kernel.services.secrets import SecretStore
+from vgd_kernel.settings import read_settings, secrets_folder
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client
@@ -79,4 +86,22 @@ class ServerJobs:
         if run["state"] != "succeeded":
             raise FlowError(f'Run {run["id"]} of job "{name}" {run["state"]}: {run["error"]}')
         took_s = run["finished"] - run["started"]
-        return NotebookResult(Path(run["output"]), run["results"], took_s)
+        results = await asyncio.to_thread(_unmasked, run, name)
+        return NotebookResult(Path(run["output"]), results, took_s)
+
+
+def _unmasked(run: Mapping[str, Any], job: str) -> dict[str, Any]:
+    """Return a run's results with their secrets; raise `FlowError` if those are unavailable."""
+    results = dict(run["results"])
+    if names := masked_names(results):
+        store = SecretStore(secrets_folder(read_settings(Path.cwd())), installed())
+        text = store.named(RESULTS_PLACE.format(job=run["job"]))
+        if not (stored := json.loads(text or "{}").get(run["id"])):
+            raise FlowError(
+                f'The result {names[0]!r} of job "{job}" contains a secret that is not available '
+                "here. Leave it out of the result, and read it with vgd.secret(NAME) where needed."
+            )
+        for secret in stored[1]:
+            conceal(secret)
+        results |= stored[0]
+    return results
