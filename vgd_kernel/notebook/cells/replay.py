@@ -210,6 +210,7 @@ class Replay(Values):
     def _run(self, statement: Statement, stored: set[str]) -> None:
         text, code, count = statement.text, statement.code, len(self.steps)
         value, marks = UNKNOWN, text.marks_in(code)
+        self._share_nodes([each for each in marks if isinstance(each, Call)])
         try:
             for call in text.calls_of(code):
                 self._repeat(call)
@@ -228,6 +229,13 @@ class Replay(Values):
             self._failure = failure  # it only looks at a node, which matters if more is built
         if self._failure and any(step.changes for step in self.steps[count:]):
             raise self._failure
+
+    def _share_nodes(self, calls: Sequence[Call]) -> None:
+        """Let any call of a chain come first, even if an ``if`` or a loop set its variable."""
+        values = (item for call in calls for item in call.known.items())
+        if nodes := {k: v for k, v in values if isinstance(v, NodeRef) and k not in self.scope}:
+            for call in calls:
+                call.known = {**call.known, **nodes}
 
     def _is_alias(self, statement: ast.stmt) -> bool:
         value = statement.value if isinstance(statement, ast.Assign | ast.Expr) else None
