@@ -4,6 +4,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
+from vgd_kernel.features.tables.nodes._table import no_column
 from vgd_kernel.features.tables.preview import Arrival, FieldError
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import ExpressionError
@@ -345,6 +346,12 @@ def test_a_text_among_numbers_is_named_by_the_row_that_it_was_read_in(type, fiel
         )
     ]
     assert len(frame)
+
+
+def test_a_missing_column_that_is_a_python_variable_is_named_as_one(monkeypatch):
+    assert "Python variable" not in str(no_column("max_km", ["km"], field="formula"))
+    monkeypatch.setattr("__main__.max_km", 15, raising=False)
+    assert "max_km is a Python variable" in str(no_column("max_km", ["km"], field="formula"))
 
 
 def test_a_column_of_words_is_no_column_of_numbers():

@@ -9,6 +9,7 @@ from __future__ import annotations
 import keyword
 import math
 import re
+import sys
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from difflib import get_close_matches
@@ -195,6 +196,8 @@ def no_column(name: str, columns: Iterable[Any], *, field: str) -> FieldError:
     action = "Choose another column, or check whether the source has changed."
     if near:
         action = "Did you mean " + " or ".join(f'"{folded[key]}"' for key in near) + "?"
+    if isinstance(getattr(sys.modules.get("__main__"), name, None), int | float | str | list):
+        action += f" {name} is a Python variable: to use its value, write it in the Python code."
     return FieldError(f'The table has no column "{name}". {expected}. {action}', field=field)
 
 
