@@ -214,6 +214,12 @@ class BaseFlow(FlowDocument):
         """
         return self.source_file() or notebook_elsewhere()
 
+    def _secret_owners(self) -> list[tuple[Path, str]]:
+        """Return what the secret store knows the flow as: its file, and its notebook and name."""
+        file, notebook = self.source_file(), this_notebook()
+        in_code = (notebook.file or notebook.folder) if notebook else Path.cwd(), self.name
+        return [(file, ""), in_code] if file else [in_code]
+
     @property
     def _has_own_file(self) -> bool:
         return self.path is not None and self.path != self._generated

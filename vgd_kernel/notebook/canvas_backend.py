@@ -35,6 +35,7 @@ from vgd_kernel.services.inspection import Ask, Questions, choice_questions, edi
 from vgd_kernel.services.inspection.files import FlowFiles
 from vgd_kernel.services.inspection.node_trial import try_node
 from vgd_kernel.services.pins import write_pin
+from vgd_kernel.services.secrets.intake import marked, place_of
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
@@ -110,7 +111,7 @@ class CanvasBackend:
                 "data.cell": self._cell,
             },
             FlowFiles(self.services).questions(),
-            editor_questions(flow.registry, self.secrets),
+            editor_questions(flow.registry, self.secrets, self._own_place),
             choice_questions(flow.registry, self.secrets.give, self.services),
             _revision_questions(flow),
             self.copies.questions(),
@@ -277,6 +278,10 @@ class CanvasBackend:
         folder = RunFolder.of_file(self.flow.anchor_file())
         folder.on_warning = lambda text: None  # a run reports them
         return {**runtime_services(), FlowFolder: folder, Variables: self.flow._variables}
+
+    def _own_place(self, place: str) -> str:
+        users = [place_of(entry) for entry in self.flow.entries() if marked(entry)].count(place)
+        return self.secrets.own_place(place, self.flow._secret_owners(), users=users)
 
     async def _reach(self, flow: list[Any], sandbox: bool | None = None) -> dict[str, Any]:
         """Return the paths and hosts that a flow being imported would access."""

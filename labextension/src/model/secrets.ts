@@ -16,9 +16,10 @@ export function secretsOwner(entry: Entry): string {
   return typeof own === 'string' && own ? own : entry.id;
 }
 
-/** The field `vgd` of an entry for which these secrets are set; undefined: there is none. */
-export function withSecrets(entry: Entry, names: readonly string[]): Json | undefined {
+/** The field `vgd` of an entry with these secrets, if any. `editor.secrets.set` answers with `to`. */
+export function withSecrets(entry: Entry, names: readonly string[], to?: Json): Json | undefined {
   const own = isObject(entry['vgd']) ? { ...entry['vgd'] } : {};
+  if (typeof to === 'string') own['secretsOf'] = to; // a new place
   delete own['secrets'];
   if (names.length > 0) own['secrets'] = [...names].sort();
   else delete own['secretsOf'];

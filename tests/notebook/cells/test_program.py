@@ -1,7 +1,9 @@
 """A canvas edit becomes the change of the code that a careful person would have typed."""
 
+import asyncio
 import json
 import pickle
+import re
 import textwrap
 from functools import partial
 from itertools import permutations
@@ -14,6 +16,7 @@ from vgd_kernel import Flow, col, msg
 from vgd_kernel.app import secret_store
 from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.notebook import base_flow
+from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.notebook.cells.code import code_and_entries, code_for
 from vgd_kernel.notebook.cells.comparison import wires_in
 from vgd_kernel.notebook.cells.program import Binding, ChoiceNeeded, EditRefused
@@ -689,6 +692,27 @@ def test_a_config_node_is_changed_in_the_arguments_that_describe_it(notebook):
     assert book.draw(lambda c: c.set("mqtt-broker", broker="new")).count('broker="new"') == 2
 
 
+@pytest.mark.parametrize(
+    ("code", "source"),
+    [
+        ('if True:\n    rides = rides.delay(name="skip")', "skip"),
+        ("if False:\n    rides = rides.delay()", "read-table"),
+        ("all = rides\nrides = all.delay() if len([]) else all", "read-table"),
+        ('for city in "ab":\n    rides = rides.delay(name=city)', "b"),
+    ],
+)
+def test_edits_after_an_optional_step_keep_its_variable(notebook, code, source):
+    book = notebook(f'{HEAD}rides = flow.read_table("a.csv")\n{code}\nrides.write_table("b.csv")')
+    before = book.code
+    book.draw(lambda c: c.splice(c.add("unique rows"), source, "write-table"))
+    assert book.code == before.replace("rides.write", "rides.unique_rows().write")
+    book.draw(lambda c: c.delete("write-table"))
+    assert book.code.endswith("\nrides.unique_rows()")
+    book.cells["c0"] = before.replace("rides.write", "rides.unique_rows().write")
+    book.restart()
+    assert book.draw(lambda c: c.delete("unique-rows")) == before
+
+
 def test_a_typed_secret_gets_a_place_of_its_own(notebook):
     book = notebook(f'{HEAD}flow.mqtt_broker("host")\nflow.http_request()')
     store = secret_store(book.flow.registry)
@@ -702,6 +726,45 @@ def test_a_typed_secret_gets_a_place_of_its_own(notebook):
     given = {entry["id"]: entry for entry in store.give(book.fresh().entries())}
     assert given["mqtt-broker"]["credentials"] == {"password": "hunter2"}
     assert given["http-request"]["url"] == "http://ada:hunter3@localhost/"
+
+
+@pytest.mark.parametrize("copied", ["cell", "notebook", "call"])
+def test_a_secret_typed_in_a_copy_leaves_the_original_alone(notebook, monkeypatch, copied):
+    def opened(file, code):
+        Path(file).touch()
+        monkeypatch.setenv("VGD_NOTEBOOK", file)
+        book = notebook(code)
+        monkeypatch.setattr("IPython.get_ipython", lambda: book.shell)
+        monkeypatch.setattr(book.shell, "kernel", object(), raising=False)
+        return book
+
+    def enter(book, password):
+        entry, values = book.flow.entry("http-request"), {"password": password}
+        own = entry.get("vgd", {}) | {"secrets": ["password"]}
+        args = {"node": own.get("secretsOf", entry["id"]), "type": "", "values": values}
+        questions = CanvasBackend(book.flow, lambda _: None).questions
+        if place := asyncio.run(questions.answer("editor.secrets.set", args)):
+            own["secretsOf"] = place
+        book.draw(lambda c: c.set("http-request", vgd=own))
+
+    def passwords(entries):
+        entries = secret_store(original.flow.registry).give(entries)
+        return [each["credentials"]["password"] for each in entries if "credentials" in each]
+
+    original = opened("a.ipynb", f"{HEAD}flow.http_request()")
+    enter(original, "first")
+    of_job = original.fresh().entries()
+    enter(original, "changed")
+    assert passwords(of_job) == ["changed"]
+    code = {
+        "cell": re.sub(r'Flow\("', 'Flow("other ', original.code),
+        "notebook": original.code,
+        "call": f"{original.code}\n{body(original)}",
+    }[copied]
+    copy = opened("b.ipynb" if copied == "notebook" else "a.ipynb", code)
+    enter(copy, "of the copy")
+    assert passwords(of_job) == ["changed"]
+    assert passwords(copy.fresh().entries())[0] == "of the copy"
 
 
 def test_the_code_of_a_node_changes_in_its_def_or_in_triple_quotes(notebook):

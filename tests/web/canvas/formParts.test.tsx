@@ -228,6 +228,17 @@ describe('secrets in forms', () => {
     expect(doc.text()).not.toContain('hunter2');
   });
 
+  it('name the new place that a copy of a flow gets', async () => {
+    const vgd = { secrets: ['password'], secretsOf: 'n@original' };
+    open({ id: 'n', type: 'client', vgd }, { ask: () => Promise.resolve('n@copy') });
+    type('secret-password', 'hunter2');
+    await act(async () => {
+      click('form-done');
+      await Promise.resolve();
+    });
+    expect(entry()).toMatchObject({ vgd: { secrets: ['password'], secretsOf: 'n@copy' } });
+  });
+
   it('that nobody keeps change nothing, and the form says so', async () => {
     open({ id: 'n', type: 'client' });
     type('secret-password', 'hunter2');

@@ -401,7 +401,8 @@ class Program(Recorder):
     def store_secrets(self, plan: Plan) -> None:
         """Store the secrets that a plan's code refers to, as `commit` does."""
         if plan._secrets:
-            secret_store(self.flow.registry).add_places(plan._secrets)
+            owner = self.flow._secret_owners()[0]
+            secret_store(self.flow.registry).add_places(plan._secrets, owner)
 
     def _entries_of(self, draft: Draft) -> list[Entry]:
         replay = self._replay if self._replay and self._replay.draft is draft else Replay(draft)

@@ -45,15 +45,22 @@ def export_questions(registry: Registry) -> Mapping[str, Ask]:
     return {"editor.picture": picture, "editor.script": script}
 
 
-def editor_questions(registry: Registry, secrets: SecretWriter) -> Mapping[str, Ask]:
-    async def keep_secrets(node: str, type: str, values: Any) -> None:
-        """Store a node's secrets; an empty string removes one."""
+def editor_questions(
+    registry: Registry, secrets: SecretWriter, own_place: Callable[[str], str] = str
+) -> Mapping[str, Ask]:
+    """Return the questions of an editor; ``own_place`` is `SecretStore.own_place` for its flow."""
+
+    async def keep_secrets(node: str, type: str, values: Any, place: str = "") -> str | None:
+        """Store a node's secrets; an empty string removes one. Return its place if that is new."""
         if not isinstance(values, dict) or not all(isinstance(v, str) for v in values.values()):
             raise FlowError(
                 f"The secrets of {type} {node!r} must be an object with string values. Nothing "
                 "was saved."
             )
-        await asyncio.to_thread(secrets.set, node, values)
+        if (place := place or await asyncio.to_thread(own_place, node)) != node:
+            await asyncio.to_thread(secrets.copy, {place: node})
+        await asyncio.to_thread(secrets.set, place, values)
+        return None if place == node else place
 
     async def copy_secrets(nodes: Any) -> dict[str, list[str]]:
         """Give copies of nodes the secrets of their originals, by id; return what they have."""
@@ -62,6 +69,9 @@ def editor_questions(registry: Registry, secrets: SecretWriter) -> Mapping[str, 
                 "The nodes must be an object that maps each copy's ID to its original's ID. "
                 "Nothing was copied."
             )
+        for copy in [copy for copy, node in nodes.items() if copy != node]:
+            if await asyncio.to_thread(own_place, copy) != copy:
+                del nodes[copy]  # the user is asked to enter them
         return await asyncio.to_thread(secrets.copy, nodes)
 
     return {

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import contextlib
 import secrets
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -51,10 +51,14 @@ from vgd_kernel.system.files import locked, write_private
 _FILE = "secrets.json"
 _KEY = "secrets.key"
 _LOCK = "secrets.lock"
+_OWNERS = "owners.json"
 
 ResultT = TypeVar("ResultT")
 
 _Stored = Mapping[str, Mapping[str, str]]
+
+Owner = tuple[Path, str]
+"""The flow that a place was made for: a flow file and "", or a notebook and the flow's name."""
 
 
 class SecretStore:
@@ -92,6 +96,31 @@ class SecretStore:
                 stored[node] = remaining
             if remaining != before:
                 self._write(stored)
+
+    def own_place(self, place: str, owners: Sequence[Owner], *, users: int = 1) -> str:
+        """Return where a form may store secrets: a new place if this one is another flow's.
+
+        The form's flow is known as any of ``owners``, and ``users`` of its nodes name the place.
+        """
+        with self.locked():
+            is_own = users > 0 or place not in self._view()
+            if recorded := self._owners().get(place):
+                was_moved = not Path(recorded[0]).exists()
+                files = [str(f.expanduser().resolve()) for f, name in owners if name == recorded[1]]
+                is_own = bool(files) and (was_moved or recorded[0] in files)
+            if not is_own or users > 1:
+                node, at, _ = place.partition("@")
+                place = node + (at or "-") + secrets.token_hex(8)
+            self._record([place], owners[0])
+        return place
+
+    def _owners(self) -> Any:
+        path = self.folder / _OWNERS
+        return read_json(path.read_bytes(), str(path)) if path.exists() else {}
+
+    def _record(self, places: Iterable[str], owner: Owner) -> None:
+        added = dict.fromkeys(places, (str(owner[0].expanduser().resolve()), owner[1]))
+        write_private(self.folder / _OWNERS, write_json(self._owners() | added))
 
     def copy(self, nodes: Mapping[str, str]) -> dict[str, list[str]]:
         """Copy secrets to duplicated nodes.
@@ -143,7 +172,7 @@ class SecretStore:
         (given,) = self._with_own([entry])
         return unmarked(given, secrets_of(given))
 
-    def add_places(self, places: Mapping[str, dict[str, str]]) -> None:
+    def add_places(self, places: Mapping[str, dict[str, str]], owner: Owner | None = None) -> None:
         """Store the secrets that an `Intake` has moved.
 
         Raises:
@@ -151,6 +180,8 @@ class SecretStore:
         """
         with self.locked():
             self._write(self._read() | dict(places))
+            if owner:
+                self._record(places, owner)
 
     def _with_own(self, entries: Iterable[Entry]) -> list[Entry]:
         entry_list = list(entries)
@@ -221,7 +252,8 @@ class SecretStore:
         Raises:
             PlatformError: The secrets cannot be read or written; nothing was changed.
         """
-        scope = str(scope.resolve()) if isinstance(scope, Path) else scope
+        file = scope.resolve() if isinstance(scope, Path) else None
+        scope = str(file or scope)
         trial = Intake({}, scope, self._registry)
         result = work(trial)
         if not trial.added:  # most flows have no secrets, and need no store
@@ -232,6 +264,8 @@ class SecretStore:
             result = work(intake)
             if intake.added:
                 self._write(stored | intake.added)
+                if file:
+                    self._record(intake.added, (file, ""))
         return result
 
     def with_variables(self, variables: Mapping[str, str]) -> dict[str, str]:

@@ -3,7 +3,7 @@
 import { useEffect, useMemo, useState, type JSX } from 'react';
 import type * as Rest from '../../generated/rest.js';
 import { configLabel } from '../../model/configs.js';
-import { isPlaced, isTab, labelOf, tabOf, type Entry } from '../../model/entry.js';
+import { isPlaced, isTab, labelOf, tabOf, type Entry, type Json } from '../../model/entry.js';
 import { nodeLabel } from '../../model/labels.js';
 import {
   importEntries,
@@ -347,8 +347,13 @@ async function saveSecrets(
   type: string,
   secrets: readonly (readonly [string, string])[]
 ): Promise<void> {
+  let place: Json;
   try {
-    await host.ask('editor.secrets.set', { node, type, values: Object.fromEntries(secrets) });
+    place = await host.ask('editor.secrets.set', {
+      node,
+      type,
+      values: Object.fromEntries(secrets)
+    });
   } catch (error) {
     const reason = reasonOf(error);
     live.say(
@@ -360,11 +365,7 @@ async function saveSecrets(
   store.change(writer => {
     const entry = writer.get(node);
     if (!entry) return;
-    writer.update(node, {
-      vgd: withSecrets(
-        entry,
-        secrets.map(([name]) => name)
-      )
-    });
+    const names = secrets.map(([name]) => name);
+    writer.update(node, { vgd: withSecrets(entry, names, place) });
   }, 'import');
 }

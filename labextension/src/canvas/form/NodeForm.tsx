@@ -79,11 +79,11 @@ export function NodeForm(props: NodeFormProps): ReactNode {
     props.onDone(); // another form has written the entry
     close();
   };
-  const write = (): string => {
+  const write = (place?: Json): string => {
     const changed = Object.entries(changes).filter(([key, value]) => !sameJson(entry[key], value));
     if (secrets.size > 0) {
       const own = { ...entry, vgd: values['vgd'] ?? null };
-      changed.push(['vgd', withSecrets(own, namesAfter(entry, secrets))]);
+      changed.push(['vgd', withSecrets(own, namesAfter(entry, secrets), place)]);
     }
     if (fresh) actions.addConfig({ ...entry, ...definedFields(changed) });
     else if (changed.length > 0) {

@@ -36,6 +36,26 @@ async def test_a_secret_is_kept_and_never_comes_back(call, state):
         assert path.is_dir() or SECRET.encode() not in path.read_bytes()
 
 
+async def test_a_secret_typed_in_a_copied_file_leaves_the_original_alone(call, state, jp_root_dir):
+    async def enter(source, node, **values):
+        (jp_root_dir / source).write_text("[]")
+        body = {"node": node, "type": "http request", "values": values, "source": source}
+        return (await call("POST", "/editor/{question}", question="secrets.set", body=body))[
+            "value"
+        ]
+
+    assert await enter("a.flow.json", "n", user="ada", password="one") is None
+    place = await enter("copy.flow.json", "n", password="two")
+    assert await enter("copy.flow.json", place, password="three") is None
+    (jp_root_dir / "a.flow.json").unlink()
+    assert await enter("renamed.flow.json", "n", user="bob") is None
+    assert SecretStore(state / "secrets", installed()).export() == {
+        "n": {"user": "bob", "password": "one"},
+        place: {"user": "ada", "password": "three"},
+    }
+    assert {each["node"] for each in (await call("GET", "/secrets"))["secrets"]} == {"n", place}
+
+
 async def test_a_copy_of_a_node_gets_its_secrets_where_notebooks_and_deployments_run(call, state):
     ask = "/editor/{question}"
     values = {"node": "n", "type": "http request", "values": {"password": SECRET}}

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+from functools import partial
+from pathlib import Path
 from typing import Any
 
 from tornado import web
@@ -17,7 +19,6 @@ from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.services.inspection import Questions, choice_questions, editor_questions
-from vgd_kernel.services.secrets import SecretStore
 
 
 class EditorHandler(VGDHandler):
@@ -32,14 +33,22 @@ class EditorHandler(VGDHandler):
             raise BodyError("The request body must be a JSON object.", [])
         if question == "choices" and not await has_permission(self, "deployments:change"):
             raise web.HTTPError(403, refusal("deployments:change"))  # it uses saved secrets
-        registry = installed()
-        folder = (
-            await self._folder(arguments.pop("source", None)) if question == "choices" else None
+        store, source = secret_store(installed()), arguments.pop("source", None)
+        folder = await self._folder(source) if question == "choices" else None
+        own: dict[type, Any] = {} if folder is None else {FlowFolder: folder}
+        file = Path(self.settings["server_root_dir"], str(source))
+        own_place = partial(store.own_place, owners=[(file, "")]) if source else str
+        questions = Questions(
+            editor_questions(installed(), store, own_place),
+            choice_questions(installed(), store.give, lambda: {**deployment_services(), **own}),
         )
-        value = await _answer(question, arguments, secret_store(registry), folder)
+        value = await questions.answer(f"editor.{question}", arguments)
         if question.startswith("secrets."):
             # deployments may run elsewhere, with secrets of their own
-            await _answer(question, arguments, (await self.platform()).secrets)
+            arguments |= {"place": value} if isinstance(value, str) else {}
+            self.request.body = json.dumps(arguments).encode()  # in case it is forwarded
+            questions = Questions(editor_questions(installed(), (await self.platform()).secrets))
+            await questions.answer(f"editor.{question}", arguments)
         self.answer({"value": value})
 
     async def _folder(self, source: Any) -> RunFolder | None:
@@ -49,17 +58,6 @@ class EditorHandler(VGDHandler):
         deployments = (await self.platform())[Deployments]
         origin = await deployments.origin_of(source, None) or Origin()
         return folder_on_worker(origin, deployments.root, is_local=True)
-
-
-async def _answer(
-    question: str, arguments: dict[str, Any], secrets: SecretStore, folder: RunFolder | None = None
-) -> Any:
-    own: dict[type, Any] = {} if folder is None else {FlowFolder: folder}
-    questions = Questions(
-        editor_questions(installed(), secrets),
-        choice_questions(installed(), secrets.give, lambda: {**deployment_services(), **own}),
-    )
-    return await questions.answer(f"editor.{question}", arguments)
 
 
 ROUTES = [("/editor/{question}", EditorHandler)]

@@ -201,21 +201,18 @@ async function respond({ host, live }: Scope, node: Entry, request: JsonObject):
 async function save({ host, store, actions }: Scope, saved: readonly SavedEntry[]): Promise<void> {
   const { byId } = store.getSnapshot();
   const before = ({ id, type }: SavedEntry): Entry => byId.get(id) ?? { id, type };
-  await Promise.all(
-    saved
-      .filter(({ secrets }) => Object.keys(secrets).length > 0)
-      .map(each => {
-        const args = { node: secretsOwner(before(each)), type: each.type, values: each.secrets };
-        return host.ask('editor.secrets.set', args);
-      })
+  const places = await Promise.all(
+    saved.map(each => {
+      if (Object.keys(each.secrets).length === 0) return Promise.resolve(null);
+      const args = { node: secretsOwner(before(each)), type: each.type, values: each.secrets };
+      return host.ask('editor.secrets.set', args);
+    })
   );
-  for (const each of saved) {
+  for (const [index, each] of saved.entries()) {
     const { id, type, fields, secrets } = each;
     const names = new Set([...secretsSet(before(each)), ...Object.keys(secrets)]);
-    const vgd = withSecrets(
-      before(each),
-      [...names].filter(name => secrets[name] !== '')
-    );
+    const remaining = [...names].filter(name => secrets[name] !== '');
+    const vgd = withSecrets(before(each), remaining, places[index]);
     if (byId.has(id)) actions.save(id, { ...UNSET, ...fields, vgd });
     else actions.addConfig({ id, type, ...fields, ...(vgd === undefined ? {} : { vgd }) });
   }

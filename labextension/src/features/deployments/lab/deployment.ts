@@ -38,7 +38,8 @@ export interface DeploymentOptions extends DeployerOptions {
 
 /** The prefix of requests that the server answers whether or not the flow is deployed. */
 const EDITOR = 'editor.';
-const CHOICES = 'editor.choices';
+/** Those that depend on the flow's file. */
+const OF_FILE = /^editor\.(choices|secrets)/u;
 
 const NOTHING: Capabilities = { run: false, stop: false, press: false, deploy: false };
 
@@ -246,7 +247,7 @@ export class DeploymentHost implements Deployer {
     if (!question.startsWith(EDITOR)) return await this.asking.ask(question, args);
     // these need no run: the server answers them itself
     const { api, visit } = this.options;
-    const source = question === CHOICES && !visit ? this.options.source?.() : undefined;
+    const source = OF_FILE.test(question) && !visit ? this.options.source?.() : undefined;
     const body = source ? { ...args, source } : args;
     const answer = await api.request('POST', ['editor', question.slice(EDITOR.length)], body);
     return isObject(answer) ? (answer['value'] as Json) : null;
