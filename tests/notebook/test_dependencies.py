@@ -17,7 +17,7 @@ import pytest
 
 from vgd_kernel.model.errors import FunctionCodeError
 from vgd_kernel.notebook.flow import Flow
-from vgd_kernel.notebook.node_ref import function_code
+from vgd_kernel.notebook.node_ref import code_of_definition, function_code
 
 RATES = {"EUR": 1.0, "NOK": 0.09, "at": datetime.date(2026, 1, 1)}
 FOLDER = Path("/data")
@@ -145,3 +145,71 @@ def test_what_cannot_go_along_is_refused_in_a_sentence(
 ) -> None:
     with pytest.raises(FunctionCodeError, match=f"^The function {function.__name__} {sentence}"):
         Flow().add(function)
+
+
+@pytest.mark.parametrize(
+    ("body", "changed"),
+    [
+        ("rows.append(1)", "rows"),
+        ("return rows.pop()", "rows"),
+        ("table.loc[0, 'n'] = 5", "table"),
+        ("table.dropna(inplace=True)", "table"),
+        ("for row in rows: row['done'] = True", "rows"),
+        ("row = rows[0]; row['done'] = True", "rows"),
+        ("global count; count += 1; return count", "count"),
+        ("global count; return count", ""),
+        ("rows = []; rows.append(1)", ""),
+        ("own = rows.copy(); own.append(1)", ""),
+        ("own = table[table.n > 0]; own['m'] = 1", ""),
+        ("table.to_csv('t.csv')", ""),
+        ("return table.add(1)", ""),
+    ],
+)
+def test_changing_a_copied_variable_is_a_warning(body, changed, caplog):
+    notebook = {"rows": [{}], "table": pd.DataFrame({"n": [1]}), "count": 0}
+    code_of_definition("f", f"def f():\n    {body}\n", "__main__", notebook)
+    expected = [f"The function f changes {changed}"] if changed else []
+    assert [text.partition(",")[0] for text in caplog.messages] == expected
+
+
+def test_names_in_a_pandas_query_are_copied():
+    source = "def f(low):\n    return len(table.query(f'n > @low and n < @CAP and {1} > 0'))\n"
+    notebook = {"table": pd.DataFrame({"n": [1, 2, 3]}), "CAP": 3, "low": DATABASE}
+    names = {}
+    exec(code_of_definition("f", source, "__main__", notebook), names)
+    assert names["handle"](1) == 1
+    for text in ("mail == 'a@low.org' or @unknown", "SELECT @low"):
+        source = f"def f(db):\n    return db.query({text!r})\n"
+        assert code_of_definition("f", source, "__main__", notebook).startswith("def handle")
+
+
+def twice(function):
+    @functools.wraps(function)
+    def wrapper(msg):
+        return function(msg) * 2
+
+    return wrapper
+
+
+def test_a_wrapper_is_never_dropped():
+    def seven(msg):
+        return 7
+
+    @twice
+    def decorated(msg):
+        return 7
+
+    doubled = twice(seven)
+
+    def calls_doubled(msg):
+        return doubled(msg)
+
+    def calls_decorated(msg):
+        return decorated(msg)
+
+    for function in (doubled, calls_doubled):
+        with pytest.raises(FunctionCodeError, match="wrapper that was applied by a call"):
+            function_code(function)
+    names = {}
+    exec(function_code(calls_decorated), names)
+    assert names["handle"]({}) == 14

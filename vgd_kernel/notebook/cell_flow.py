@@ -142,7 +142,7 @@ def _read(
         )
     text = texts[function.name]
     needed = Dependencies(function.name, known=(function.name,), sources=texts)
-    needed.take(used_by(text), notebook)
+    needed.take_for(text, notebook)
     above = needed.text()
     return CellFunction(
         name=function.name,

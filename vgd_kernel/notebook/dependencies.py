@@ -13,6 +13,7 @@ import decimal
 import fractions
 import inspect
 import linecache
+import logging
 import math
 import pathlib
 import re
@@ -26,7 +27,7 @@ from types import FunctionType, ModuleType
 from typing import Any
 
 from vgd_kernel.model.errors import FunctionCodeError, Problem
-from vgd_kernel.model.python.cell_names import names_of
+from vgd_kernel.model.python.cell_names import changed_by, names_of, queried_by
 from vgd_kernel.model.python.syntax import parse_python
 
 NODE_NAMES = frozenset({"node", "context", "flow", "global_", "env", "state", "display"})
@@ -94,6 +95,19 @@ class Dependencies:
                 self._values[name] = namespace[name]
                 self._add(name, namespace[name], namespace)
 
+    def take_for(self, source: str, namespace: Mapping[str, Any]) -> None:
+        """Like `take`, for the names that a definition uses."""
+        names = used_by(source) | {name for name in queried_by(source) if name in namespace}
+        self.take(names, namespace)
+        containers = [n for n in names if type(self._constants.get(n)) in (list, dict, set)]
+        for name in sorted(changed_by(source, containers) & names & self._constants.keys()):
+            text = (
+                f"The function {self._function} changes {name}, but its node has its own copy: the "
+                "notebook and other nodes or tools will not see the change. To share it, use "
+                f'flow.get("{name}", default) and flow.set("{name}", value) inside the functions.'
+            )
+            logging.getLogger(__name__).warning(text)  # `warnings` would end scripts under -W error
+
     def calls(self, name: str) -> bool:
         """Return whether the function or what it needs uses a name."""
         return name in self._used
@@ -137,7 +151,7 @@ class Dependencies:
             if name != function.__name__:
                 self._definitions.append(f"{name} = {function.__name__}")
         elif isinstance(value, type) or isinstance(inspect.unwrap(value), FunctionType):
-            source = source_of(value)
+            source = whole_source_of(value, name)
             if source is None or name == "handle":
                 why = "which is a reserved name" if source else "whose source code is not available"
                 raise self._refused(
@@ -150,7 +164,7 @@ class Dependencies:
             self._constants[name] = value
 
     def _define(self, source: str, namespace: Mapping[str, Any]) -> None:
-        self.take(used_by(source), namespace)
+        self.take_for(source, namespace)
         if source.startswith(("import ", "from ")):
             self._imports[source] = None
         else:
@@ -206,6 +220,16 @@ def namespace_of(value: Any, otherwise: Mapping[str, Any]) -> Mapping[str, Any]:
     if not isinstance(function, FunctionType):
         return otherwise
     return ChainMap(dict(inspect.getclosurevars(function).nonlocals), function.__globals__)
+
+
+def whole_source_of(value: Any, name: str) -> str | None:
+    """Like `source_of`, but raise `FunctionCodeError` if the source lacks the value's wrapper."""
+    source = source_of(value)
+    is_wrapper = isinstance(value, FunctionType) and hasattr(value, "__wrapped__")
+    if is_wrapper and source and not source.startswith("@"):
+        action = "Apply it with @ above the `def`, and pass a plain function that calls that one."
+        raise refused(name, "has a wrapper that was applied by a call", "a `def`", action)
+    return source
 
 
 def source_of(value: Any) -> str | None:

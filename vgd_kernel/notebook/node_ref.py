@@ -20,13 +20,7 @@ from vgd_kernel.model.errors import NodeConfigError, UnknownNodeError
 from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook import node_methods
 from vgd_kernel.notebook.cells.recorder import recorded
-from vgd_kernel.notebook.dependencies import (
-    Dependencies,
-    namespace_of,
-    refused,
-    source_of,
-    used_by,
-)
+from vgd_kernel.notebook.dependencies import Dependencies, namespace_of, refused, whole_source_of
 
 if TYPE_CHECKING:
     from vgd_kernel.node_stubs import OutputMethods
@@ -249,7 +243,7 @@ def function_code(function: Callable[..., Any]) -> str:
         FunctionCodeError: It has no source, or uses a value that cannot be written as code.
     """
     name = getattr(function, "__name__", repr(function))
-    source = source_of(function)
+    source = whole_source_of(function, name)
     if source and name == "<lambda>":
         source = _lambda_as_def(function) or "lambda"
     if source is None:
@@ -264,7 +258,7 @@ def function_code(function: Callable[..., Any]) -> str:
 def code_of_definition(name: str, source: str, module: str, namespace: Mapping[str, Any]) -> str:
     """Return the code of a ``python`` node for the source of a function; see `function_code`."""
     needed = Dependencies(name, home=module, known=(name,))
-    needed.take(used_by(source), namespace)
+    needed.take_for(source, namespace)
     above = needed.text()
     code = re.sub(rf"def\s+{name}\b", "def handle", source, count=1)
     code = f"{above}\n\n\n{code}" if above else code

@@ -42,3 +42,11 @@ def test_unknown_types_and_environments_use_config_nodes_too(findings):
     assert findings("unused-config", BROKER, alien) == []
     tab = {"id": "t", "type": "tab", "env": [{"name": "BROKER", "value": "b"}]}
     assert findings("unused-config", BROKER, tab) == []
+
+
+def test_a_chat_model_that_sets_the_costs_of_other_models_is_used(findings):
+    model, graph = {"id": "m", "type": "chat model"}, {"id": "g", "type": "langgraph"}
+    assert findings("unused-config", {**model, "budget_tokens": 1500}) == []
+    assert findings("unused-config", {**model, "input_price": 0}, graph) == []
+    assert findings("unused-config", {**model, "input_price": 2})
+    assert findings("unused-config", model, graph)

@@ -8,15 +8,18 @@ classes are *definitions*, which are repeated where they are needed instead of b
 from __future__ import annotations
 
 import ast
+import re
 import symtable
 import textwrap
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from vgd_kernel.model.python.syntax import parse_python
 
 MUTATORS = frozenset({"shuffle", "heapify", "heappush", "heappop", "heapreplace", "insort"})
 """Standard library functions that mutate their arguments."""
+
+_IN_PLACE = "append|extend|insert|remove|pop|popitem|clear|sort|reverse|discard|setdefault|update"
 
 _IMPLICIT = frozenset({"__classdict__", "__conditional_annotations__"})
 """Names that the compiler of Python 3.14 adds for annotations."""
@@ -81,6 +84,38 @@ def names_of(source: str, number: int, functions: Iterable[str] = ()) -> CellNam
     names.changes = {name for statement in tree.body for name in _changed(statement, own)}
     _read(tree.body, set(), names.reads)
     return names
+
+
+def queried_by(source: str) -> set[str]:
+    """Return the outer names that code may use as ``@name`` in pandas' ``query`` or ``eval``."""
+    parts = list(ast.walk(parse_python(source))) if re.search(r"\.(query|eval)\(", source) else []
+    texts = [str(part.value) for part in parts if isinstance(part, ast.Constant)]
+    text = " ".join(each for each in texts if not re.search(r"(?i)\b(select|set|into)\s", each))
+    own = {part.arg for part in parts if isinstance(part, ast.arg)}
+    return set(re.findall(r"(?<!\w)@(\w+)", text)).difference(own, *map(_stored, parts))
+
+
+def changed_by(source: str, containers: Container[str]) -> set[str]:
+    """Return the names that code visibly changes, and ``containers`` whose items it does."""
+    parts = list(ast.walk(parse_python(source)))
+    names = {each for part in parts if isinstance(part, ast.Name) for each in _stored(part)}
+    changed: set[str] = set()
+    owners: list[tuple[set[str], str]] = []
+    for part in parts:
+        match part:
+            case ast.Global() | ast.Nonlocal():
+                changed |= names.intersection(part.names)
+            case ast.Subscript() | ast.Attribute() if not isinstance(part.ctx, ast.Load):
+                changed.update(_root(part))
+            case ast.Call(func=ast.Attribute(attr="add")):  # a table's `add` returns a copy
+                changed.update(root for root in _root(part) if root in containers)
+            case ast.Call(func=ast.Attribute(attr=method)):
+                if re.fullmatch(_IN_PLACE, method) or "inplace=True" in ast.unparse(part):
+                    changed.update(_root(part))
+            case ast.For(target=target, iter=value) | ast.Assign(targets=[target], value=value):
+                if not re.search(r"copy\(|:", ast.unparse(value)):
+                    owners += [(_stored(target), root) for root in _root(value)]
+    return changed | {root for items, root in owners if items & changed and root in containers}
 
 
 def _define(statement: ast.stmt, lines: Sequence[str], number: int, names: CellNames) -> None:

@@ -5,7 +5,7 @@ from typing import Literal
 
 import pytest
 from counterparts import serving
-from langchain_core.tools import StructuredTool, tool
+from langchain_core.tools import StructuredTool, ToolException, tool
 from mcp import types
 from mcp.server import MCPServer
 from model_flows import ModelFlow
@@ -15,7 +15,7 @@ from pydantic import BaseModel, Field
 from vgd_kernel import Flow
 from vgd_kernel.features.ai.nodes._results import ResultReader
 from vgd_kernel.features.deployments.notebook.portable import portable
-from vgd_kernel.model.errors import CallError
+from vgd_kernel.model.errors import CallError, FlowError
 from vgd_kernel.model.llm.tools import NO_RESULT, TRUNCATED, ToolResult
 from vgd_kernel.notebook.dependencies import Literals, NoLiteralError
 
@@ -439,3 +439,42 @@ def test_a_value_that_is_too_large_for_a_tool_is_named_by_its_type():
 
     with pytest.raises(NoLiteralError, match="too large a DataFrame"):
         Literals().write(pd.DataFrame({"shop": ["x" * 50] * 300}))
+
+
+def open_ticket(text: str):
+    flow.set("tickets", [*flow.get("tickets", []), text])  # noqa: F821 - the flow context
+
+
+@tool(return_direct=True)
+def list_tickets():
+    """List the tickets."""
+    return flow.get("tickets", [])  # noqa: F821 - likewise
+
+
+@pytest.mark.integration
+def test_tools_share_the_flow_context_and_return_direct_is_a_warning(server, caplog):
+    flow = ModelFlow(server.url, "agent")
+    flow["node"].set(tools=[open_ticket, list_tickets])
+    assert caplog.messages == ["return_direct of list_tickets has no effect."]
+    server.script(Call("open_ticket", text="leak"), Call("list_tickets"))
+    with flow.run():
+        assert json.loads(flow.ask("Tickets?")["payload"]) == ["leak"]
+
+
+@tool
+def failing():
+    """Fail."""
+    raise ToolException("no such")
+
+
+@pytest.mark.integration
+def test_the_error_handler_of_a_tool_is_copied_or_refused(server, monkeypatch):
+    flow = ModelFlow(server.url, "agent")
+    monkeypatch.setattr(failing, "handle_tool_error", lambda error: "handled")
+    with pytest.raises(FlowError, match="handle_tool_error of failing"):
+        flow["node"].set(tools=[failing])
+    monkeypatch.setattr(failing, "handle_tool_error", "handled")
+    flow["node"].set(tools=[failing])
+    server.script(Call("failing"))
+    with flow.run():
+        assert flow.ask("Try.")["payload"] == "handled"

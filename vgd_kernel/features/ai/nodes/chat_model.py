@@ -148,13 +148,13 @@ class ChatModel(NodeWithCredentials):
             "output_price": hint("", _PER_MILLION, section="Costs", half=True),
             "budget": hint(
                 "",
-                "Applies to all models in the flow. 0 means no limit.",
+                "For all models in the flow. Recreating the flow resets the count. 0: no limit.",
                 section="Costs",
                 half=True,
             ),
             "budget_tokens": hint(
                 "",
-                "Applies to all models in the flow. 0 means no limit.",
+                "For all models in the flow. Recreating the flow resets the count. 0: no limit.",
                 section="Costs",
                 half=True,
             ),

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import ast
 import json
+import logging
 import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -48,11 +49,15 @@ def tool_fields(tool: Any) -> tuple[dict[str, Any], dict[str, Any]]:
     """
     from langchain_core.utils.function_calling import convert_to_openai_function
 
+    if tool.return_direct:
+        logging.getLogger(__name__).warning("return_direct of %s has no effect.", tool.name)
     if function := decorated_tool(tool):
         name = function.__name__
         needed = Dependencies(name, home=function.__module__)
         needed.take([name], {name: tool})
-        code = needed.text()
+        if callable(handler := tool.handle_tool_error):
+            raise FlowError(f"The handle_tool_error of {name} cannot be copied. Use True or text.")
+        code = needed.text() + (f"\n\n\n{name}.handle_tool_error = {handler!r}" if handler else "")
     else:
         module, name, code = _origin(tool, "tool", "MyTool()")
         code = f"from {module} import {name}" if module else code

@@ -25,7 +25,6 @@ from vgd_kernel.notebook.dependencies import (
     namespace_of,
     refused,
     source_of,
-    used_by,
 )
 
 
@@ -99,7 +98,7 @@ def _code(
     definition = parse_python(source).body[0]
     source = "\n".join(source.splitlines()[definition.lineno - 1 :])  # without its decorators
     needed = Dependencies(name, home=function.__module__, known=(name,))
-    needed.take(used_by(source), namespace_of(function, {}))
+    needed.take_for(source, namespace_of(function, {}))
     literals = Literals()
     texts = {field: literals.write(value) for field, value in fields.items()}
     for field in open_fields:
