@@ -15,6 +15,7 @@ from typing import Any
 import pandas as pd
 import pytest
 
+from vgd_kernel.features.deployments.notebook.portable import _as_python
 from vgd_kernel.model.errors import FunctionCodeError
 from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.notebook.node_ref import code_of_definition, function_code
@@ -213,3 +214,16 @@ def test_a_wrapper_is_never_dropped():
     names = {}
     exec(function_code(calls_decorated), names)
     assert names["handle"]({}) == 14
+
+
+def test_a_deployed_function_node_has_its_decorators():
+    flow = Flow("decorated")
+
+    @flow.node
+    @twice
+    def seven(value):
+        return 7
+
+    names = {}
+    exec(_as_python(seven, {"id": "n", "type": "seven"}, is_tool=False)["code"], names)
+    assert names["handle"]({"payload": 1}) == {"payload": 14}

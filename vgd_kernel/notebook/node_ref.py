@@ -252,6 +252,7 @@ def function_code(function: Callable[..., Any]) -> str:
         raise refused(
             name, "is not a plain `def`", "an undecorated function defined with `def`", _DEFINE
         )
+    name = inspect.unwrap(function).__code__.co_name  # a factory may have assigned `__name__`
     return code_of_definition(name, source, function.__module__, namespace_of(function, {}))
 
 

@@ -478,3 +478,20 @@ def test_the_error_handler_of_a_tool_is_copied_or_refused(server, monkeypatch):
     server.script(Call("failing"))
     with flow.run():
         assert flow.ask("Try.")["payload"] == "handled"
+
+
+@pytest.mark.integration
+def test_a_tool_from_a_factory_has_its_assigned_name_and_docstring(server):
+    def tool_of(shop):
+        def sales():
+            return shop
+
+        sales.__name__, sales.__doc__ = f"sales_{shop}", f"Sales of {shop}."
+        return sales
+
+    flow = ModelFlow(server.url, "agent")
+    flow["node"].set(tools=[tool_of("north"), tool_of("west")])
+    server.script(Call("sales_west"))
+    with flow.run():
+        assert flow.ask("Sales?")["payload"] == "west"
+    assert server.requests[0]["tools"][1]["function"]["description"] == "Sales of west."

@@ -147,6 +147,8 @@ def _add_tool(flow: BaseFlow, function: Any, tab: str | None) -> str:
         work = flow.add(flow.registry.builtin_name("python"), **fields, **place)
     elif is_type or inspect.isfunction(function):
         work = flow.add(function, **place)
+        if not is_type and function.__doc__ not in (None, *function.__code__.co_consts):
+            about = {"description": inspect.getdoc(function)}  # assigned, so not in its source
     else:
         raise FlowError(
             f"A {type(function).__name__} cannot be used as a tool. Pass a tool node or a plain "

@@ -6,6 +6,7 @@ notebook's functions. Each such node is exported as an equivalent ``python`` nod
 
 from __future__ import annotations
 
+import ast
 import inspect
 import warnings
 from collections.abc import Mapping, Sequence
@@ -24,7 +25,7 @@ from vgd_kernel.notebook.dependencies import (
     Literals,
     namespace_of,
     refused,
-    source_of,
+    whole_source_of,
 )
 
 
@@ -92,11 +93,13 @@ def _code(
             name, "takes ctx, which exists only in the flow", "a function of its message",
             "Move it to a package that registers it in the vgd.nodes entry point group.",
         )  # fmt: skip
-    source = source_of(function)
+    source = whole_source_of(function, name)
     if source is None:
         raise refused(name, "has no source code available", "one", "Define it in a cell.")
     definition = parse_python(source).body[0]
-    source = "\n".join(source.splitlines()[definition.lineno - 1 :])  # without its decorators
+    wrappers = getattr(definition, "decorator_list", []) if hasattr(function, "__wrapped__") else []
+    first = next((each for each in wrappers if "node" not in ast.unparse(each)), definition)
+    source = "\n".join(source.splitlines()[first.lineno - 1 :])  # without `@flow.node`
     needed = Dependencies(name, home=function.__module__, known=(name,))
     needed.take_for(source, namespace_of(function, {}))
     literals = Literals()
