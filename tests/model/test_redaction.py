@@ -80,3 +80,8 @@ def test_the_password_of_a_node_is_secret_and_its_user_is_not():
 def test_the_error_of_invalid_json_does_not_quote_a_part_of_a_secret():
     conceal(secret := "tulip-time-in-the-north")
     assert "tulip" not in json_error(f'{{"key": {secret}}}')
+
+
+def test_a_log_record_holds_no_secret():
+    conceal("Zq7-in-a-log")
+    assert LogRecord("warn", "sign", "using Zq7-in-a-log", "", 0).text == "using [secret]"

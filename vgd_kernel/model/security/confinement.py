@@ -178,9 +178,9 @@ def how_to_grant(kind: str, what: str) -> str:
     """Return advice on granting access. ``kind`` is ``read``, ``write``, ``host`` or ``node``."""
     setting = {"host": "network", "node": "nodes"}.get(kind, kind)
     return (
-        f"To grant access, the owner runs `vgd sandbox grant NAME --{kind} {shlex.quote(what)}`, "
-        f"or the administrator adds it to the setting sandbox_{setting}. If the flow has a sandbox "
-        "node, that must allow it too."
+        f"To grant access, the owner runs `vgd sandbox grant NAME --{kind} {shlex.quote(what)}` "
+        f"(for a job, add --job), or the administrator adds it to the setting sandbox_{setting}. "
+        "If the flow has a sandbox node, that must allow it too."
     )
 
 

@@ -149,6 +149,9 @@ class LogRecord:
     name: str = field(default="", compare=False)
     is_partial: bool = field(default=False, compare=False, repr=False)
 
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "text", redact(self.text))
+
     def to_json(self) -> dict[str, Any]:
         return {
             "kind": "log",

@@ -133,3 +133,26 @@ async def test_an_owner_reads_a_notebooks_secret_parameter_as_it_was_set(call, r
     changed = await call("PATCH", "/jobs/{id}", id=job["id"], body={"at_once": 2})
     assert job["parameters"] == listed["parameters"] == changed["parameters"] == parameters
     assert "sesame" not in await (await keeper.get()).schedule.describe_all()
+
+
+async def test_a_job_is_warned_of_what_its_sandbox_will_refuse(call, jp_root_dir, report):
+    (jp_root_dir / "fetch.ipynb").write_text(
+        (jp_root_dir / report).read_text().replace("= 1", "= vgd.secret('n')")
+    )
+    flow = [
+        {"id": "t", "type": "tab"},
+        {"id": "a", "z": "t", "type": "notebook", "notebook": "fetch.ipynb"},
+        {"id": "b", "z": "t", "type": "http request", "url": "https://example.org/rates"},
+    ]
+    (jp_root_dir / "steps.flow.json").write_text(json.dumps(flow))
+    fields = {"name": "each night", "target": "steps.flow.json"}
+    job = await call("POST", "/jobs", body=fields, expect=201)
+    assert "warnings" not in job
+    await call("PATCH", "/jobs/{id}/sandbox", id=job["id"], body={"enabled": True})
+    host, secret = warnings = (await call("POST", "/jobs/check", body=fields))["warnings"]
+    assert "`vgd sandbox grant 'each night' --job --host example.org:443`," in host
+    assert "`vgd sandbox grant 'each night' --job --node notebook`." in secret
+    assert (await call("PATCH", "/jobs/{id}", id=job["id"], body={}))["warnings"] == warnings
+    grants = {"hosts": ["example.org"], "nodes": ["notebook"]}
+    await call("PATCH", "/jobs/{id}/sandbox", id=job["id"], body={"grants": grants})
+    assert (await call("POST", "/jobs/check", body=fields))["warnings"] == []

@@ -6,7 +6,7 @@ import json
 import sys
 
 from vgd_kernel.app import secret_store
-from vgd_kernel.features.jobs.running.folder import SECRETS_VARIABLE
+from vgd_kernel.features.jobs.running.folder import NO_SECRETS_IN_SANDBOX, SECRETS_VARIABLE
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.security.redaction import conceal
@@ -22,12 +22,13 @@ def secret(name: str) -> str:
         PlatformError: There is no such secret, or it cannot be read.
     """
     sent = json.loads(whole_environment().get(SECRETS_VARIABLE, "{}"))
+    if sent is None:
+        raise PlatformError(NO_SECRETS_IN_SANDBOX)
     value: str | None = sent.get(name) or secret_store(installed()).named(name)
     if value is None:
         raise PlatformError(
             f"There is no secret named {name!r}. Store it with `vgd secret set {name}`. For a job "
-            "in a group's space, add `--space @GROUP`. A sandboxed notebook gets secrets only as "
-            "parameters."
+            "in a group's space, add `--space @GROUP`."
         )
     conceal(value)
     if mask := getattr(sys, "vgd_mask", None):  # see `notebook_client.KERNEL_GUARD`

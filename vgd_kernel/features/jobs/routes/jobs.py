@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Sequence
 from dataclasses import asdict
 from typing import Any
 
@@ -38,7 +39,7 @@ class JobsHandler(VGDHandler):
         fields = await _fields(self)
         schedule = (await self.platform())[Schedule]
         job = await schedule.create(fields, owner=self.user)
-        await answer(self, await _changed(schedule, job.id), 201)
+        await answer(self, await _changed(self, job.id), 201)
 
 
 class FormHandler(VGDHandler):
@@ -57,7 +58,10 @@ class CheckHandler(VGDHandler):
         fields = await _fields(self)
         preview = await (await self.platform())[Schedule].preview(fields)
         problems = [{"field": field, "text": text} for field, text in preview.problems]
-        self.answer({**asdict(preview), "problems": problems, "defaults": defaults()})
+        facts = asdict(preview) | (
+            {} if problems else await _warned(self, fields, preview.warnings)
+        )
+        self.answer({**facts, "problems": problems, "defaults": defaults()})
 
 
 class JobHandler(VGDHandler):
@@ -71,7 +75,7 @@ class JobHandler(VGDHandler):
         fields = await _fields(self)
         schedule = (await self.platform())[Schedule]
         await schedule.change(id, fields, by=self.user)
-        await answer(self, await _changed(schedule, id))
+        await answer(self, await _changed(self, id))
 
     @allowed("jobs:change")
     async def delete(self, id: str) -> None:
@@ -91,8 +95,17 @@ async def _fields(handler: VGDHandler) -> dict[str, Any]:
     return fields
 
 
-async def _changed(schedule: Schedule, id: str) -> dict[str, Any]:
-    return {**await schedule.describe(id), **await schedule.remarks(id)}
+async def _changed(handler: VGDHandler, id: str) -> dict[str, Any]:
+    schedule = (await handler.platform())[Schedule]
+    job = {**await schedule.describe(id), **await schedule.remarks(id)}
+    return job | await _warned(handler, job, job.get("warnings", ()))
+
+
+async def _warned(handler: VGDHandler, job: dict[str, Any], own: Sequence[str]) -> dict[str, Any]:
+    """Return a job's ``warnings`` with those of its sandbox, if that has any."""
+    sandboxes = (await handler.platform())[JobSandboxes]
+    texts = await asyncio.to_thread(sandboxes.warnings, job.get("name") or "", job["target"])
+    return {"warnings": [*own, *texts]} if texts else {}
 
 
 class SandboxBody(Body):

@@ -36,6 +36,12 @@ USED = "used.json"
 RETRIED = "retried"
 """The folder, in the history of a retry, with the history of the run that it continues."""
 
+NO_SECRETS_IN_SANDBOX = (
+    "A sandboxed notebook cannot read the secret store. Pass ${secret:NAME} to it in a parameter "
+    "with a secret's name, or run it outside the sandbox: `vgd sandbox grant NAME --node notebook` "
+    "(for a job, add --job)."
+)
+
 SECRETS_VARIABLE = "VGD_NOTEBOOK_SECRETS"
 """The variable with the named secrets of a notebook that runs on a worker, as a JSON object."""
 

@@ -39,7 +39,8 @@ _REFUSAL = re.compile(r"(?i)permission|not permitted|connect|resol|ModuleNotFoun
 _IN_SANDBOX = (
     " The notebook ran in the flow's sandbox. The sandbox blocks network access, subprocesses, "
     "and files that have not been granted. To grant a file, the owner runs `vgd sandbox grant "
-    "NAME --read PATH` (or --write); `--node notebook` runs notebooks outside the sandbox."
+    "NAME --read PATH` (or --write); `--node notebook` runs notebooks outside the sandbox. For "
+    "a job, add --job."
 )
 _INJECTED = "injected-parameters"
 _EXPECTED = "raises-exception"

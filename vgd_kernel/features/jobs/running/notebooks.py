@@ -31,6 +31,7 @@ from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
 from vgd_kernel.features.jobs.running.folder import (
     NOTEBOOK_VARIABLE,
     RUNS,
+    SECRETS_VARIABLE,
     new_folder,
     repeat_warning,
     step_folder,
@@ -196,6 +197,7 @@ class Notebooks:
             if isinstance(guard, PolicyGuard) and guard.is_active:
                 rules = await asyncio.to_thread(rules_for, guard, self._environment)
                 rules["variables"][NOTEBOOK_VARIABLE] = str(notebook)  # for its canvas changes
+                rules["variables"][SECRETS_VARIABLE] = "null"  # it cannot have any
                 traced["sandbox"] = rules
             own = runs / notebook.name
             folder = step_folder(self._job, notebook) if self._job else new_folder(own)

@@ -291,6 +291,17 @@ describe('the form of a job', () => {
     expect(body.parameters).toEqual({ mail: false, code: '7' }); // a text that stood there stays one
   });
 
+  it('shows what the sandbox will refuse a flow', async () => {
+    const warnings = ['The sandbox refused to read load.ipynb'];
+    const check = { problems: [], warnings, when: '', next: [], defaults: {} };
+    const store = await show({ 'GET jobs/form': { parameters: [] }, 'POST jobs/check': check });
+    act(() => {
+      store.edit({ id: 'j1', plan: { target: 'steps.flow.json' } });
+    });
+    await pass(300);
+    expect(screen.getByTestId('job-form').textContent).toContain(warnings[0]);
+  });
+
   it('says at the field what the server does not take', async () => {
     const problems = [{ field: 'retries.times', text: 'expected at most 1000' }];
     const store = await show({

@@ -37,11 +37,16 @@ export function BuiltInParameters(): JSX.Element {
   );
 }
 
-export function ParameterFields(): JSX.Element | null {
+export function ParameterFields(): JSX.Element {
   const { plan, parameters, warnings, set } = usePlan();
   const isNotebook = textOf(plan['target']).endsWith('.ipynb');
   const own = parameters.filter(each => !isBuiltIn(plan, each));
-  if (own.length === 0 && !isNotebook) return null;
+  const remarks = warnings.map(warning => (
+    <p key={warning} role="status">
+      {warning}
+    </p>
+  ));
+  if (own.length === 0 && !isNotebook) return <>{remarks}</>;
   const names = new Set(parameters.map(({ name }) => name));
   const values = Object.entries(objectOf(plan['parameters']));
   const declared = values.filter(([name]) => names.has(name));
@@ -63,7 +68,9 @@ export function ParameterFields(): JSX.Element | null {
             set('parameters', { ...Object.fromEntries(declared), ...pairs });
           }}
         />
-      ) : null}
+      ) : (
+        remarks
+      )}
     </fieldset>
   );
 }
