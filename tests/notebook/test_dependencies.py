@@ -4,17 +4,21 @@ from __future__ import annotations
 
 import datetime
 import functools
+import linecache
 import sqlite3
+import sys
 import xml.dom.minidom as dom
 from collections import Counter as Counted
 from collections.abc import Callable
 from math import sqrt
 from pathlib import Path
+from types import ModuleType
 from typing import Any
 
 import pandas as pd
 import pytest
 
+from vgd_kernel.features.ai.notebook.graph_code import graph_fields
 from vgd_kernel.features.deployments.notebook.portable import _as_python
 from vgd_kernel.model.errors import FunctionCodeError
 from vgd_kernel.notebook.flow import Flow
@@ -227,3 +231,27 @@ def test_a_deployed_function_node_has_its_decorators():
     names = {}
     exec(_as_python(seven, {"id": "n", "type": "seven"}, is_tool=False)["code"], names)
     assert names["handle"]({"payload": 1}) == {"payload": 14}
+
+
+def test_a_graph_has_later_assignments_to_its_objects_and_functions(monkeypatch):
+    cell = """
+class Rates: vat = 19
+Rates.vat = 7
+class Settings: fee = 0
+settings = Settings()
+settings.fee = 1
+settings.fee = 2
+settings.fee = 1
+def hundred(function): return lambda: 100 * function()
+def one(): return 1
+one = hundred(one)
+graph = (Rates.vat, settings.fee, one(), object())
+"""
+    notebook = ModuleType("__main__")
+    notebook._ih = [cell]
+    monkeypatch.setitem(linecache.cache, "<cell>", (0, None, cell.splitlines(True), "<cell>"))
+    exec(compile(cell, "<cell>", "exec"), vars(notebook))
+    monkeypatch.setitem(sys.modules, "__main__", notebook)
+    names = {}
+    exec(graph_fields(notebook.graph)["code"], names)
+    assert names["graph"][:3] == (7, 1, 100)

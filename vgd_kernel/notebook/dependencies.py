@@ -23,6 +23,7 @@ import uuid
 import zoneinfo
 from collections import ChainMap
 from collections.abc import Container, Iterable, Mapping
+from functools import partial
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -57,10 +58,11 @@ class Dependencies:
             sources: The source of functions and imports that have not been executed yet, by name.
         """
         self._function = function
+        self._refused = partial(refused, function)
         self._homes = {"__main__", home}
         self._known = {*NODE_NAMES, *known}
         self._sources = sources or {}
-        self._used: set[str] = set()
+        self.used: set[str] = set()  # by the function, or by what it needs
         self._values: dict[str, Any] = {}
         self._imports: dict[str, None] = {}
         self._constants: dict[str, Any] = {}
@@ -73,7 +75,7 @@ class Dependencies:
             FunctionCodeError: A value cannot be written as code.
         """
         names = set(names)
-        self._used |= names
+        self.used |= names
         for name in sorted(names - self._known):
             if name in self._sources:
                 self._known.add(name)
@@ -107,10 +109,6 @@ class Dependencies:
                 f'flow.get("{name}", default) and flow.set("{name}", value) inside the functions.'
             )
             logging.getLogger(__name__).warning(text)  # `warnings` would end scripts under -W error
-
-    def calls(self, name: str) -> bool:
-        """Return whether the function or what it needs uses a name."""
-        return name in self._used
 
     def text(self) -> str:
         """Return the code; empty when nothing is needed."""
@@ -181,9 +179,6 @@ class Dependencies:
             if getattr(sys.modules.get(module), own, None) is value:
                 return f"from {module} import {own}" + (f" as {name}" if own != name else "")
         return ""
-
-    def _refused(self, seen: str, expected: str, action: str) -> FunctionCodeError:
-        return refused(self._function, seen, expected, action)
 
 
 def refused(function: str, seen: str, expected: str, action: str) -> FunctionCodeError:

@@ -263,7 +263,7 @@ def code_of_definition(name: str, source: str, module: str, namespace: Mapping[s
     above = needed.text()
     code = re.sub(rf"def\s+{name}\b", "def handle", source, count=1)
     code = f"{above}\n\n\n{code}" if above else code
-    return f"{code}\n{name} = handle\n" if needed.calls(name) else code
+    return f"{code}\n{name} = handle\n" if name in needed.used else code
 
 
 def _lambda_as_def(function: Callable[..., Any]) -> str | None:

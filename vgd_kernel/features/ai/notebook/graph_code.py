@@ -89,33 +89,37 @@ def _origin(value: object, kind: str, example: str) -> tuple[str, str, str]:
 def _assignments(namespace: Mapping[str, Any]) -> dict[str, str]:
     """Return the statements that made each value that cannot be written as a literal."""
     lines: dict[str, list[str]] = {}
+    only_defined: dict[str, list[str]] = {}  # `Dependencies` reads these itself
     for statement, text in _statements(namespace):
+        if isinstance(statement, (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)):
+            only_defined[statement.name] = [ast.unparse(statement)]
+            lines[statement.name] = [*only_defined[statement.name]]
+            continue
         if isinstance(statement, (ast.Assign, ast.AnnAssign)):
             targets = statement.targets if isinstance(statement, ast.Assign) else [statement.target]
+            used = {n.id for n in ast.walk(statement.value or statement) if isinstance(n, ast.Name)}
             for name in (target.id for target in targets if isinstance(target, ast.Name)):
-                used = {
-                    part.id
-                    for part in ast.walk(statement.value or statement)
-                    if isinstance(part, ast.Name)
-                }
                 lines[name] = [*(lines.get(name, ()) if name in used else ()), text]
-        elif not isinstance(statement, (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)):
-            for name in set(_builders(statement)) & lines.keys():
-                if text not in lines[name]:  # a cell may have run twice
-                    lines[name].append(text)
+        for name in set(_builders(statement)) & lines.keys():
+            # a cell may have run twice; of assignments, the last one counts
+            if isinstance(statement, ast.Assign) or text not in lines[name]:
+                lines[name].append(text)
     return {
         name: "\n".join(texts)
         for name, texts in lines.items()
-        if name in namespace and not _is_literal(namespace[name])
+        if name in namespace and texts != only_defined.get(name)
+        if not _is_literal(namespace[name])
     }
 
 
 def _builders(statement: ast.stmt) -> Iterator[str]:
-    """Yield the names on which a statement calls ``add_…`` or ``set_…``."""
+    """Yield the names whose attribute a statement sets, or whose ``add_…``/``set_…`` it calls."""
     for part in ast.walk(statement):
         match part:
+            case ast.Attribute(value=ast.Name(id=name), ctx=ast.Store()):
+                yield name
             case ast.Call(func=ast.Attribute(value=ast.Name(id=name), attr=method)):
-                if method.startswith(("add_", "set_")):
+                if method.startswith(("add_", "set_")) and not hasattr(statement, "targets"):
                     yield name
 
 
