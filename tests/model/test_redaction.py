@@ -6,6 +6,7 @@ from urllib.parse import quote, urlencode
 
 import pytest
 
+from vgd_kernel import Flow
 from vgd_kernel.model import installed
 from vgd_kernel.model.js.json_errors import json_error
 from vgd_kernel.model.security import redaction
@@ -85,3 +86,13 @@ def test_the_error_of_invalid_json_does_not_quote_a_part_of_a_secret():
 def test_a_log_record_holds_no_secret():
     conceal("Zq7-in-a-log")
     assert LogRecord("warn", "sign", "using Zq7-in-a-log", "", 0).text == "using [secret]"
+
+
+def test_a_secret_in_code_is_removed_from_logs_but_not_from_data():
+    flow = Flow("signing")
+    sign = flow.function('const token = "Zq7inCode42"; node.warn("using " + token); return msg;')
+    with flow.run() as run:
+        run.send(sign)
+        run.wait()
+        assert [record.text for record in run.logs()] == ["using [secret]"]
+    assert redact("Zq7inCode42") == "Zq7inCode42"

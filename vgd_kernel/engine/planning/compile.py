@@ -15,6 +15,7 @@ from vgd_kernel.engine.planning.environment import Environment
 from vgd_kernel.model.catalog.community import Guest
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.checks.ignored_fields import ignored_fields
+from vgd_kernel.model.checks.secrets import conceal_in_code
 from vgd_kernel.model.checks.validation import missing_target, unknown_type
 from vgd_kernel.model.document.expand import STATUS_TYPE, SUBFLOW_PREFIX, Expanded, expand
 from vgd_kernel.model.document.graphs import cut_graphs
@@ -351,6 +352,7 @@ class ConfigCache:
         if cached is not None:
             return cached
         conceal_literals(entry)
+        conceal_in_code(entry)
         try:
             config, found = cls.parse(entry), []
         except NodeConfigError as error:

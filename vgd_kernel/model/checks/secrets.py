@@ -29,7 +29,7 @@ from vgd_kernel.model.security.recognition import (
     secret_values,
     secrets_by_value,
 )
-from vgd_kernel.model.security.redaction import REDACTED
+from vgd_kernel.model.security.redaction import REDACTED, in_code
 
 _URL = re.compile(r"\b[a-z][a-z0-9+.-]*://[^\s/:@\"'`<>{}$]+:([^\s/@\"'`]+)@[^\s/]", re.IGNORECASE)
 _HEADER = re.compile(r"\b(?:Bearer|Basic)\s+([A-Za-z0-9+/_=.-]{12,})")
@@ -171,6 +171,14 @@ def secrets_in_text(text: str) -> Iterator[str]:
         if is_named_secret(match["name"], match["value"]) or _KEY_NAME.search(match["name"])
     ]
     yield from filter(looks_secret, values)
+
+
+def conceal_in_code(entry: Mapping[str, Any]) -> None:
+    """Keep the strings that an entry's code assigns to a secret's name out of logs."""
+    for text in (value for value in entry.values() if isinstance(value, str)):
+        for name, _, value in _QUOTED.findall(text):
+            if is_named_secret(name, value) and looks_secret(value) and value not in in_code:
+                in_code.append(value)
 
 
 def name_in_text(text: str, secret: str) -> str:

@@ -12,6 +12,7 @@ import html
 import json
 import re
 from base64 import b64encode
+from collections import deque
 from collections.abc import Iterable, Iterator
 from contextvars import ContextVar
 from urllib.parse import quote, quote_plus
@@ -29,6 +30,9 @@ MAX_SECRETS = 1000
 
 _known: dict[str, None] = {}
 _forms: list[str] = []
+
+in_code: deque[str] = deque(maxlen=MAX_SECRETS)
+"""Likely secrets in the code of nodes. They are removed only from logs, so data stays intact."""
 
 spared: ContextVar[list[str] | None] = ContextVar("spared", default=None)
 """While this is a list, `redact` adds secrets to it instead of removing them."""

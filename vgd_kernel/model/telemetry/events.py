@@ -14,7 +14,7 @@ from vgd_kernel.model.document.node_names import display_name
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import SHARED_KEYS, UNDEFINED
-from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.security.redaction import in_code, redact, without
 from vgd_kernel.model.telemetry.tracing import TRACE_KEY, TraceContext
 from vgd_kernel.model.values.serialize import Numbers, to_jsonable
 from vgd_kernel.model.values.table_values import with_row_labels
@@ -150,7 +150,7 @@ class LogRecord:
     is_partial: bool = field(default=False, compare=False, repr=False)
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "text", redact(self.text))
+        object.__setattr__(self, "text", without(redact(self.text), in_code.copy()))
 
     def to_json(self) -> dict[str, Any]:
         return {

@@ -28,6 +28,7 @@ from vgd_kernel.features.hub.web_service.sharing import ShareManager
 from vgd_kernel.features.jobs.model import JobRun
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.store.runs import RunTable
+from vgd_kernel.model.security.literal_secrets import references_in
 from vgd_kernel.notebook import server as notebook_server
 from vgd_kernel.services.rights import RightsSettings
 from vgd_kernel.services.secrets.external import ExternalSecrets
@@ -475,7 +476,8 @@ async def test_sharing_lists_the_secrets_in_plain_text_and_moves_them(
     monkeypatch.setenv("JUPYTERHUB_API_TOKEN", "ada")
     flow = plain_flow(site)
     saved = await service.ask("ada", "PUT flows/a.flow.json", {"flow": flow}, expect=201)
-    await service.ask("ada", "PUT deployments/a", {"flow": flow}, expect=201)
+    body = {"flow": flow, "source": "a.flow.json"}
+    await service.ask("ada", "PUT deployments/a", body, expect=201)
     listed = await service.ask("rui", "GET plain-secrets?kind=deployment&name=a", space="@plant")
     fits("#/components/schemas/PlainSecrets", listed)
     names = {each["name"] for each in listed["secrets"] if each["is_movable"]}
@@ -501,6 +503,7 @@ async def test_sharing_lists_the_secrets_in_plain_text_and_moves_them(
     file = json.loads((jp_root_dir / "a.flow.json").read_text())
     assert PLAIN not in f"{revision}{file}"
     assert "${secret:Tenant-" in str(file)
+    assert {*references_in(revision["flow"])} == {*references_in(file)}  # so it is up to date
     assert keeper.platform.secrets.give(file) == saved["flow"]
     await service.ask("ada", "PUT deployments/b", {"flow": file, "strict": True}, expect=201)
     echoed = str(await service.ask("ada", "GET deployments/b/messages?wait_s=30"))

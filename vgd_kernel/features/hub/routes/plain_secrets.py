@@ -56,15 +56,17 @@ class PlainSecretsHandler(VGDHandler):
             await self._move_in_file(name)
         platform = await self.platform()
 
-        def moved(rows: list[Any]) -> list[Any]:
+        def moved(rows: list[Any], scope: str = f"{kind}:{name}") -> list[Any]:
             own = secret_store(installed())  # checks and notebooks may have a store of their own
-            rows = own.take_in(f"{kind}:{name}", partial(_moved, rows, path))
+            rows = own.take_in(scope, partial(_moved, rows, path))
             platform.secrets.add_places(own.used_by(rows))
             wait_until_shared(platform.secrets.folder)
             return rows
 
         def in_revision(revision: Revision) -> list[Any]:
-            return moved(revision.flow) if revision.deployment == name else revision.flow
+            source = revision.origin.source  # in its file's scope, it gets the same references
+            scope = f"flow:{source}" if source else f"{kind}:{name}"
+            return moved(revision.flow, scope) if revision.deployment == name else revision.flow
 
         rows, path, text = [], name, ""
         if kind == "job":
