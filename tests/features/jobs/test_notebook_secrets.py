@@ -187,6 +187,7 @@ async def test_a_secret_in_a_result_reaches_the_next_step_and_job(tmp_path, monk
                 ("succeeded", "")
             ]
         (run,) = await schedule.runs(first.id)
+    assert "=== load.ipynb\n--- cell 1" in (tmp_path / run.folder / "log.txt").read_text()
     assert run.results == {"url": "http://plant/a?k=[secret]"}
     assert _unmasked(run.model_dump(), "steps") == {"url": SIGNED}  # as a job node gets it
     with pytest.raises(FlowError, match="result 'url' of job \"steps\" contains a secret"):

@@ -6,6 +6,7 @@ import asyncio
 import os
 import secrets
 import shutil
+import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
@@ -29,6 +30,7 @@ from vgd_kernel.features.jobs.running.cache import (
 )
 from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
 from vgd_kernel.features.jobs.running.folder import (
+    LOG,
     NOTEBOOK_VARIABLE,
     RUNS,
     SECRETS_VARIABLE,
@@ -214,6 +216,9 @@ class Notebooks:
             except TargetError as error:
                 raise await asyncio.to_thread(_with_copy, error, notebook, folder) from None
             finally:
+                log = folder / LOG  # those who may only view a job cannot open its steps' files
+                if self._job and log.is_file() and not log.is_symlink():
+                    sys.stderr.write(f"=== {notebook.name}\n{log.read_text('utf-8', 'replace')}")
                 file = (step.nested_log or folder / WARNINGS).with_name(WARNINGS)
                 if file.is_file():
                     step.warn(" ".join(file.read_text("utf-8").splitlines()))
