@@ -196,7 +196,7 @@ def twice(function):
     return wrapper
 
 
-def test_a_wrapper_is_never_dropped():
+def test_a_wrapper_is_never_dropped_silently(caplog):
     def seven(msg):
         return 7
 
@@ -213,8 +213,9 @@ def test_a_wrapper_is_never_dropped():
         return decorated(msg)
 
     for function in (doubled, calls_doubled):
-        with pytest.raises(FunctionCodeError, match="wrapper that was applied by a call"):
-            function_code(function)
+        caplog.clear()
+        function_code(function)
+        assert "runs without its wrapper" in caplog.text
     names = {}
     exec(function_code(calls_decorated), names)
     assert names["handle"]({}) == 14
@@ -255,3 +256,23 @@ graph = (Rates.vat, settings.fee, one(), object())
     names = {}
     exec(graph_fields(notebook.graph)["code"], names)
     assert names["graph"][:3] == (7, 1, 100)
+
+
+class Rates:
+    vat = 1.19
+    unit = "EUR"
+
+
+def test_defaults_and_attributes_have_the_values_that_python_uses(monkeypatch):
+    monkeypatch.setattr(Rates, "vat", 1.07)
+    functions = []
+    for shop in ("Nörd", "West"):
+
+        def revenue(msg, note="é", shop=shop, *, both=[shop, 2]):  # noqa: B006
+            return shop, both, Rates.vat, Rates.unit
+
+        functions.append(revenue)
+    for function in functions:
+        names = {}
+        exec(function_code(function), names)
+        assert names["handle"]({}) == function({})

@@ -30,6 +30,7 @@ from typing import Any
 from vgd_kernel.model.errors import FunctionCodeError, Problem
 from vgd_kernel.model.python.cell_names import changed_by, names_of, queried_by
 from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.notebook.live_definitions import later_assignments, with_live_defaults
 
 NODE_NAMES = frozenset({"node", "context", "flow", "global_", "env", "state", "display"})
 """Names that the code of a ``python`` node sees besides Python's own."""
@@ -158,6 +159,10 @@ class Dependencies:
                     "Define it in a cell with a different name.",
                 )
             self._define(source, namespace_of(value, namespace))
+            for attribute, now in later_assignments(source, value):
+                if isinstance(now, str) and now and _SECRET.search(attribute):
+                    self._constants[attribute] = now  # `text` refuses it
+                self._definitions.append(f"{name}.{attribute} = {now!r}")
         else:
             self._constants[name] = value
 
@@ -218,13 +223,25 @@ def namespace_of(value: Any, otherwise: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def whole_source_of(value: Any, name: str) -> str | None:
-    """Like `source_of`, but raise `FunctionCodeError` if the source lacks the value's wrapper."""
-    source = source_of(value)
-    is_wrapper = isinstance(value, FunctionType) and hasattr(value, "__wrapped__")
-    if is_wrapper and source and not source.startswith("@"):
-        action = "Apply it with @ above the `def`, and pass a plain function that calls that one."
-        raise refused(name, "has a wrapper that was applied by a call", "a `def`", action)
-    return source
+    """Like `source_of`, with a function's own defaults; warn if the source lacks its wrapper.
+
+    Raises:
+        FunctionCodeError: A default has changed and cannot be written as code.
+    """
+    source, function = source_of(value), inspect.unwrap(value)
+    if source is None or not isinstance(function, FunctionType):
+        return source
+    if isinstance(value, FunctionType) and value is not function and not source.startswith("@"):
+        logging.getLogger(__name__).warning(
+            "The function %s runs without its wrapper, which was applied by a call. Apply it with "
+            "@ above the `def`, and pass a plain function that calls that one.",
+            name,
+        )
+    try:
+        return source if function.__name__ == "<lambda>" else with_live_defaults(source, function)
+    except ValueError as error:
+        seen = f"has a default for {error} whose variable has changed since"
+        raise refused(name, seen, "a plain value", "Set it inside the function.") from None
 
 
 def source_of(value: Any) -> str | None:
