@@ -32,7 +32,7 @@ _known: dict[str, None] = {}
 _forms: list[str] = []
 
 in_code: deque[str] = deque(maxlen=MAX_SECRETS)
-"""Likely secrets in the code of nodes. They are removed only from logs, so data stays intact."""
+"""Secrets in the code and fields of nodes. They are removed only from logs; data stays intact."""
 
 spared: ContextVar[list[str] | None] = ContextVar("spared", default=None)
 """While this is a list, `redact` adds secrets to it instead of removing them."""

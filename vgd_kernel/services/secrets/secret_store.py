@@ -30,7 +30,7 @@ from vgd_kernel.model.security.literal_secrets import (
     references_in,
     replace_references,
 )
-from vgd_kernel.model.security.redaction import conceal
+from vgd_kernel.model.security.redaction import conceal, in_code
 from vgd_kernel.model.security.secret_stripping import secrets_of
 from vgd_kernel.services.json_text import read_json, write_json
 from vgd_kernel.services.secrets.cipher import decrypt, encrypt
@@ -212,8 +212,11 @@ class SecretStore:
             }
             if self._external is not None:
                 (stored,) = self._external.resolve([stored])
-            for name in (name for name in names if name.startswith(PARAMETERS)):
-                conceal(stored["credentials"][name])
+            for name, value in stored["credentials"].items():
+                if name.startswith(PARAMETERS):
+                    conceal(value)
+                elif value not in in_code:
+                    in_code.append(value)
             resolved: Entry = replace_references(entry, stored["credentials"].get)
             return resolved
 

@@ -44,6 +44,7 @@ from vgd_kernel.model.python.environment import BUILDING
 from vgd_kernel.model.registry import Registry as NodeTypes
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.runtime.context_stores import is_declared
+from vgd_kernel.model.security.literal_secrets import references_in
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.secrets.secret_store import require_variables
 from vgd_kernel.services.store import Store
@@ -52,7 +53,7 @@ from vgd_kernel.system.tasks import TaskSet
 FOLLOW_AGAIN_S = 2.0
 """Pause after a state that could not be written."""
 
-_Prepared = tuple[list[Entry], tuple[Crossing, ...], dict[str, str]]
+_Prepared = tuple[list[Entry], tuple[Crossing, ...], dict[str, str], list[str]]
 
 logger = logging.getLogger(__name__)
 
@@ -186,7 +187,7 @@ class Orders:
         if link is None or revision is None or journal is None:
             return  # the worker is lost or the deployment removed; the machine gets an event
         try:
-            flow, crossings, environment = await self._flow_or_stop(order, revision, link)
+            flow, crossings, environment, secrets = await self._flow_or_stop(order, revision, link)
             flow, sandbox = await asyncio.to_thread(self._controller.confine, revision, flow)
             outdated = problems_of_old_worker(revision.origin, link.card)
             for problem in outdated:
@@ -217,6 +218,7 @@ class Orders:
                 wiring=self._wirer.at_start(order.name, crossings),
                 environment=environment,
                 concealed=list(revision.devices.secrets.get(copy.device if copy else "", ())),
+                secrets=secrets,
                 strict=revision.strict,
                 origin=revision.origin.dated(revision.created).to_json(),
                 is_local=link.card.embedded,
@@ -268,15 +270,16 @@ class Orders:
             raise
 
     def _flow(self, revision: Revision, partition: str, device: str) -> _Prepared:
-        """Return a partition's flow as its worker gets it, all crossings, and its variables."""
+        """Return a partition's flow for its worker, all crossings, its variables and secrets."""
         entries, crossings = self._wirer.partition(revision, partition)
-        environment = dict(revision.environment)
+        environment, secrets = dict(revision.environment), self._store[DeploymentTable].secrets
         if device:
-            secrets = self._store[DeploymentTable].secrets
             environment |= secrets.with_variables(revision.devices.of(device))
             revision.devices.require(device, environment, entries)
         require_variables(environment)
-        return self._controller.give(entries), crossings, environment
+        flow = self._controller.give(entries)
+        values = filter(None, map(secrets.named, references_in(entries)))
+        return flow, crossings, environment, list(values)
 
     async def _follow_on(self, order: FollowOn) -> None:
         journal = self._journals.get(deployment_of(order.name))

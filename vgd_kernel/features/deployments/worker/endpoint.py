@@ -268,6 +268,7 @@ class Endpoint:
                     is_local=request.get("is_local", False),
                     sandbox=request.get("sandbox", {}),
                     concealed=request.get("concealed", ()),
+                    secrets=request.get("secrets", ()),
                 )
                 flow = await self._host.start(order, kind=request.get("kind", "nodes"))
                 epoch, seq = request.get("seen", (0, 0))

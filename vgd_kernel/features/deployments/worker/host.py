@@ -205,8 +205,8 @@ class FlowHost:
         Raises:
             FlowError: The flow cannot be started, or a newer epoch of it runs here.
         """
-        for name in order.concealed:
-            conceal(order.environment[name])
+        for secret in (*order.secrets, *(order.environment[name] for name in order.concealed)):
+            conceal(secret)
         async with self._locks[order.name]:
             await self._import_types(order.flow)
             running = self._flows.get(order.name)

@@ -31,6 +31,7 @@ class Order:
         is_local: The server started this worker, so they have the same files.
         sandbox: The ``policy`` that the server gives the flow, and the ``homes`` for its guard.
         concealed: The names of the variables whose values are secret.
+        secrets: The stored secrets that were filled into the flow's fields.
     """
 
     name: str
@@ -49,6 +50,7 @@ class Order:
     is_local: bool = False
     sandbox: Mapping[str, Any] = field(default_factory=dict)
     concealed: Sequence[str] = ()
+    secrets: Sequence[str] = field(default=(), repr=False)
 
     @property
     def first_number(self) -> int:
