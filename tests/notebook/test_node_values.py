@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 from waiting import until
 
-from vgd_kernel import Flow
+from vgd_kernel import Flow, msg
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.inspection import retention
@@ -244,3 +244,15 @@ def test_a_flow_that_is_still_working_is_awaited_or_says_so(flow, tmp_path):
     assert run.output("last", timeout_s=0) == 1
     (tmp_path / "2").touch()
     assert run.output("last") == 2
+
+
+def test_messages_that_a_busy_debug_node_has_displaced_are_a_warning(flow, caplog):
+    rare, busy = flow.inject(name="in").split().switch(msg.payload < 1, otherwise=True)
+    rare.debug(name="rare")
+    busy.debug(name="busy")
+    run = flow.run()
+    for count, is_warned in ((3, False), (10_002, True)):
+        run.send("in", {"payload": list(range(count))})
+        assert run.wait(60)
+        run.values("rare")
+        assert ('"rare" may be missing' in caplog.text) == is_warned

@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import itertools
 import json
+import logging
 import time
 import warnings
 from collections.abc import Callable, Iterable, Mapping, Sized
@@ -109,6 +110,7 @@ class LiveRun(ExtendedRun):
         self._pump: asyncio.Task[None] | None = None
         self._on_stop: Callable[[], None] | None = None
         self._tapped: dict[str | None, BoundedBuffer[Message]] = {}
+        self._warned_of_limit: set[str | None] = set()
         self._listeners: list[tuple[str | None, Listener]] = []
         self._calls = Calls(document, run)
         self._calls.on_call = self._note_call
@@ -415,6 +417,8 @@ class LiveRun(ExtendedRun):
     def messages(self, node: str | NodeId | None = None) -> Messages:
         """Return the last 10,000 messages (up to 1 GiB) that reached a node, oldest first.
 
+        Debug nodes share that limit with the log. You get a warning if messages were dropped.
+
         ``async for msg in run.messages("out")`` also yields new messages until the flow stops.
         ``run.messages("out").follow()`` is the synchronous equivalent.
 
@@ -429,6 +433,13 @@ class LiveRun(ExtendedRun):
         id = entry["id"] if entry else None
         if entry and entry["type"] != "debug" and self._running:
             engine_loop().call(self._tap, id)
+        if self._tapped.get(id, self._events).has_evicted and id not in self._warned_of_limit:
+            self._warned_of_limit.add(id)
+            logging.getLogger(__name__).warning(
+                "Earlier messages of %s may be missing: a run keeps its last 10,000 debug messages "
+                "and log lines, up to 1 GiB. To keep all, write them to a file.",
+                f'node "{node}"' if node else "the debug nodes",
+            )
         return Messages(self._so_far(id), partial(self._subscribe, id))
 
     def _so_far(self, id: str | None) -> list[Message]:

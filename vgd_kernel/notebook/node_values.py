@@ -16,7 +16,7 @@ from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.values.deferred import computed
 from vgd_kernel.services.inspection.node_data import NodeData, PortData, RetainedMessage
-from vgd_kernel.services.inspection.retention import Retention
+from vgd_kernel.services.inspection.retention import MAX_MESSAGES, Retention
 from vgd_kernel.services.inspection.snapshots import Snapshot
 
 _KEEP_ALL = "Run the flow again with flow.run(keep_data=True)."
@@ -142,7 +142,12 @@ def _choose(ports: Sequence[PortData], which: str, number: int | None) -> Retain
                 )
     matches = [each for port in ports for each in port.messages if number in (None, each.number)]
     if not matches:
-        raise FlowError(f"Message {number} {which} was not retained.")
+        count = max(port.count for port in ports)
+        if number is not None and not 0 < number <= count:
+            raise FlowError(f"The messages {which} are numbered from 1 to {count:,}.")
+        raise FlowError(
+            f"Message {number} {which} was not retained. An output keeps at most {MAX_MESSAGES}."
+        )
     message = max(reversed(matches), key=lambda each: each.time_s)
     if message.omitted:
         raise FlowError(

@@ -98,6 +98,7 @@ class BoundedBuffer(Generic[ItemT]):
         self._max_items = most
         self._max_bytes = max_bytes
         self._bytes = 0
+        self.has_evicted = False
 
     def __len__(self) -> int:
         return len(self._items)
@@ -115,3 +116,4 @@ class BoundedBuffer(Generic[ItemT]):
             self._bytes > self._max_bytes and len(self._items) > 1
         ):
             self._bytes -= self._items.popleft()[1]
+            self.has_evicted = True
