@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import islice
 from pathlib import Path
@@ -204,8 +204,10 @@ class SqliteDriver:
         insert = f"INSERT INTO {target} ({table.names}) VALUES ({marks})"  # noqa: S608 - quoted
         columns = enumerate(table.columns.items())
         times = {at: quoted(name) for at, (name, type) in columns if TEMPORAL.match(type)}
+        days = {name.lower() for name, type in stored if (type or "").upper() == "DATE"}
+        rows = _with_days(table, days)
         try:
-            rows = with_stored_time_format(table.data, self._connection, target, times)
+            rows = with_stored_time_format(rows, self._connection, target, times)
         except ValueError as error:
             raise SqlError(f"Could not append: {error}.") from None
         self._connection.executemany(insert, rows)
@@ -290,6 +292,16 @@ class SqliteDriver:
         else:
             return apsw.SQLITE_OK
         return apsw.SQLITE_DENY
+
+
+def _with_days(table: Incoming, days: Collection[str]) -> Any:
+    """Return a table's rows without the times of those columns that have only midnights."""
+    rows, midnight = table.data, "T00:00:00"
+    for at, (name, type) in enumerate(table.columns.items()):
+        is_day = type == "TIMESTAMP" and name.lower() in days
+        if is_day and all((row[at] or midnight).endswith(midnight) for row in rows):
+            rows = [(*row[:at], row[at] and row[at][:10], *row[at + 1 :]) for row in rows]
+    return rows
 
 
 def _for_one(function: Callable[..., list[Any]], *values: Any) -> Any:

@@ -935,3 +935,17 @@ def test_a_zoned_parameter_is_compared_as_an_instant(desk, zone):
 def test_an_empty_column_that_is_summed_says_what_to_do(desk):
     empty = pd.DataFrame({"v": pd.Series([None], dtype="string")})
     assert "set the types" in outcome(desk, "SELECT sum(v) AS total FROM payload", empty)
+
+
+@only("sqlite")
+@pytest.mark.parametrize("first", [None, "2026-03-01", "2026-03-01T00:00:00"])
+def test_a_table_is_written_to_a_date_column_as_days_unless_it_has_times(desk, first):
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (d DATE)"
+    table = pd.DataFrame({"d": pd.to_datetime(["2026-03-02", None])})
+    if first:
+        desk.rows(f"INSERT INTO @ VALUES ('{first}')")
+    outcome(desk, "", table, table=desk.table)
+    stored = [row["d"] for row in desk.rows("SELECT d FROM @")]
+    assert stored[-2:] == ["2026-03-02" + (first or "")[10:], None]
+    query = "SELECT d FROM @ WHERE d IN (SELECT date(d) FROM payload)"
+    assert warnings_of(desk, query, table)[1] == []

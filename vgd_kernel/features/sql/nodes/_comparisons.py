@@ -30,9 +30,14 @@ def suspects(message: Arguments, sql: str, database: Database) -> list[str]:
     if database.table:
         return []
     if database.dialect == "sqlite":
-        words, samples = words_of(_DATE_CALL.sub("0", sql), "sqlite"), _samples(message.values)
+        bare = _DATE_CALL.sub("0", sql)
+        words, samples = words_of(bare, "sqlite"), _samples(message.values)
         is_used = {"*", "?"} & {*words}
-        return [x for x, cell in samples.items() if _is_day(cell) and (is_used or x in words)]
+        converted = words_of(" ".join(call[0] for call in _DATE_CALL.finditer(sql)), "sqlite")
+        named = {
+            x for x in words if x not in converted or re.search(rf"(?i):{re.escape(x)}\b", bare)
+        }
+        return [x for x, cell in samples.items() if _is_day(cell) and (is_used or x in named)]
     pairs = compared_names(sql, database.dialect) if database.dialect in ("duckdb", "mysql") else ()
     samples = _samples(message.values) if pairs else {}
     return [column for column, name in pairs if _is_number(samples.get(name))]
