@@ -239,6 +239,17 @@ describe('secrets in forms', () => {
     expect(entry()).toMatchObject({ vgd: { secrets: ['password'], secretsOf: 'n@copy' } });
   });
 
+  it('replace a value that the code has given', async () => {
+    const node = { id: 'n', type: 'client', credentials: { password: 'old', user: 'ada' } };
+    open({ ...node, vgd: { secrets: ['password'] } }, { ask: () => Promise.resolve(null) });
+    type('secret-password', 'hunter2');
+    await act(async () => {
+      click('form-done');
+      await Promise.resolve();
+    });
+    expect(entry()?.['credentials']).toEqual({ user: 'ada' });
+  });
+
   it('that nobody keeps change nothing, and the form says so', async () => {
     open({ id: 'n', type: 'client' });
     type('secret-password', 'hunter2');

@@ -1,7 +1,7 @@
 /** The settings form of one entry. It edits a draft, and Done applies it as one undo step. */
 
 import { useEffect, useMemo, useRef, useState, type JSX, type ReactNode } from 'react';
-import { sameJson, tabOf, type Entry, type Json } from '../../model/entry.js';
+import { isObject, sameJson, tabOf, type Entry, type Json } from '../../model/entry.js';
 import { secretsOwner, secretsSet, withSecrets } from '../../model/secrets.js';
 import { nodeLabel } from '../../model/labels.js';
 import { causesOf } from '../../model/problems.js';
@@ -84,6 +84,11 @@ export function NodeForm(props: NodeFormProps): ReactNode {
     if (secrets.size > 0) {
       const own = { ...entry, vgd: values['vgd'] ?? null };
       changed.push(['vgd', withSecrets(own, namesAfter(entry, secrets), place)]);
+      const literals = isObject(entry['credentials']) ? Object.entries(entry['credentials']) : [];
+      const rest = literals.filter(([name]) => !secrets.has(name)); // they would take precedence
+      if (rest.length < literals.length) {
+        changed.push(['credentials', rest.length > 0 ? Object.fromEntries(rest) : undefined]);
+      }
     }
     if (fresh) actions.addConfig({ ...entry, ...definedFields(changed) });
     else if (changed.length > 0) {
