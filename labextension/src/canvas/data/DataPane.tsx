@@ -91,7 +91,7 @@ export function DataPane({ node, entry, data, side, isTitled }: PaneProps): JSX.
             <option value="">Latest message</option>
             {port.messages.toReversed().map(each => (
               <option key={each.ref} value={each.ref}>
-                #{grouped(each.number)} at {clock(each.time)}
+                #{each.number > 0 ? grouped(each.number) : '?'} at {clock(each.time)}
               </option>
             ))}
           </select>
@@ -158,7 +158,7 @@ const MessageList = memo(function MessageList(props: {
         <div className="vgd-line-item" role="listitem" key={each.ref}>
           <header>
             <time>{clock(each.time)}</time>
-            <span className="vgd-line-detail">#{grouped(each.number)}</span>
+            <span className="vgd-line-detail">#{each.number > 0 ? grouped(each.number) : '?'}</span>
           </header>
           <MessageTree node={props.node} message={each} isOpen={index === 0} />
         </div>

@@ -139,7 +139,7 @@ def _print_data(data: Json, *, as_json: bool) -> None:
                     line = {**each, "side": side, "port": port["port"], "msg": to_jsonable(msg)}
                     say(json.dumps(line, ensure_ascii=False))
                     continue
-                place = f"{each['number']} of {port['count']}"
+                place = f"{each['number'] or '?'} of {port['count']}"
                 label = "Input" if side == "input" else f"Output {port['port'] + 1}"
                 say(f"{label}, message {place}. {each['omitted']}".strip())
                 payload = msg.get("payload")

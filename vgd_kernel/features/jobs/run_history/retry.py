@@ -35,7 +35,7 @@ from vgd_kernel.services.secrets.intake import VALUE
 
 Json = dict[str, Any]
 
-_AGAIN = "Resume the run instead: vgd job run JOB --resume RUN."
+_AGAIN = "Resume the run instead: vgd job run JOB --resume RUN. That repeats nodes' side effects."
 """The advice when a retry is impossible; a new run would append the same rows again."""
 
 

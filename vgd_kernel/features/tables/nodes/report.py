@@ -66,7 +66,8 @@ class Report(Node):
     The page is written when every wire has delivered its section (up to 100 sections). If a section
     is still missing after the **Wait** time, the page reports that.
 
-    **Output**: a message with the HTML in `payload`, its path in `filename`, and `pdf`.
+    **Output**: a message with the HTML in `payload`, its path in `filename`, its title in
+    `topic`, and `pdf`.
     """
 
     spec = NodeSpec(
