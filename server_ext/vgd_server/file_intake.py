@@ -21,6 +21,7 @@ from typing import Any
 from tornado import web
 
 from vgd_kernel.app import secret_store
+from vgd_kernel.model.document.file_style import RoomText
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.model.flow import Entry, parse_entries
 from vgd_kernel.model.registry import installed
@@ -166,4 +167,7 @@ def _content(model: dict[str, Any], path: str) -> bytes | None:
 
 
 def _with_content(model: dict[str, Any], content: bytes) -> dict[str, Any]:
+    """Return the model to save instead, and let the open document that it came from know."""
+    if isinstance(text := model["content"], RoomText):
+        text.rewritten = content.decode()
     return {**model, "format": "text", "content": content.decode()}

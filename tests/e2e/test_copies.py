@@ -81,8 +81,20 @@ def test_a_cell_s_canvas_updates_its_job_after_a_restart(lab, page):
 
 
 def test_a_file_s_canvas_updates_its_deployment(lab, page):
+    update_from_a_file(lab, page)
+
+
+@pytest.mark.long
+def test_a_file_s_canvas_updates_its_deployment_without_collaboration(plain_lab, page):
+    update_from_a_file(plain_lab, page)
+
+
+def update_from_a_file(lab, page):
     place = {"z": "tab", "x": 300, "wires": []}
     nodes = [{"id": id, "type": "debug", "y": y, **place} for id, y in (("a", 100), ("b", 200))]
+    headers = [{"keyType": "other", "keyValue": "X-API-Key", "valueType": "other"}]
+    ask = {"url": lab.url, "headers": headers, "y": 300, **place, "wires": [[]]}
+    nodes.append({"id": "ask", "type": "http request", **ask})
     write_json(lab.root / "filed.flow.json", [{"id": "tab", "type": "tab", "label": "t"}, *nodes])
     tidy(page, lab)
     open_lab(page, lab, "filed.flow.json")
@@ -97,4 +109,19 @@ def test_a_file_s_canvas_updates_its_deployment(lab, page):
     picture(page, "copies-file")
     deployment.get_by_test_id("copy-update").click()
     expect(deployment).to_contain_text("revision 2Up to date")
+
+    # The file gets a reference in place of a typed key, and so does the open document.
+    editor.get_by_test_id("node-ask").dblclick()
+    editor.get_by_test_id("field-headers.0.valueValue").fill("NewKey1Rot88Abc")
+    editor.get_by_test_id("form-done").click()
+    if not lab.collaborative:  # else the server saves by itself
+        page.keyboard.press("Control+s")
+    model = "window.jupyterapp.shell.currentWidget.context.model"
+    page.wait_for_function(f"{model}.toString().includes('${{secret:') && !{model}.dirty")
+    assert page.evaluate(f"{model}.toString()") == (lab.root / "filed.flow.json").read_text()
+    expect(deployment).to_contain_text("Outdated")
+    deployment.get_by_test_id("copy-update").click()
+    expect(deployment).to_contain_text("revision 3Up to date")
+    expect(editor.get_by_test_id("problem-ask")).to_have_count(0)
+    picture(page, "copies-file-secret")
     lab.fetch("vgd/api/deployments/filed", "DELETE")

@@ -100,3 +100,15 @@ def test_a_file_that_changes_after_a_save_is_taken_as_it_is():
     theirs.update("b", {"name": "theirs"}, remove=["x"])
     flow.set(theirs.to_json())
     assert flow.get() == theirs.to_json()
+
+
+def test_the_references_that_the_server_saved_are_merged_with_later_edits():
+    flow = opened(COMPACT)
+    flow._nodes["b"]["token"] = "plain"
+    text = flow.get()
+    text.rewritten = text.replace("plain", "${secret:token-1}")
+    flow._nodes["b"]["name"] = "later"
+    flow.hash = "digest of what was saved"
+    entry = FlowDocument.from_json(flow.get()).entry("b")
+    assert (entry["token"], entry["name"]) == ("${secret:token-1}", "later")
+    assert "conflicts" not in flow._meta

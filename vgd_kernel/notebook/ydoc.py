@@ -18,7 +18,7 @@ from typing import Any
 from jupyter_ydoc.ybasedoc import YBaseDoc
 from pycrdt import Awareness
 
-from vgd_kernel.model.document.file_style import FileStyle
+from vgd_kernel.model.document.file_style import FileStyle, RoomText
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry, FlowDocument, parse_entries
 from vgd_kernel.model.revisions.three_way import Merged, merge
@@ -40,6 +40,7 @@ class YFlow(YBaseDoc):  # type: ignore[misc]  # the base class comes without typ
             self.undo_manager.expand_scope(root)
         self._style = FileStyle(_NEW)
         self._returned = self._on_disk = ""  # the text last returned, and the text on disk
+        self._saving = RoomText()
 
     @property
     def version(self) -> str:
@@ -56,7 +57,8 @@ class YFlow(YBaseDoc):  # type: ignore[misc]  # the base class comes without typ
         source = self._meta.get("source", _NEW)
         if source != self._style.source:
             self._style = FileStyle(source)
-        return self._style.write(entries)
+        self._saving = RoomText(self._style.write(entries))
+        return self._saving
 
     def set(self, value: str) -> None:
         """Load the text of the file, writing only the differences."""
@@ -105,6 +107,9 @@ class YFlow(YBaseDoc):  # type: ignore[misc]  # the base class comes without typ
     @hash.setter
     def hash(self, value: str) -> None:
         self._on_disk = self._returned
+        saved, self._saving = self._saving, RoomText()
+        if saved.rewritten is not None:
+            self.set(saved.rewritten)
         YBaseDoc.hash.fset(self, value)
 
     def observe(self, callback: Callable[[str, Any], None]) -> None:

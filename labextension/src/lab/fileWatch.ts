@@ -9,6 +9,7 @@ import type { Contents } from '@jupyterlab/services';
 import { parseEntries } from '../model/parse.js';
 import type { Entry } from '../model/entry.js';
 import type { Live } from '../model/live.js';
+import { differences } from '../model/revisions/difference.js';
 import type { FlowModel } from './flowModel.js';
 
 const PAUSE_MS = 2000;
@@ -26,6 +27,7 @@ export class FileWatch {
   private ended = false;
   /** The merge base: the flow as last loaded or saved. */
   private base: readonly Entry[];
+  private sent: readonly Entry[] = [];
   private merging: Promise<void> | null = null;
   private saving = false;
   private readonly save: () => Promise<void>;
@@ -43,6 +45,7 @@ export class FileWatch {
       await this.merging?.catch(() => undefined); // it may predate the change
       await this.merge().catch(() => undefined); // the save reports server errors
       await this.save();
+      await this.takeReferences().catch(() => undefined); // the next save tries again
     };
     this.wait();
   }
@@ -68,7 +71,23 @@ export class FileWatch {
 
   private onSaved(_context: unknown, state: DocumentRegistry.SaveState): void {
     this.saving = state === 'started';
-    if (state === 'completed') this.base = this.entries() ?? [];
+    if (state === 'started') this.sent = this.entries() ?? [];
+    if (state === 'completed') this.base = this.sent;
+  }
+
+  /** The server saves references in place of secrets; the document takes them from the file. */
+  private async takeReferences(): Promise<void> {
+    if (this.isCollaborative) return;
+    const { context, base } = this;
+    const file = await this.contents.get(context.path, { content: true, type: 'file' });
+    const onDisk = parseEntries(String(file.content));
+    const local = this.entries();
+    const isOurs = base === this.base && !this.isNewer(file.last_modified);
+    if (!local || !isOurs || differences(base, onDisk).length === 0) return;
+    const { dirty } = context.model;
+    context.model.sharedModel.flow.merge(base, local, onDisk);
+    context.model.dirty = dirty;
+    this.base = onDisk;
   }
 
   private wait(): void {

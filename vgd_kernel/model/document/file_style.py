@@ -63,6 +63,15 @@ class _Separators:
         return replace(self, open=self.open + unit, comma=self.comma + unit, close=self.open)
 
 
+class RoomText(str):
+    """The text that a collaboration room saves; ``rewritten`` is set if secrets are moved out.
+
+    A room assumes that the file holds what it saved, and has no other way to learn otherwise.
+    """
+
+    rewritten: str | None = None
+
+
 class FileStyle:
     """The formatting of one flow file. A file that is not a flow gets the canonical form."""
 
