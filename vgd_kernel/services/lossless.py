@@ -98,7 +98,7 @@ def write(value: Any, path: str = "msg", depth: int = 0) -> Any:
 
 def _without_secret(text: str, path: str) -> str:
     if redact(text) != text:
-        raise MessageError(f"{redact(path)} contains a secret, which must not be stored in a file")
+        raise MessageError(f"{redact(path)} contains a secret, and secrets are not saved")
     return text
 
 

@@ -554,9 +554,12 @@ async def test_sharing_a_pipeline_warns_about_its_steps_and_moves_its_parameters
     monkeypatch.setenv("VGD_HUB_SERVICE", service.url)
     monkeypatch.setenv("JUPYTERHUB_API_TOKEN", "ada")
     await asyncio.to_thread(lambda: vgd.Job(job, "@plant").share("ben"))
-    assert "the job's parameters: sid\n  the step step.ipynb: Badge\nTo move" in caplog.text
+    assert (
+        "the job's parameters: sid\n  the code in the step step.ipynb: Badge\nTo move"
+        in caplog.text
+    )
 
-    step = {"place": "the step step.ipynb", "name": "Badge", "is_movable": False}
+    step = {"place": "the code in the step step.ipynb", "name": "Badge", "is_movable": False}
     for item in (f"job&name={job}", "flow&name=a.flow.json", "deployment&name=a"):
         assert await service.ask("ada", f"POST plain-secrets?kind={item}") == {"secrets": [step]}
     stored = (await keeper.platform[Schedule].get(job)).parameters

@@ -228,7 +228,8 @@ function Header(props: HeaderProps): JSX.Element {
     onPlace({ ...place, run: started.id, entry: 'latest' });
   };
   const isBroken = ['failed', 'interrupted'].includes(history.nodes[node]?.state ?? '');
-  const hasRetry = history.retry && history.failed_node && run?.state !== 'succeeded';
+  const hasFailed = history.failed_node && run?.state !== 'succeeded';
+  const hasRetry = history.retry && hasFailed && permissions.has('jobs:run');
   const state =
     run && history.state !== 'failed' && entries.length <= 1 ? run.state : history.state;
   return (
@@ -293,7 +294,7 @@ function Header(props: HeaderProps): JSX.Element {
             Debug with this data
           </button>
         ) : null}
-        {hasRetry && permissions.has('jobs:run') ? (
+        {hasRetry ? (
           <button
             type="button"
             className="vgd-history-main"

@@ -164,6 +164,12 @@ function PlainSecrets(props: Shareable & { readonly isRead: boolean }): JSX.Elem
           Move to the secret store
         </button>
       ) : null}
+      {secrets.some(each => !each.is_movable) ? (
+        <p>
+          To move a secret out of a notebook, store it with <code>vgd secret set NAME</code> and
+          replace it in the code with <code>vgd_kernel.secret("NAME")</code>.
+        </p>
+      ) : null}
       {failure ? <p className="vgd-side-reason">{failure}</p> : null}
     </div>
   );
