@@ -16,7 +16,7 @@ from vgd_kernel.features.jobs.running.masking import masked
 from vgd_kernel.features.jobs.running.notebook_process import _at_line
 from vgd_kernel.features.jobs.running.server_jobs import _unmasked
 from vgd_kernel.features.jobs.service import Schedule
-from vgd_kernel.features.jobs.validation import JobValidator, read_job
+from vgd_kernel.features.jobs.validation import JobValidator, read_job, stored_parameters
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.secrets import SecretStore
@@ -196,3 +196,10 @@ async def test_a_secret_in_a_result_reaches_the_next_step_and_job(tmp_path, monk
     assert got.read_text() == f"{SIGNED} {{}}\n {{'url': '{SIGNED}'}}\n"
     files = [file for file in tmp_path.rglob("*") if file.is_file() and file != got]
     assert [file for file in files if b"Zq7-" in file.read_bytes()] == []
+
+
+def test_a_flow_job_s_parameter_with_a_secret_s_name_is_stored_whatever_it_holds(tmp_path):
+    store, values = SecretStore(tmp_path, installed()), {"db_password": 'a&b"c<9>', "site": "n"}
+    stored = stored_parameters(store, tmp_path / "gone.flow.json", values)
+    assert stored["db_password"].startswith("${secret:")
+    assert {name: store.resolve(text) for name, text in stored.items()} == values

@@ -50,6 +50,7 @@ from vgd_kernel.model.errors import FlowError, wanted
 from vgd_kernel.model.net.mqtt import can_subscribe
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.security.literal_secrets import references_in, replace_literals
+from vgd_kernel.model.security.recognition import is_named_secret
 from vgd_kernel.model.security.redaction import REDACTED
 from vgd_kernel.model.services import DUE_TIME_VARIABLE
 from vgd_kernel.model.values.serialize import to_unredacted
@@ -475,6 +476,7 @@ def stored_parameters(
     declared = set[str]()
     with contextlib.suppress(TargetError):  # an old job's file may be gone
         declared = secret_parameters(read_flow(target).entries())
+    declared |= {name for name, text in texts.items() if is_named_secret(name, text)}
     return dict(values) | store.take_in(
         target,
         lambda intake: {
