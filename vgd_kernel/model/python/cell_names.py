@@ -21,6 +21,9 @@ MUTATORS = frozenset({"shuffle", "heapify", "heappush", "heappop", "heapreplace"
 
 _IN_PLACE = "append|extend|insert|remove|pop|popitem|clear|sort|reverse|discard|setdefault|update"
 
+_SELECTORS = frozenset({"next", "min", "max", "filter", "enumerate", "zip", "reversed"})
+"""Built-in functions that return or yield the items of their arguments."""
+
 _IMPLICIT = frozenset({"__classdict__", "__conditional_annotations__"})
 """Names that the compiler of Python 3.14 adds for annotations."""
 
@@ -113,9 +116,23 @@ def changed_by(source: str, containers: Container[str]) -> set[str]:
                 if re.fullmatch(_IN_PLACE, method) or "inplace=True" in ast.unparse(part):
                     changed.update(_root(part))
             case ast.For(target=target, iter=value) | ast.Assign(targets=[target], value=value):
-                if not re.search(r"copy\(|:", ast.unparse(value)):
-                    owners += [(_stored(target), root) for root in _root(value)]
-    return changed | {root for items, root in owners if items & changed and root in containers}
+                owners += [(_stored(target), owner) for owner in _owners(value, containers)]
+    for _ in owners:  # an alias of an alias
+        changed |= {owner for items, owner in owners if items & changed}
+    return changed
+
+
+def _owners(value: ast.expr, containers: Container[str]) -> Iterator[str]:
+    """Yield the names whose object, or one of whose items, an expression may give."""
+    match value:
+        case ast.Name(id=name):
+            yield name
+        case ast.Call(func=ast.Name(id=name), args=args) if name in _SELECTORS:
+            yield from (owner for each in args for owner in _owners(each, containers))
+        case ast.GeneratorExp(elt=ast.Name()):
+            yield from _owners(value.generators[0].iter, containers)
+        case _ if not re.search(r"copy\(|:", ast.unparse(value)):
+            yield from (root for root in _root(value) if root in containers)
 
 
 def _define(statement: ast.stmt, lines: Sequence[str], number: int, names: CellNames) -> None:
