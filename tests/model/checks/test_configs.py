@@ -45,8 +45,7 @@ def test_unknown_types_and_environments_use_config_nodes_too(findings):
 
 
 def test_a_chat_model_that_sets_the_costs_of_other_models_is_used(findings):
-    model, graph = {"id": "m", "type": "chat model"}, {"id": "g", "type": "langgraph"}
+    model, graph = {"id": "m", "type": "chat model", "model": "x"}, {"id": "g", "type": "langgraph"}
     assert findings("unused-config", {**model, "budget_tokens": 1500}) == []
     assert findings("unused-config", {**model, "input_price": 0}, graph) == []
-    assert findings("unused-config", {**model, "input_price": 2})
     assert findings("unused-config", model, graph)

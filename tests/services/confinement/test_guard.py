@@ -278,7 +278,7 @@ async def test_a_notebook_has_the_limits_of_sandboxed_code(home, code, limits, k
         assert flow.caught[0]["error"]["code"] == f"sandbox-{kind}"
 
 
-@pytest.mark.long("tests/features/jobs/routes/test_jobs.py")
+@pytest.mark.long("features/jobs/routes/test_jobs.py")
 async def test_a_notebook_says_that_its_sandbox_has_no_secrets(home):
     notebook = new_notebook(cells=[new_code_cell("import vgd_kernel; vgd_kernel.secret('a')")])
     notebook.metadata["kernelspec"] = {"name": "python3", "display_name": "Python"}

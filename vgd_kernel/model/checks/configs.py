@@ -69,15 +69,7 @@ def _unused(view: View) -> Iterator[Problem]:
             if key not in ("id", "z", "type", "wires"):
                 used.update(text for text in strings_in(value) if text in candidates)
     for id, entry in candidates.items():
-        if id not in used and not _sets_costs(view, entry):
+        if id not in used and not getattr(view.configs.get(id), "applies_to_flow", False):
             action = "Select it in a node's form, or remove it."
             seen = "This config node is unused"
             yield make_problem(entry, "", seen, "", action, code="unused-config")
-
-
-def _sets_costs(view: View, entry: Entry) -> bool:
-    """Return whether a chat model has the flow's budget, or prices for a graph's own models."""
-    has_prices = any(entry.get(name) is not None for name in ("input_price", "output_price"))
-    has_budget = bool(entry.get("budget") or entry.get("budget_tokens"))
-    is_needed = has_budget or (has_prices and any(view.of_type("langgraph")))
-    return is_needed and has_type(entry, "chat model")

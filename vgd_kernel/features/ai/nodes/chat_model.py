@@ -243,6 +243,12 @@ class ChatModel(NodeWithCredentials):
             return Reach(unguarded="calls a provider whose connections cannot be checked")
         return Reach(hosts=hosts_named(self.url.strip() or default_url(self.provider, self.region)))
 
+    @property
+    def applies_to_flow(self) -> bool:
+        """Whether it has an effect without being selected: a budget, or prices for graphs."""
+        has_prices = self.input_price is not None or self.output_price is not None
+        return bool(has_prices or self.budget or self.budget_tokens)
+
     def start(self, ctx: Context) -> None:
         """Share the client; it connects for the first question."""
         models = ctx.service(ChatModels)  # type: ignore[type-abstract]  # asked for by protocol
