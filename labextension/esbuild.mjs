@@ -49,6 +49,23 @@ const usedParts = {
   }
 };
 
+/** Replaces React Flow's messages for developers, which it prints only in development, by codes. */
+const errorCodes = {
+  name: 'error-codes',
+  setup(build) {
+    build.onLoad(
+      { filter: /@xyflow[\\/]system[\\/]dist[\\/]esm[\\/]index\.m?js$/ },
+      async ({ path }) => ({
+        contents: (await readFile(path, 'utf-8')).replaceAll(
+          /^ +(error\d+): \(.*,$/gm,
+          "$1: () => 'React Flow $1',"
+        ),
+        loader: 'js'
+      })
+    );
+  }
+};
+
 /** Leaves out the schema library of lib0 (2 kB), which Yjs never calls. */
 const noSchemas = {
   name: 'no-schemas',
@@ -85,7 +102,7 @@ await esbuild.build({
   outdir: 'vgd_kernel/notebook/static',
   minify: !development,
   jsx: 'automatic',
-  plugins: [ownYjs, noColours, usedParts, noSchemas],
+  plugins: [ownYjs, noColours, usedParts, noSchemas, ...(development ? [] : [errorCodes])],
   legalComments: 'linked',
   define: { 'process.env.NODE_ENV': development ? '"development"' : '"production"' }
 });

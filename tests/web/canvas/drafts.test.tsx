@@ -109,6 +109,7 @@ describe('a page that goes', () => {
     );
     const { doc } = show();
     fireEvent.click(screen.getByTestId('notice-offer'));
+    expect(screen.getByTestId('form-restored').textContent).toContain('not applied');
     fireEvent.click(screen.getByTestId('form-done'));
     expect(doc.getSnapshot().byId.get('a')).toMatchObject({ name: 'Zähler', topic: 'new' });
   });

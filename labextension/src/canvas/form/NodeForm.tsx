@@ -37,6 +37,7 @@ export function NodeForm(props: NodeFormProps): ReactNode {
   const [secrets, setSecrets] = useState(before.secrets);
   const end = useDraft(entry, { changes, secrets });
   const [part, setPart] = useState('properties');
+  const isRestored = Object.keys(before.changes).length > 0;
   const [refused, setRefused] = useState('');
   const values: Draft = { ...entry, ...changes };
   const parts = partsOf(entry, palette, store.getSnapshot());
@@ -198,6 +199,11 @@ export function NodeForm(props: NodeFormProps): ReactNode {
             {problem.text}
           </p>
         ))}
+        {isRestored && Object.keys(changes).length > 0 ? (
+          <p className="vgd-finding" data-testid="form-restored">
+            This form has earlier input that was not applied. Cancel discards it.
+          </p>
+        ) : null}
         {refused ? (
           <p className="vgd-finding" role="alert" data-testid="form-refused">
             {refused}
