@@ -24,8 +24,8 @@ PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
 EXTRAS = sorted(PROJECT["optional-dependencies"].keys() - {"dev", "docs"})
 
 TEST_TOOLS = (
-    "aiosmtpd", "httpx2", "hypothesis", "openapi-spec-validator", "playwright", "pypdf", "pytest",
-    "pytest-asyncio", "pytest-jupyter", "pytest-timeout", "python-docx",
+    "aiosmtpd", "httpx2", "hypothesis", "openapi-spec-validator", "playwright", "psycopg2-binary",
+    "pypdf", "pytest", "pytest-asyncio", "pytest-jupyter", "pytest-timeout", "python-docx",
 )  # fmt: skip
 
 KERNEL_TESTS = """

@@ -102,9 +102,10 @@ class SklearnModel:
         import pandas as pd
 
         table = pd.DataFrame(rows, columns=list(self._columns))
-        empty = [self._columns[at] for at in self._text_columns if types[at] is str]
-        empty = [name for name in empty if table[name].dtype.kind == "f"]
-        return table.astype(dict.fromkeys(empty, object)) if empty else table
+        # an encoder that was fitted on objects needs them for empty cells and booleans too
+        names = [self._columns[at] for at in self._text_columns if types[at] in (str, bool)]
+        names = [name for name in names if table[name].dtype.kind in "fb"]
+        return table.astype(dict.fromkeys(names, object)) if names else table
 
     def _predict(self, rows: Rows) -> Outputs:
         try:

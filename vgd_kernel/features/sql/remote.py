@@ -41,6 +41,7 @@ _REFUSED_AS_READ_ONLY, _CANCELLED = "25006", "57014"  # SQLSTATE
 _UNDEFINED_NAMES = ("42703", "42P01", "3F000")  # a column, a table or a schema
 _TYPE_MISMATCHES = ("42883", "42804")  # of a function or an operator, and of a column
 _MYSQL_REFUSALS = (1044, 1045, 1049)  # the account or the database name is wrong
+_MYSQL_READ_ONLY = 1792
 _MYSQL_DUPLICATE = 1062  # what INSERT IGNORE is meant to skip
 _MYSQL_COMMITS = frozenset({"create", "alter", "drop", "truncate", "rename"})
 _MYSQL_TYPES = {(1, 1): "BOOLEAN", 4: "FLOAT", 11: "TIME", 245: "JSON"}  # by code (and length)
@@ -397,6 +398,8 @@ class ServerDriver:
             return self._unreachable(error)
         cause = getattr(error, "orig", error)
         state = getattr(cause, "sqlstate", "")
+        if self._is_mysql and cause.args[:1] == (_MYSQL_READ_ONLY,):  # older drivers have no state
+            state = _REFUSED_AS_READ_ONLY
         if state == _REFUSED_AS_READ_ONLY and self._database.read_only:
             return read_only_error(self._database)
         if state == _CANCELLED and "timeout" in str(cause):

@@ -376,6 +376,7 @@ def test_a_named_index_and_numbers_as_headings_are_ordinary_columns():
 
 
 @pytest.mark.skipif(pd.__version__.startswith("2."), reason="needs copy-on-write")
+@pytest.mark.integration
 def test_columns_that_a_step_leaves_alone_are_not_copied():
     frame, _ = step("add column", left="qty", number=2).apply(SALES)
     assert np.shares_memory(frame["id"].to_numpy(), SALES["id"].to_numpy())
