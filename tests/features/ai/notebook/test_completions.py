@@ -9,6 +9,8 @@ from model_server import Call, Refuse, Say
 from patience import PATIENCE_S
 
 from vgd_kernel import app
+from vgd_kernel.features.ai.nodes._completions import CompletionRequest
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
@@ -154,3 +156,9 @@ def test_a_failure_is_an_error_and_is_not_retried(publish, server, details, text
 def test_there_is_no_api_without_a_key(flow):
     flow.add("chat in", api="/v1") >> flow.add("chat out")
     assert "The API has no key" in " ".join(map(str, flow.run().engine.problems))
+
+
+def test_tool_calls_in_the_history_are_refused_by_name():
+    body = b'{"model": "m", "messages": [{"role": "assistant", "content": null}, {"role": "tool"}]}'
+    with pytest.raises(FlowError, match="Tool calls in the history are not supported"):
+        CompletionRequest.read(body)

@@ -144,6 +144,8 @@ class CompletionRequest(BaseModel):
         try:
             request = cls.model_validate_json(body)
         except ValidationError as error:
+            if any(each["input"] == "tool" and "role" in each["loc"] for each in error.errors()):
+                raise FlowError("Tool calls in the history are not supported. Omit them.") from None
             first = error.errors()[0]
             place = ".".join(map(str, first["loc"][:3])) or "request body"
             raise FlowError(f"Invalid {place}: {first['msg']}.") from None
