@@ -320,7 +320,7 @@ def _resolve(
         elif (
             refers_to == "nodes"
             and isinstance(value, list | tuple)
-            and any(callable(each) or is_langchain_tool(each) for each in value)
+            and any(callable(v) or is_langchain_tool(v) or type(v) is type(flow) for v in value)
         ):
             key = signature.parameters[name].keys[0]  # functions among an agent's tools
             tab = _place(flow, {"type": ""}, {**arguments, "at": (0, 0)}, sources, needs_tab=True)

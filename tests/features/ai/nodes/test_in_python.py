@@ -67,6 +67,9 @@ def test_a_tool_of_another_library_is_refused_by_its_kind():
         FlowError, match=r"A dict cannot be used as a tool.*Pass a tool node or a plain function"
     ):
         Flow().add("agent", model="model", tools=[{"name": "weigh"}])
+    flow = Flow()
+    with pytest.raises(FlowError, match=r"A Flow cannot be used as a tool.*offered flow"):
+        flow.agent(model=flow.chat_model("m"), tools=[Flow()])
 
 
 def test_the_field_names_of_other_libraries_are_not_ignored():

@@ -152,7 +152,7 @@ def _add_tool(flow: BaseFlow, function: Any, tab: str | None) -> str:
     else:
         raise FlowError(
             f"A {type(function).__name__} cannot be used as a tool. Pass a tool node or a plain "
-            "function, or a LangChain tool."
+            "function, a LangChain tool or, for an offered flow, mcp_server(offer.url + '/mcp')."
         )
     if not is_type:
         with suppress(NodeConfigError):  # it awaits, or uses the flow's context
