@@ -25,6 +25,9 @@ _TYPES = {
 NUMERIC = re.compile(r"(?i)\w*INT(EGER)?\b|DECIMAL|NUMERIC|DOUBLE|FLOAT|REAL")
 TEMPORAL = re.compile(r"(?i)DATE|TIMESTAMP")
 
+WIDEN = 'Change the stored column to DECIMAL or DOUBLE. For a new table, set types in "read table".'
+_CONVERT = 'Store it as TEXT, or convert it with "clean table".'
+
 
 class Incoming(NamedTuple):
     """A table from a message.
@@ -65,9 +68,10 @@ class Incoming(NamedTuple):
                 continue
             for cell in self.data[at].to_pylist() if is_arrow else (row[at] for row in self.data):
                 if cell is not None and changes(cell):
+                    is_fraction = effect == "round" and own != "BIGINT"
                     raise SqlError(
                         f'Column "{name}" is stored as {type}, which would {effect} "{cell}". '
-                        'Store it as TEXT, or convert it with "clean table".'
+                        + (WIDEN if is_fraction else _CONVERT)
                     )
 
     def renamed(self, names: Mapping[str, str]) -> Incoming:

@@ -19,7 +19,14 @@ import sqlalchemy
 from sqlalchemy import exc
 
 from vgd_kernel.features.sql import mysql_tables
-from vgd_kernel.features.sql.incoming import Incoming, as_json, clock_duration, folded, quoted
+from vgd_kernel.features.sql.incoming import (
+    WIDEN,
+    Incoming,
+    as_json,
+    clock_duration,
+    folded,
+    quoted,
+)
 from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, too_slow
 from vgd_kernel.features.sql.postgres_parameters import describe, parameters_of, takes_json
 from vgd_kernel.features.sql.results import Fetched
@@ -409,6 +416,8 @@ class ServerDriver:
         has_capitals = any(re.search(rf'[".]{folded(x)}\b', text) for x in words if x != folded(x))
         if state in _UNDEFINED_NAMES and has_capitals:
             text += " (PostgreSQL reads unquoted names as lowercase; quote tables and columns.)"
+        if re.search(r'for type (bigint|integer|smallint): "-?\d*\.\d+"', text):
+            text += f". {WIDEN}"
         if state in _TYPE_MISMATCHES and "payload" in map(str.lower, words):
             text += f" {_UNTYPED}"
         if re.search(r"Incorrect (date|\w*time) value: '[^']*:\d\d[.\d]*(Z|[-+][\d:]+)'", text):

@@ -949,3 +949,10 @@ def test_a_table_is_written_to_a_date_column_as_days_unless_it_has_times(desk, f
     assert stored[-2:] == ["2026-03-02" + (first or "")[10:], None]
     query = "SELECT d FROM @ WHERE d IN (SELECT date(d) FROM payload)"
     assert warnings_of(desk, query, table)[1] == []
+
+
+@only(POSTGRESQL, MARIADB)
+def test_a_fraction_for_a_column_of_integers_says_what_to_change(desk):
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (kg BIGINT)"
+    error = outcome(desk, "", pd.DataFrame({"kg": [30.2]}), table=desk.table)
+    assert "Change the stored column to DECIMAL" in error
