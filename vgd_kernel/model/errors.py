@@ -31,6 +31,7 @@ from functools import cached_property
 from typing import Any, ClassVar, Literal
 
 from vgd_kernel.model.document.node_names import display_name, name_and_type
+from vgd_kernel.model.security.redaction import redact_code
 
 Severity = Literal["error", "warning"]
 ProblemCode = Literal[
@@ -274,6 +275,10 @@ class Problem:
     code: ProblemCode = "config"
     name: str = ""
     tab: str = ""
+
+    def __post_init__(self) -> None:
+        for name in ("seen", "expected"):
+            object.__setattr__(self, name, redact_code(getattr(self, name)))
 
     def __str__(self) -> str:
         name = display_name(self.node, self.name, self.type)

@@ -48,6 +48,7 @@ from vgd_kernel.model.field_modes import layout_of, with_implied_modes, without_
 from vgd_kernel.model.form import Browse, Form
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.security.guard import Reach
+from vgd_kernel.model.security.redaction import redact_code
 
 if TYPE_CHECKING:
     from vgd_kernel.model.document.expand import Expanded
@@ -597,7 +598,7 @@ def config_problems(
         text = wanted(item)
         before, marked, rest = text.partition("; expected ")
         expected, _, action = rest.partition(". ") if marked else (before, "", "")
-        seen = f"Got {item.get('input')!r}"[:120]
+        seen = redact_code(f"Got {item.get('input')!r}")[:120]
         if not marked and text[:1].isupper() and text.endswith("."):  # no phrase, but a finding
             seen, expected = f"{seen}: {text}" if item["loc"] else text, ""
         problems.append(

@@ -11,11 +11,13 @@ from vgd_server.viewers import Mask
 
 from vgd_kernel import secret
 from vgd_kernel.features.jobs.errors import FieldError
+from vgd_kernel.features.jobs.model import JobRun
 from vgd_kernel.features.jobs.run_report import RunReport
 from vgd_kernel.features.jobs.running.masking import masked
 from vgd_kernel.features.jobs.running.notebook_process import _at_line
 from vgd_kernel.features.jobs.running.server_jobs import _unmasked
 from vgd_kernel.features.jobs.service import Schedule
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.validation import JobValidator, read_job, stored_parameters
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.registry import installed
@@ -148,6 +150,22 @@ def test_a_shortened_line_or_status_shows_no_part_of_a_secret():
     for indent in range(80):
         line = _at_line(1, f"get('{'a' * indent}', headers={{'Shop': '{value}'}})")
         assert "Zq" not in mask.known(line)
+
+
+@pytest.mark.asyncio
+async def test_a_new_server_masks_a_replaced_key_in_the_error_of_an_older_run(tmp_path):
+    write(tmp_path)
+    (tmp_path / "old").mkdir()
+    write(tmp_path / "old", 'SERVICE_KEY = "Zq7nbcode2WsX4eDc"')
+    error = "ValueError: refused Zq7nbcode2WsX4eDc"
+    async with run_platform(tmp_path) as platform:
+        id = (await platform[Schedule].create({"target": "weekly.ipynb"})).id
+        old = JobRun(id="a", job=id, scheduled=1, state="failed", folder="old", error=error)
+        new = JobRun(id="b", job=id, scheduled=2, state="succeeded")
+        platform.store[RunTable].add_all([old, new])
+        for names in ([id], []):  # the job's runs, and the calendar
+            (mask := Mask()).refresh(platform, names)
+            assert mask.known(error) == "ValueError: refused [secret]"
 
 
 SIGNED = "http://plant/a?k=Zq7-signed"

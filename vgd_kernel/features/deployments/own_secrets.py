@@ -8,7 +8,7 @@ from pathlib import Path
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.security.literal_secrets import references_in, replace_references
+from vgd_kernel.model.security.literal_secrets import references_in, with_values
 from vgd_kernel.services.base_client import BaseClient
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.intake import has_moved_mark, has_moved_secrets, place_of
@@ -32,7 +32,7 @@ def with_own_secrets(server: BaseClient, entries: list[Entry]) -> list[Entry]:
         store.with_own_secrets(e) if has_moved_mark(e) and place_of(e) in lacking else e
         for e in entries
     ]
-    return list(replace_references(entries, values.get))
+    return [with_values(entry, installed().get(entry["type"]), values.get) for entry in entries]
 
 
 def send_own_secrets(server: BaseClient, file: Path) -> None:

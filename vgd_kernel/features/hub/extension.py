@@ -26,7 +26,7 @@ from vgd_kernel.services.secrets.secret_store import flow_in
 def _definitions(
     platform: Platform, names: list[str]
 ) -> Iterator[tuple[Hashable, Callable[[], Any]]]:
-    """Yield all secrets, deployments and jobs, and the code of the runs that a request names."""
+    """Yield all secrets, deployments and jobs, and the code of named and listed runs."""
     table, runs = platform.store[DeploymentTable], platform.store[RunTable]
 
     def revisions(name: str) -> list[Any]:
@@ -42,6 +42,16 @@ def _definitions(
         steps = steps_of(file, text_of(file), platform.root) if file in targets else []
         return [each for path in (file, *steps) for each in code_in(path)]
 
+    def copies(folder: str) -> list[Path]:
+        return [f for name in ("*.ipynb", INDEX) for f in (platform.root / folder).rglob(name)]
+
+    def listed(id: str) -> list[Any]:  # lists of runs have their errors and results
+        if not (run := runs.get(id)) or not (run.folder and (run.error or run.results)):
+            return []
+        code = (each for file in copies(run.folder) for each in code_in(file))
+        return [{"parameters": run.parameters}, *code]
+
+    yield from (((id, state), partial(listed, id)) for id, state in runs.states())
     stored = {}
     with contextlib.suppress(PlatformError):  # then no flow has them either
         stored = platform.secrets.export() or {}
@@ -57,8 +67,7 @@ def _definitions(
     named = [run for name in names if (run := runs.get(name) or runs.last_of(name))]
     for text in (each.model_dump_json() for each in (*jobs, *named)):
         yield hash(text), partial(json.loads, f"[{text}]")
-    for folder in (platform.root / run.folder for run in named if run.folder):
-        files |= {*folder.rglob("*.ipynb"), *folder.rglob(INDEX)}
+    files |= {file for run in named if run.folder for file in copies(run.folder)}
     for file in files:
         with contextlib.suppress(OSError):
             yield (file, file.stat().st_mtime_ns), partial(with_steps, file)

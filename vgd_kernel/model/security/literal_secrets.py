@@ -11,9 +11,11 @@ the password, key or token in a field that holds a URL. Code and other free text
 
 from __future__ import annotations
 
+import json
 import operator
 import re
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any
 
 from vgd_kernel.model.flow import Entry
@@ -33,6 +35,12 @@ Replace = Callable[[str, str], str]
 """Takes the name of a field and its secret, and returns what replaces the secret."""
 
 _REFERENCE = re.compile(r"\$\{secret:([\w.-]+)\}")
+_PYTHON = r"""#.*|\w+\b(?!['"])|(?P<prefix>\w*)(?P<quote>'{3}|"{3}|'|")(?:\\[\s\S]|[^\\])*?\2"""
+_SCRIPT = (  # comments and regular expressions may contain quotes
+    r"//.*|/\*[\s\S]*?\*/|[(,=:]\s*/(?![/*])(?:\\.|[^/\\\n])+/|"
+    r"(?P<prefix>)(?P<quote>(`)|['\"])(?:\\[\s\S]|(?(3)[^\\]|[^\\\n]))*?\2"
+)
+_TOKENS = {"python": _PYTHON, "javascript": _SCRIPT, "typescript": _SCRIPT, "json": _SCRIPT}
 _VARIABLE = re.compile(r"\s*(?:\$\{[^}]*\}|\$\([^)]*\))\s*")
 _PLACEHOLDER = re.compile(
     r"\[secret\]|\$\{|\$\(|\{\{|<[^>]*>|\*{3}|^x+$|\.\.\.|…|your[\s_-]|example|change[\s_-]?me|placeholder|"
@@ -143,6 +151,32 @@ def replace_references(value: Any, look_up: Callable[[str], str | None]) -> Any:
     if isinstance(value, str):
         return _REFERENCE.sub(lambda match: look_up(match[1]) or match[0], value)
     return _map(value, lambda _, item: replace_references(item, look_up))
+
+
+def with_values(entry: Entry, kind: type[Node] | None, look_up: Callable[[str], Any]) -> Entry:
+    """Like `replace_references`, but escape the values in the string literals of code fields."""
+
+    def in_token(token: re.Match[str]) -> Any:
+        escape = partial(_escaped, token["prefix"], token["quote"]) if token["quote"] else str
+        return replace_references(token[0], lambda name: escape(look_up(name) or ""))
+
+    filled: Entry = replace_references(entry, look_up)
+    for key, field in kind.model_fields.items() if kind else ():
+        extra: Any = field.json_schema_extra
+        language = extra.get("x-vgd", {}).get("language", "") if isinstance(extra, dict) else ""
+        language = str(entry.get(language[1:]) or "javascript") if language[:1] == "=" else language
+        if language in _TOKENS and isinstance(code := entry.get(name := field.alias or key), str):
+            tokens = rf"{_TOKENS[language]}|\$\{{secret:[\w.-]+\}}"
+            filled = filled | {name: re.sub(tokens, in_token, code)}
+    return filled
+
+
+def _escaped(prefix: str, quote: str, value: str) -> str:
+    text = re.sub(rf"[\\{quote[0]}]" + r"|\$(?=\{)" * (quote == "`"), r"\\\g<0>", value)
+    text = re.sub(r"[\r\n]" if quote in "'\"" else r"\r", lambda m: json.dumps(m[0])[1:-1], text)
+    if "r" in prefix.lower() and text != value:  # a raw string has no escapes, so interrupt it
+        text = f"{quote} {re.sub('[rR]', '', prefix)}{quote}{text}{quote} {prefix}{quote}"
+    return re.sub("[{}]", r"\g<0>\g<0>", text) if "f" in prefix.lower() else text
 
 
 def _in_credentials(name: str, value: Any, replace: Replace) -> Any:

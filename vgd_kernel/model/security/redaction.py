@@ -15,6 +15,7 @@ from base64 import b64encode
 from collections import deque
 from collections.abc import Iterable, Iterator
 from contextvars import ContextVar
+from itertools import islice
 from urllib.parse import quote, quote_plus
 
 REDACTED = "[secret]"
@@ -62,6 +63,14 @@ def redact(text: str) -> str:
                 else:
                     secrets.append(form)
     return text
+
+
+def redact_code(text: str) -> str:
+    """Redact text that quotes a node's fields, where a secret may be escaped twice."""
+    forms = {*_known, *in_code.copy()}
+    for _ in range(2):
+        forms |= {e for f in forms for e in (repr(f'"{f}')[2:-1], *islice(encoded_forms(f), 4))}
+    return without(text, forms)
 
 
 def without(text: str, forms: Iterable[str]) -> str:

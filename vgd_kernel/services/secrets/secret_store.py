@@ -29,6 +29,7 @@ from vgd_kernel.model.security.literal_secrets import (
     reference_to,
     references_in,
     replace_references,
+    with_values,
 )
 from vgd_kernel.model.security.redaction import conceal, in_code
 from vgd_kernel.model.security.secret_stripping import secrets_of
@@ -217,8 +218,7 @@ class SecretStore:
                     conceal(value)
                 elif value not in in_code:
                     in_code.append(value)
-            resolved: Entry = replace_references(entry, stored["credentials"].get)
-            return resolved
+            return with_values(entry, self._registry.get(entry["type"]), stored["credentials"].get)
 
         return [resolve(entry) for entry in entries]
 

@@ -29,6 +29,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.security.hidden_values import likely_secrets
+from vgd_kernel.model.security.literal_secrets import with_values
 from vgd_kernel.services.secrets.intake import Intake
 from vgd_kernel.services.shared_files import wait_until_shared
 from vgd_kernel.system.files import write_atomic
@@ -142,6 +143,11 @@ def _moved(rows: list[Any], target: str, intake: Intake) -> list[Any]:
         if row.keys() == {"parameters"}:
             return {"parameters": {k: parameter(k, v) for k, v in row["parameters"].items()}}
         secrets, fields = likely_secrets(row), row.keys() - DOCUMENT_FIELDS
+        kind = installed().get(str(row.get("type")))
+        for text in list(secrets):  # with escapes in code, a secret's text is not its value
+            probe = {k: v.replace(text, "${secret:-}") for k, v in row.items() if type(v) is str}
+            if with_values(row | probe, kind, {"-": text}.get) != row:
+                del secrets[text]
         return row | {key: replaced(row[key], secrets) for key in fields}
 
     return [in_row(row) if isinstance(row, dict) else row for row in rows]

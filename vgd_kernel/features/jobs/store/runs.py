@@ -109,6 +109,9 @@ class RunTable:
         )
         return dict(rows)
 
+    def states(self) -> list[tuple[str, str]]:
+        return self._database.read("SELECT id, state FROM scheduled_run")
+
     def last(self) -> dict[str, JobRun]:
         newest = (
             "WHERE rowid IN (SELECT (SELECT r.rowid FROM scheduled_run r WHERE r.job = j.id "
