@@ -277,8 +277,8 @@ class Problem:
     tab: str = ""
 
     def __post_init__(self) -> None:
-        for name in ("seen", "expected"):
-            object.__setattr__(self, name, redact_code(getattr(self, name)))
+        object.__setattr__(self, "seen", redact_code(self.seen))
+        object.__setattr__(self, "expected", redact_code(self.expected))
 
     def __str__(self) -> str:
         name = display_name(self.node, self.name, self.type)

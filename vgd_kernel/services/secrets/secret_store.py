@@ -278,10 +278,7 @@ class SecretStore:
         stored: _Stored = {}
         with contextlib.suppress(PlatformError):  # the flow that needs them reports it
             stored = self._view()
-        resolved: dict[str, str] = replace_references(
-            dict(variables), lambda name: stored.get(name, {}).get(VALUE)
-        )
-        return resolved
+        return dict(replace_references(dict(variables), lambda n: stored.get(n, {}).get(VALUE)))
 
     def used_by(self, entries: Iterable[Entry]) -> dict[str, dict[str, str]]:
         """Return the stored secrets that entries use, keyed as for `set`."""
