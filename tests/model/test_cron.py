@@ -128,3 +128,9 @@ def test_times_are_counted_as_they_come(text, begin, span_s):
     while (at := cron.next_local(at)) is not None and at < end:
         count += begin <= at
     assert cron.count(begin, end) == count
+
+
+def test_the_next_time_is_a_whole_second_after_any_fraction():
+    cron = read_cron("0 * * * *")
+    starts = (1_798_552_946 + step * 2**-22 for step in range(500))
+    assert {next_time(cron, after, UTC) for after in starts} == {1_798_556_400}

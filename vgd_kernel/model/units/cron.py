@@ -389,7 +389,8 @@ def _following(cron: Cron, after: float, zone: tzinfo | None) -> float | None:
         candidate = cron.next_local(local)
         if candidate is None:
             return None
-        moment = after + (candidate - local).total_seconds()
+        # `local` has only microseconds, so the sum may fall just short of its second
+        moment = float(round(after + (candidate - local).total_seconds()))
         change = _change(after, moment, zone)
         if change is None:
             return moment
