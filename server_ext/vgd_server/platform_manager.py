@@ -88,6 +88,7 @@ class PlatformManager:
 
     async def begin(self) -> None:
         """Resume the stored deployments and jobs, unless another process has done so."""
+        self._is_stopped = False
         self._activity_task = asyncio.get_running_loop().create_task(self._report_activity())
         try:
             await self._open()
