@@ -401,7 +401,8 @@ def the_hub_is_upgraded(month: Month, ada: Person, mia: Person) -> None:
     assert lab.deployment("samples")["desired"] == "running"
     lab.save_flow("samples.flow.json", lab.revision("samples", 1)["flow"])
     job = lab.find_job("new year")["id"]
-    assert run(lab, job)["state"] == lab.runs(job)[-1]["state"] == "succeeded"
+    assert lab.runs(job)[-1]["state"] == "succeeded"  # the run of that release
+    assert "No node ran" in run(lab, job)["error"]  # nothing starts this flow
     lab.remove("samples")
     lab.remove_job(job)
 
