@@ -53,7 +53,7 @@ class PlainSecretsHandler(VGDHandler):
             raise FlowError(f"Unknown kind {kind[:40]!r}. Use job, deployment or flow.")
         if not await has_permission(self, needed := f"{kind}s:{'change' if move else 'read'}"):
             raise web.HTTPError(403, refusal(needed))
-        if move and kind == "flow":  # before the request goes on to a hub's space
+        if move and kind == "flow":  # before the request is forwarded to a hub's space
             await self._move_in_file(name)
         platform = await self.platform()
 
