@@ -24,15 +24,14 @@ export function loadExtras(model: WidgetModel): Promise<Extras> {
 
 async function importExtras(model: WidgetModel): Promise<Extras> {
   const code = await fetchAsset(model, 'extras.js');
-  const blob = new Blob([new Uint8Array(code)], { type: 'text/javascript' });
-  const url = URL.createObjectURL(blob);
-  try {
-    // stops webpack, which bundles this for JupyterLab, from resolving the URL
-    const module = (await import(/* webpackIgnore: true */ url)) as { default: Extras };
-    return module.default;
-  } finally {
-    URL.revokeObjectURL(url);
-  }
+  return ((await importText(new Uint8Array(code))) as { default: Extras }).default;
+}
+
+/** Imports a module from its source. Its URL stays valid, so that another module can import it. */
+export function importText(code: BlobPart): Promise<unknown> {
+  const url = URL.createObjectURL(new Blob([code], { type: 'text/javascript' }));
+  // stops webpack, which bundles this for JupyterLab, from resolving the URL
+  return import(/* webpackIgnore: true */ url);
 }
 
 /** Requests one of the widget's files from the kernel (`vgd_kernel/notebook/widget.py`). */

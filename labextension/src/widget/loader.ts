@@ -4,7 +4,7 @@
  */
 
 import { keepDelivery } from './delivery.js';
-import { fetchAsset } from './assets.js';
+import { fetchAsset, importText } from './assets.js';
 import { textTrait, type WidgetModel } from './model.js';
 
 interface Props {
@@ -54,12 +54,8 @@ async function fetchCanvas(model: WidgetModel): Promise<Canvas> {
   const code = await fetchAsset(model, 'widget.js', TIMEOUT_MS);
   const css = new TextDecoder().decode(style);
   addStyle(document.head, css);
-  const url = URL.createObjectURL(new Blob([new Uint8Array(code)], { type: 'text/javascript' }));
-  try {
-    return { create: ((await import(url)) as { default: () => Widget }).default, css };
-  } finally {
-    URL.revokeObjectURL(url);
-  }
+  const module = (await importText(new Uint8Array(code))) as { default: () => Widget };
+  return { create: module.default, css };
 }
 
 function addStyle(parent: ParentNode, css: string): HTMLElement {

@@ -28,7 +28,10 @@ PATH = "/vgd-editor"
 
 SOCKET = f"{PATH}/live"
 
-_FILES = {"widget.js": "text/javascript", "extras.js": "text/javascript", "widget.css": "text/css"}
+_FILES = {
+    **dict.fromkeys(("widget.js", "panels.js", "extras.js"), "text/javascript"),
+    "widget.css": "text/css",
+}
 
 _PAGE = (
     '<!DOCTYPE html><html lang="en"><meta charset="utf-8"><title>{name} - VisualGridDev</title>'
