@@ -39,6 +39,7 @@ class CleaningRow(TypedDict, total=False):
     value: str | float
     to: str
     decimal: Literal[".", ","]
+    by: Sequence[str]
 
 class ConditionRow(TypedDict, total=False):
     column: str
@@ -48,11 +49,12 @@ class ConditionRow(TypedDict, total=False):
     values: Sequence[str]
 
 class FigureRow(TypedDict, total=False):
-    function: Literal["sum", "mean", "median", "min", "max", "count", "filled", "distinct", "std", "first", "last", "quantile", "correlation"]
+    function: Literal["sum", "mean", "median", "min", "max", "count", "filled", "distinct", "std", "first", "last", "quantile", "correlation", "join"]
     column: str
     name: str
     fraction: float
     other: str
+    separator: str
 
 class GlobalVariableRow(TypedDict, total=False):
     name: str
@@ -276,7 +278,7 @@ class _SharedMethods:
         """Builds a pandas DataFrame from one or more messages, or converts a DataFrame to rows."""
     def dates_and_text(
         self, /, column: str = "", *,
-        action: Literal["read", "part", "period", "write", "zone", "lower", "upper", "title", "trim", "length", "replace", "split", "extract", "pad", "months"] = "period",
+        action: Literal["read", "part", "period", "write", "zone", "lower", "upper", "title", "trim", "length", "replace", "split", "extract", "pad", "months", "rows"] = "period",
         order: Literal["auto", "day", "month", "seconds", "excel", "format"] = "auto",
         part: Literal["year", "quarter", "month", "month name", "week", "day", "weekday", "hour", "minute", "ISO year", "ISO year and week"] = "year",
         period: Literal["hour", "day", "week", "month", "quarter", "year"] = "month",
@@ -490,7 +492,7 @@ class _SharedMethods:
         """
     def join_tables(
         self, /, right: NodeRef | str | DataFrame = "", *,
-        how: Literal["left", "inner", "right", "outer", "semi", "anti", "append", "asof"] = "left",
+        how: Literal["left", "inner", "right", "outer", "semi", "anti", "append", "asof", "cross"] = "left",
         on: str | Sequence[str | JoinKeyRow] | Mapping[str, str] | None = None, many: bool = False,
         lookup: bool = False, ignore_case: bool = False, ignore_spaces: bool = False,
         ignore_type: bool = False,

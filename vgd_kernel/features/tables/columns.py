@@ -197,6 +197,12 @@ class Column(Expression["Column"]):
         result._options = (("other", column_name(other)),)
         return result
 
+    def join(self, separator: str = ", ") -> Column:
+        """Return the values as one string, in row order; for ``group_rows``."""
+        result = Column(self._call_code("join", separator), None)
+        result._summary, result._options = ("join", self._name), (("separator", separator),)
+        return result
+
     def n_unique(self) -> Column:
         """Return the number of distinct values; for ``group_rows``."""
         return self._summarize("n_unique", "distinct")
@@ -309,6 +315,14 @@ class Column(Expression["Column"]):
         """Test whether a regular expression occurs in the string."""
         return self._call("matches", pattern)
 
+    def like(self, pattern: str) -> Column:
+        """Test a pattern in which ``%`` is any text and ``_`` any character; case matters."""
+        return self._call("like", pattern)
+
+    def ilike(self, pattern: str) -> Column:
+        """Test a pattern as `like` does, ignoring case."""
+        return self._call("ilike", pattern)
+
     def year(self) -> Column:
         """Return the year of a date."""
         return self._call("year")
@@ -400,6 +414,10 @@ class Columns(Symbol):
         """Return the largest of several values in each row."""
         values = (first, second, *others)
         return _function(self._call_code("greatest", *values), "max", *values)
+
+    def date(self, year: Any, month: Any, day: Any) -> Column:
+        """Return a date from its parts."""
+        return _function(self._call_code("date", year, month, day), "date", year, month, day)
 
     def row_number(self) -> Column:
         """Return the number of the row, starting at 1."""
@@ -493,7 +511,7 @@ def expression_of(syntax: Syntax) -> Any:
         return -parts[0]
     if name == "env":
         return expr.env(*parts)
-    if name in ("if", "concat", "row_number", "today"):
+    if name in ("if", "concat", "row_number", "today") or (name == "date" and len(parts) > 1):
         return getattr(col, "when" if name == "if" else name)(*parts)
     if name in ("min", "max") and len(parts) > 1:
         return (col.least if name == "min" else col.greatest)(*parts)

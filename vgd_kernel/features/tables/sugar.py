@@ -196,6 +196,8 @@ def _read_summaries(entry: Fields) -> dict[str, Column]:
             return col(column).quantile(row["fraction"])
         if function == "correlation":
             return col(column).corr(row["other"])
+        if function == "join":
+            return col(column).join(row["separator"])
         method = _SUMMARY_METHODS.get(function, function)
         return col.count() if function == "count" else getattr(col(column), method)()
 

@@ -21,6 +21,8 @@ _ATOM = r"(?:\\.|\[[^\]]*\]|[^\\()\[|])"
 _NESTED_REPETITION = re.compile(rf"(?<!\\)\((?:\?:)?{_ATOM}[+*](?:{_ATOM}[?*])*\)[+*]")
 """``(a+)+`` and ``(\\w+ ?)*``: the slow patterns that people write by accident."""
 
+_LIKE_PARTS = re.compile(r"\\[%_\\]|%+|[_.^$*+?{}\[\]\\|()]")
+
 _KINDS: dict[str, Kind] = {
     "number": "number",
     "text": "text",
@@ -278,6 +280,33 @@ def _matches(scope: Scope, arguments: Sequence[Value]) -> Value:
     return Value(f"{code}.str.contains({pattern}, na=False)", "boolean")
 
 
+def _like(flags: str) -> Write:
+    def write(scope: Scope, arguments: Sequence[Value]) -> Value:
+        text, pattern = arguments
+        _fixed(scope, "pattern", pattern)
+        parts = _LIKE_PARTS.sub(_like_part, str(pattern.constant))
+        anchored = re.sub(r"^\^\.\*|(?<!\\)\.\*\$$", "", f"^{parts}$")
+        return _matches(scope, [text, constant(f"(?{flags}){anchored}", pattern.span)])
+
+    return write
+
+
+def _like_part(match: re.Match[str]) -> str:
+    """Return the regular expression for a wildcard, an escaped wildcard or a special character."""
+    part = match[0]
+    return ".*" if part[0] == "%" else "." if part == "_" else re.escape(part[-1])
+
+
+def _date(scope: Scope, arguments: Sequence[Value]) -> Value:
+    if len(arguments) == 1:
+        return _TO_DATE(scope, arguments)
+    if len(arguments) != 3:
+        problem = f"date was called with {len(arguments)} arguments"
+        raise scope.wrong(problem, "Use date(text) or date(year, month, day).", arguments[0].span)
+    parts = (scope.series(scope.to("number", value)).code for value in arguments)
+    return Value(f"make_dates({', '.join(parts)})", "date")
+
+
 def _extreme(name: str) -> Write:
     def write(scope: Scope, arguments: Sequence[Value]) -> Value:
         arguments = [scope.as_time(value) for value in arguments]
@@ -338,7 +367,8 @@ FUNCTIONS = {function.signature.partition("(")[0]: function for function in (
     _F("is_empty(value)", "True if the value is missing or an empty string.", "boolean", is_empty),
     _F("number(text)", "Converts text to a number.", "number", _TO_NUMBER),
     _F("text(value)", "Converts any value to text.", "text", _converter("text", "{}")),
-    _F("date(text)", 'Parses text such as "2024-01-31" as a date.', "date", _TO_DATE),
+    _F("date(text, …)", 'Parses text such as "2024-01-31", or builds date(year, month, day).',
+       "date", _date),
     _F("round(number, digits=0)", "Rounds as Excel does; ties round away from zero.", "number",
        "round_decimal({0}, {1})"),
     _F("round_even(number, digits=0)", "Rounds ties to the even digit (banker's rounding).",
@@ -388,6 +418,9 @@ FUNCTIONS = {function.signature.partition("(")[0]: function for function in (
        "{0}.str.lower().str.endswith({1}, na=False)"),
     _F("matches(text, pattern)", "True if the text matches the regular expression.", "boolean",
        _matches),
+    _F("like(text, pattern)", "SQL's LIKE: % is any text and _ any character; case matters.",
+       "boolean", _like("s")),
+    _F("ilike(text, pattern)", "The same as like, but ignores case.", "boolean", _like("si")),
     _F("year(date)", "The year.", "number", "keep_integers({0}.dt.year)"),
     _F("quarter(date)", "The quarter, 1 to 4.", "number", "keep_integers({0}.dt.quarter)"),
     _F("month(date)", "The month, 1 to 12.", "number", "keep_integers({0}.dt.month)"),

@@ -5,19 +5,22 @@
     expression = either {"or" either}          sum     = product {("+" | "-") product}
     either     = claim {"and" claim}           product = signed {("*" | "/" | "//" | "%") signed}
     claim      = "not" claim | comparison      signed  = "-" signed | atom [("^" | "**") signed]
-    comparison = sum {("=" | "!=" | "<" | …) sum} | sum ["not"] "in" "(" list ")"
+    comparison = sum {("=" | "!=" | "<" | …) sum} | sum "is" ["not"] "null" | sum ["not"] test
+    test       = "in" "(" list ")" | "between" sum "and" sum | ("like" | "ilike") sum
     atom       = 1.5 | "text" | 'text' | true | false | null | column | `any column`
-               | function "(" list ")" | "(" expression ")"
+               | function "(" list ")" | "(" expression ")" | case
+    case       = "case" [expression] {"when" expression "then" expression} ["else" expression] "end"
 
 A quote inside a string or a name is doubled. Backslashes are literal, so regular expressions need
-no escaping. Keywords and functions are case-insensitive.
+no escaping. Keywords and functions are case-insensitive. Only `WORDS` are reserved, so a column
+can be named ``end`` or ``case``.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import Any, Literal, NamedTuple
 
@@ -32,6 +35,7 @@ MAX_DEPTH = 20
 """These limits keep the parser far below Python's recursion limit."""
 
 WORDS = ("and", "or", "not", "in", "true", "false", "null")
+_TESTS = ("in", "between", "like", "ilike")
 
 _TOKEN = re.compile(
     r"""(?P<number>(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]+)?)
@@ -165,8 +169,15 @@ class _Parser:
         return self._tokens[-1]
 
     def _take(self, *signs: str) -> _Token | None:
-        is_next = self._next.kind == "sign" and self._next.text in signs
-        return self._tokens.pop() if is_next else None
+        return self._tokens.pop() if self._is_next(*signs) else None
+
+    def _is_next(self, *signs: str) -> bool:
+        return self._next.kind in ("sign", "name") and self._next.text.lower() in signs
+
+    def _expect(self, word: str, example: str) -> _Token:
+        if (token := self._take(word)) is None:
+            raise self._unexpected(f'Expected "{word}", as in: {example}.')
+        return token
 
     def _unexpected(self, advice: str) -> FieldError:
         token = self._next
@@ -201,18 +212,58 @@ class _Parser:
         if word := self._take("not"):
             return _joined("not", self._nested(self._claim), start=word.span)
         left = self._sum()
-        if word := self._take("in", "not"):
-            if (word.text == "not" and not self._take("in")) or not self._take("("):
-                raise self._unexpected('Expected a list, such as ("a", "b").')
-            items, closing = self._list()
-            among = Syntax("operator", "in", (left, *items), (word.span[0], closing[1]))
-            return among if word.text == "in" else _joined("not", among)
+        if self._take("is"):
+            operator = "!=" if self._take("not") else "=="
+            null = self._expect("null", "price is not null")
+            return _joined(operator, left, Syntax("constant", None, span=null.span))
+        if self._take("not"):
+            return _joined("not", self._test(left))
+        if self._is_next(*_TESTS):
+            return self._test(left)
         claim = None
         while sign := self._take(*_COMPARISONS):  # 1 < x < 5 means what it does on paper
             right = self._sum()
             link, left = _joined(sign.text, left, right), right
             claim = _joined("and", claim, link) if claim else link
         return claim or left
+
+    def _test(self, left: Syntax) -> Syntax:
+        word = self._take(*_TESTS)
+        if word is None:
+            raise self._unexpected('Expected "in", "between" or "like".')
+        if (name := word.text.lower()) == "between":
+            low = self._sum()
+            self._expect("and", "price between 1 and 3")
+            return _joined("and", _joined(">=", left, low), _joined("<=", left, self._sum()))
+        if name != "in":
+            return replace(_joined(name, left, self._sum()), form="call")
+        if not self._take("("):
+            raise self._unexpected('Expected a list, such as ("a", "b").')
+        items, closing = self._list()
+        return Syntax("operator", "in", (left, *items), (word.span[0], closing[1]))
+
+    def _starts_case(self) -> bool:
+        """Return whether the name ``case`` before the next token is the keyword, not a column."""
+        if self._next.kind in ("sign", "end"):
+            return self._is_next("(")
+        return not self._is_next("is", "then", "else", "end", *_TESTS)
+
+    def _case(self, start: Span) -> Syntax:
+        """Parse the rest of a ``case`` into nested calls of ``if``."""
+        example = 'case when price > 5 then "high" else "low" end'
+        subject = None if self._is_next("when") else self._nested(self._expression)
+        branches: list[tuple[Syntax, Syntax]] = []
+        while not branches or self._is_next("when"):
+            self._expect("when", example)
+            test = self._nested(self._expression)
+            self._expect("then", example)
+            condition = _joined("==", subject, test) if subject else test
+            branches.append((condition, self._nested(self._expression)))
+        result = self._nested(self._expression) if self._take("else") else Syntax("constant", None)
+        span = start[0], self._expect("end", example).span[1]
+        for branch in reversed(branches):
+            result = Syntax("call", "if", (*branch, result), span)
+        return result
 
     def _sum(self) -> Syntax:
         return self._chain(lambda: self._chain(self._signed, "*", "/", "//", "%"), "+", "-")
@@ -241,6 +292,8 @@ class _Parser:
         if kind != "name":
             content = text[1:-1].replace(text[0] * 2, text[0])
             return Syntax("constant" if kind == "text" else "column", content, span=span)
+        if text.lower() == "case" and self._starts_case():
+            return self._case(span)
         if not self._take("("):
             return Syntax("column", text, span=span)
         items, closing = self._list()

@@ -13,6 +13,7 @@ from vgd_kernel.features.tables.nodes._columns import (
     is_free_text,
     looks_like_durations,
     numbers,
+    texts,
     time_values,
 )
 from vgd_kernel.features.tables.nodes._integers import warn_if_rounded
@@ -48,6 +49,7 @@ class Aggregation:
     Attributes:
         other: The second column of a correlation.
         fraction: Of a quantile.
+        separator: Between joined strings.
     """
 
     function: str
@@ -55,6 +57,7 @@ class Aggregation:
     field: str
     other: str = ""
     fraction: float = 0.5
+    separator: str = ", "
 
 
 def aggregated(
@@ -77,6 +80,8 @@ def aggregated(
         call: list[object] = [column, METHODS.get(function, function)]
         if function == "quantile":
             call.append(each.fraction)
+        elif function == "join":
+            call.append(each.separator)
         elif function == "correlation":
             call.append(source(each.other, function, each.field.removesuffix("column") + "other"))
         elif function in ("min", "max") and is_free_text(table, each.column):
@@ -100,6 +105,8 @@ def _operand_code(table: Table, name: str, function: str, field: str) -> str:
     is_date = table.frame is not None and table.frame[name].dtype.kind == "M"
     if function in ("sum", "mean", "median", "quantile") and looks_like_durations(table, name):
         return time_values(table, name, "duration", field)
+    if function == "join":
+        return texts(table, name)
     if function == "sum":
         return exact_numbers(table, name, field)
     is_average = function in ("mean", "median", "quantile")

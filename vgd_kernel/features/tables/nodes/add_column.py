@@ -31,6 +31,8 @@ class AddColumn(TableStep):
     days: `delivered - ordered`, `today() - 7`.
 
     - **Operators**: `+ - * / // % ^`, `= != < <= > >=`, `and or not`, `in (1, 2)`
+    - **As in SQL**: `between 1 and 3`, `is null`, `case when … then … else … end`, and `like` or
+      `ilike`, as in `name like "A%"`
     - **Conditionals**: `if`, `coalesce`, `is_empty`, `min`, `max`
     - **Numbers**: `round` (as in Excel), `round_even` (ties to even),
       `floor`, `ceil`, `abs`, `sqrt`, `exp`, `log`, `log10`, `number`
@@ -38,8 +40,8 @@ class AddColumn(TableStep):
       `running_sum`, `rank`, `previous`, `row_number`
     - **Strings**: `concat`, `lower`, `upper`, `trim`, `length`, `left`, `right`, `substring`,
       `replace`, `contains`, `starts_with`, `ends_with`, `matches`, `text`
-    - **Dates**: `year`, `quarter`, `month`, `day`, `weekday`, `hour`, `today`, `date`,
-      `week`, `iso_year`, `add_months`
+    - **Dates**: `year`, `quarter`, `month`, `day`, `weekday`, `hour`, `today`, `week`,
+      `iso_year`, `add_months`, and `date` of text or of year, month and day
     - **Flow parameters**: `env`; for example, `price * env("RATE")`
     - **Durations**: `duration`, `hours`; for example, `hours(worked) * rate` or `worked > "8:00"`
 

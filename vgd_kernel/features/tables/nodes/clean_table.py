@@ -45,6 +45,15 @@ Action = Literal[
     "blank columns", "trim", "replace", "number", "text", "duration",
 ]  # fmt: skip
 
+_FILLS = {
+    "down": "ffill",
+    "up": "bfill",
+    "mean": "mean",
+    "median": "median",
+    "interpolate": "interpolate",
+}
+"""The pandas methods of the actions that fill cells from other rows."""
+
 _DROPS = {"blank rows": 'how="all"', "blank columns": 'axis="columns", how="all"'}
 
 
@@ -56,6 +65,7 @@ class Cleaning(Item):
     value: Text = Field(default="", title="Value")
     to: Text = Field(default="", title="With", description="Leave empty to clear the cell.")
     decimal: Literal[".", ","] = Field(default=".", title="Number format")
+    by: ColumnNames = Field(default=[], title="Group by")
 
     def write(self, table: Table, field: str) -> str:
         """Return the code of the cleaned table; its variable when there is nothing to do.
@@ -66,6 +76,8 @@ class Cleaning(Item):
         if self.action in ("fill", "replace") and not self.value:
             return table.name
         chosen = table.need(self.columns, f"{field}.columns")
+        if self.action in _FILLS:
+            table.need(self.by, f"{field}.by")
         if self.action == "incomplete" or self.action in _DROPS:
             return self._dropped(table, chosen)
         if not chosen and table.frame is None:
@@ -88,7 +100,7 @@ class Cleaning(Item):
         """Return whether the rule treats a word in a numeric column as missing."""
         if self.action == "fill":
             return read_number(self.value) is not None
-        return self.action in ("mean", "median", "interpolate", "down", "up", "incomplete")
+        return self.action in (*_FILLS, "incomplete")
 
     def _applies(self, table: Table, name: str) -> bool:
         """Return whether a rule without selected columns applies to this column."""
@@ -110,17 +122,9 @@ class Cleaning(Item):
         return f"{code}.dropna({', '.join(subset + how)})"
 
     def _column(self, table: Table, name: str, field: str) -> str:
+        if self.action in _FILLS:
+            return self._filled(table, name, field)
         match self.action:
-            case "down" | "up":
-                code = _with_gaps(table, name)
-                if _fills_as_floats(table, name):
-                    code = f"parse_numbers({code})"
-                return f"{code}.{'ffill' if self.action == 'down' else 'bfill'}()"
-            case "mean" | "median" | "interpolate":
-                code = _with_fractions(table, name, numbers(table, name, f"{field}.columns"))
-                if self.action == "interpolate":
-                    return f'float_math({code}.interpolate(limit_area="inside"), "*", 1)'
-                return f"{code}.fillna(column_{self.action}({code}))"
             case "trim":
                 is_text = table.kind(name) in ("text", "unknown")
                 return f"{texts(table, name)}.str.strip()" if is_text else table.column(name)
@@ -140,6 +144,19 @@ class Cleaning(Item):
             code = f"allow_gaps({code})"
         return f"{code}.mask({code}.isin([{value.code}]){f', {new.code}' if new else ''})"
 
+    def _filled(self, table: Table, name: str, field: str) -> str:
+        method = _FILLS[self.action]
+        if is_copy := self.action in ("down", "up"):
+            code = _with_gaps(table, name)
+            code = f"parse_numbers({code})" if _fills_as_floats(table, name) else code
+        else:
+            code = _with_fractions(table, name, numbers(table, name, f"{field}.columns"))
+        if keys := list(dict.fromkeys(self.by)):
+            return f"fill_groups({code}, {table}[{literal(keys)}], {literal(method)})"
+        if self.action == "interpolate":
+            return f'float_math({code}.interpolate(limit_area="inside"), "*", 1)'
+        return f"{code}.{method}()" if is_copy else f"{code}.fillna(column_{method}({code}))"
+
     def _number(self, table: Table, name: str, field: str) -> str:
         if table.kind(name) != "text" and table.frame is not None:
             return numbers(table, name, field)
@@ -156,7 +173,7 @@ class CleanTable(TableStep):
     text columns. Filling and removing incomplete rows treat a word among numbers as empty.
 
     - **Fill** empty cells with a constant, the previous or next value, the average or the median,
-      or interpolate them
+      or interpolate them; with **Group by**, only rows of the same group are used
     - **Remove** rows with any empty cell, completely empty rows, or completely empty columns
     - **Trim** whitespace, or **replace** entire cell values, for example to clear `-999` or `n/a`
     - **Convert** to numbers, including formats such as `1.234,50 €`, to durations or to text
@@ -184,6 +201,7 @@ class CleanTable(TableStep):
                 empty="all applicable",
                 when={"action": [action for action in _CLEANINGS if action != "blank columns"]},
             ),
+            "rules.by": hint(widget="columns", empty="entire table", when={"action": [*_FILLS]}),
             "rules.value": hint(when={"action": ["fill", "replace"]}),
             "rules.to": hint(when={"action": ["replace"]}),
             "rules.decimal": hint(

@@ -23,7 +23,7 @@ from vgd_kernel.model.form import hint
 
 Action = Literal[
     "read", "part", "period", "write", "zone", "lower", "upper", "title", "trim", "length",
-    "replace", "split", "extract", "pad", "months",
+    "replace", "split", "extract", "pad", "months", "rows",
 ]  # fmt: skip
 Part = Literal[
     "year",
@@ -66,7 +66,7 @@ class DatesAndTexts(TableStep):
     - **Dates**: parse dates from text, extract a part such as the year or weekday, round down to
       the start of a week or month (for grouping), add months, format as text, or convert the zone
     - **Text**: change the case, trim, count characters, replace text, split and keep one part,
-      extract with a regular expression, or pad with zeros
+      split into one row per part, extract with a regular expression, or pad with zeros
 
     If a date such as `01/02/2024` is ambiguous, the node asks you to choose the order. Weeks start
     on Monday. When converting time zones, times without a zone are treated as UTC.
@@ -85,10 +85,12 @@ class DatesAndTexts(TableStep):
             *("date", "time", "datetime", "month", "year", "week", "parse", "format", "timezone"),
             *("text", "string", "uppercase", "lowercase", "split", "extract", "regex", "replace"),
             *("string manipulation", "cell splitter", "add months", "edate", "iso year"),
+            *("split into rows", "explode", "unnest", "ungroup"),
         ),
         labels=(
             Label("{part} of {column}", {"action": ["part"]}),
             Label("{column} by {period}", {"action": ["period"]}),
+            Label("split {column} into rows", {"action": ["rows"]}),
             Label("{action} {column}"),
         ),
         form={
@@ -108,6 +110,7 @@ class DatesAndTexts(TableStep):
                     "length": "Count characters",
                     "replace": "Replace text",
                     "split": "Split and keep one part",
+                    "rows": "Split into rows",
                     "extract": "Extract with a regular expression",
                     "pad": "Pad with zeros",
                 }
@@ -130,7 +133,7 @@ class DatesAndTexts(TableStep):
             "zone": hint(when={"action": ["zone"]}),
             "find": hint(when={"action": ["replace"]}, half=True),
             "replacement": hint(when={"action": ["replace"]}, half=True),
-            "separator": hint(when={"action": ["split"]}, half=True),
+            "separator": hint(when={"action": ["split", "rows"]}, half=True),
             "piece": hint(when={"action": ["split"]}, half=True),
             "pattern": hint(when={"action": ["extract"]}),
             "width": hint(when={"action": ["pad"]}),
@@ -165,6 +168,11 @@ class DatesAndTexts(TableStep):
         if not self.column:
             return
         table.need([self.column], "column")
+        target = self.to.strip() or self.column
+        if self.action == "rows":
+            source = texts(table, self.column)
+            yield f"split_rows({table}, {literal(target)}, {source}, {literal(self.separator)})"
+            return
         if self.action == "read":
             code = read_dates(table, self.column, self.order, self.format)
         elif self.action in ("part", "period", "write", "zone", "months"):
@@ -173,7 +181,7 @@ class DatesAndTexts(TableStep):
             code = texts(table, self.column) + self._of_texts()
         if self.action in ("part", "length"):
             code = f"keep_integers({code})"
-        yield table.assign({self.to.strip() or self.column: code})
+        yield table.assign({target: code})
 
     def _of_dates(self, scope: Scope) -> str:
         dates = scope.to("date", scope.column(self.column, None))

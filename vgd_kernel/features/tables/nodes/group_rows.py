@@ -21,7 +21,12 @@ from vgd_kernel.model import Label
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
 
-_LABELS = {**SUMMARY_LABELS, "quantile": "Quantile (percentile)", "correlation": "Correlation"}
+_LABELS = {
+    **SUMMARY_LABELS,
+    "quantile": "Quantile (percentile)",
+    "correlation": "Correlation",
+    "join": "Join as text",
+}
 
 SUMMARIES_FORM = {
     "summaries": hint(),
@@ -31,13 +36,14 @@ SUMMARIES_FORM = {
     ),
     "summaries.fraction": hint(when={"function": ["quantile"]}),
     "summaries.other": hint(widget="column", when={"function": ["correlation"]}),
+    "summaries.separator": hint(when={"function": ["join"]}),
 }
 
 
 class Figure(Item):
     """One column of the result."""
 
-    function: Literal[Summary, "quantile", "correlation"] = Field(
+    function: Literal[Summary, "quantile", "correlation", "join"] = Field(
         default="sum", title="Aggregation"
     )
     column: Text = Field(default="", title="Of column")
@@ -48,6 +54,7 @@ class Figure(Item):
         default=0.5, ge=0, le=1, title="Quantile", description="0.9 is the 90th percentile."
     )
     other: Text = Field(default="", title="With column")
+    separator: Text = Field(default=", ", title="Separator")
 
 
 class GroupRows(TableStep):
@@ -57,6 +64,7 @@ class GroupRows(TableStep):
     the entire table is one group. Rows with a missing key form their own group, so totals stay
     correct. Aggregations ignore missing values. With no aggregations, the node counts the rows.
     Quantiles are interpolated, like Excel's PERCENTILE. The correlation is Pearson's.
+    *Join as text* lists a group's values in row order.
 
     **Input**: a table in `payload`. **Output**: the message with one row per group, sorted by key.
     Text in a numeric column is treated as missing, and a warning gives the row. Integer sums above
@@ -71,6 +79,7 @@ class GroupRows(TableStep):
         tags=(
             *("groupby", "group by", "aggregate", "summarize", "summary", "sum", "total", "count"),
             *("average", "mean", "statistics", "quantile", "percentile", "correlation"),
+            *("concatenate", "join strings", "string_agg"),
         ),
         best_for=("aggregate", "group by"),
         labels=(Label("group by {by.0}, {by.1}"), Label("group by {by.0}")),
@@ -113,7 +122,12 @@ def aggregations_of(figures: Sequence[Figure], keys: Sequence[str]) -> dict[str,
                 field=f"{field}.name",
             )
         result[name] = Aggregation(
-            function, figure.column, f"{field}.column", figure.other, figure.fraction
+            function,
+            figure.column,
+            f"{field}.column",
+            figure.other,
+            figure.fraction,
+            figure.separator,
         )
     if keys and not result:
         return {"rows" if "count" in keys else "count": Aggregation("count", "", "by")}

@@ -46,7 +46,7 @@ _AS_OF = {"how": ["asof"]}
 _DIFFERENCES = {"case": "case", "spaces": "spaces", "type": "number format"}
 _ORDINALS = ("first", "second", "third", "fourth", "fifth")
 
-How = Literal["left", "inner", "right", "outer", "semi", "anti", "append", "asof"]
+How = Literal["left", "inner", "right", "outer", "semi", "anti", "append", "asof", "cross"]
 
 MAX_ROWS = 20_000_000
 """Limit on a join that multiplies rows, so that a wrong key cannot exhaust memory."""
@@ -78,6 +78,8 @@ class JoinTables(TableStep):
     An **as-of join** finds the closest date or number in the last key, such as the latest exchange
     rate for each order. Any other keys must be equal. All rows of the first table are kept.
 
+    A **cross join** has no keys. It combines every row with every row of the second table.
+
     If a key occurs more than once in the second table, the join produces a row for each match, and
     a warning gives the row counts. A join fails if it would exceed 20 million rows.
 
@@ -105,8 +107,13 @@ class JoinTables(TableStep):
             "asof",
             "as-of join",
             "nearest",
+            "cross join",
         ),
-        labels=(Label("append tables", {"how": ["append"]}), Label("join on {keys.0.column}")),
+        labels=(
+            Label("append tables", {"how": ["append"]}),
+            Label("cross join", {"how": ["cross"]}),
+            Label("join on {keys.0.column}"),
+        ),
         form={
             "right": hint(widget="sender"),
             "lookup": hint(),
@@ -119,6 +126,7 @@ class JoinTables(TableStep):
                     "semi": "First-table rows with a match (semi join)",
                     "anti": "First-table rows without a match (anti join)",
                     "asof": "The closest match in the last key (as-of join)",
+                    "cross": "Every combination of rows (cross join)",
                     "append": "Append the second table to the first",
                 }
             ),
@@ -165,6 +173,8 @@ class JoinTables(TableStep):
         (second,) = others
         if self.how == "append":
             yield appended(table, second)
+        elif self.how == "cross":
+            yield _crossed(table, second)
         else:
             keys = key_columns(table, second, [(key.column, key.other) for key in self.keys])
             yield from joined(table, second, keys, self)
@@ -283,6 +293,22 @@ def appended(*tables: Table) -> str:
                     f'{which.removesuffix(" table")}. Convert it with "clean table".'
                 )
     return f"append_rows({', '.join(map(str, tables))})"
+
+
+def _crossed(left: Table, right: Table) -> str:
+    """Return the code of a cross join; raise a `FieldError` if it would be too large."""
+    if left.frame is not None and right.frame is not None:
+        sizes = len(left.frame), len(right.frame)
+        if sizes[0] * sizes[1] > max(MAX_ROWS, *sizes):
+            raise FieldError(
+                f"A cross join of {sizes[0]:,} and {sizes[1]:,} rows would have "
+                f"{sizes[0] * sizes[1]:,}. The limit is {MAX_ROWS:,} rows. Filter a table first, "
+                "or join on a key.",
+                field="how",
+            )
+    renames = _renames(left, right, {}, is_merged=True)
+    second = right.name + f".rename(columns={literal(renames)})" * bool(renames)
+    return f'{left}.merge({second}, how="cross")'
 
 
 def key_columns(left: Table, right: Table, pairs: Sequence[tuple[str, str]]) -> dict[str, str]:

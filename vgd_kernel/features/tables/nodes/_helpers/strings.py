@@ -1,4 +1,4 @@
-"""Detects and converts text columns: dtype ``str`` in pandas 3, ``object`` in pandas 2."""
+"""Detects, converts and splits text columns: dtype ``str`` in pandas 3, ``object`` in pandas 2."""
 
 from __future__ import annotations
 
@@ -24,4 +24,13 @@ def as_strings(values: Any) -> Any:
     return values.astype("string" if text_is_object() else "str")
 
 
-__all__ = ("as_strings", "is_strings", "text_is_object")
+def split_rows(table: Any, name: str, texts: Any, separator: str) -> Any:
+    """Repeat each row for each part of its text. An empty cell keeps its row."""
+    lists = texts.reset_index(drop=True).str.split(separator or None, regex=False)
+    parts = lists.explode()
+    rows = table.take(parts.index).reset_index(drop=True)
+    rows[name] = as_strings(parts).str.strip().array
+    return rows
+
+
+__all__ = ("as_strings", "is_strings", "split_rows", "text_is_object")

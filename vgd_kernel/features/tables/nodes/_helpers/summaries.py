@@ -105,6 +105,10 @@ def summarize_groups(table: Any, keys: list[str], /, **columns: Any) -> Any:
             cells = float_math(cells, "*", 1) if cells.dtype.kind == "f" else cells
         elif function == "correlation":
             cells = correlate_groups(values, table[arguments[0]], groups)
+        elif function == "join":
+            is_filled = values.notna().to_numpy()
+            joined = values[is_filled].groupby(codes[is_filled]).agg(arguments[0].join)
+            cells = joined.astype(values.dtype).reindex(result.index)
         elif function in ("min", "max") and values.dtype == object:  # which fail on empty cells
             is_filled = values.notna().to_numpy()
             cells = values[is_filled].groupby(codes[is_filled]).agg(function).reindex(result.index)
@@ -112,6 +116,19 @@ def summarize_groups(table: Any, keys: list[str], /, **columns: Any) -> Any:
             cells = values.groupby(groups, observed=False).agg(function, *arguments)
         result[name] = cells.set_axis(result.index)
     return result
+
+
+def fill_groups(values: Any, keys: Any, method: str) -> Any:
+    """Fill empty cells from the rows that have the same keys; empty keys are a group too."""
+    groups = keys.groupby(list(keys), dropna=False, observed=True, sort=False).ngroup().to_numpy()
+    grouped = values.groupby(groups)
+    if method in ("ffill", "bfill"):
+        return grouped.transform(method)
+    if method == "interpolate":
+        return float_math(grouped.transform(pd.Series.interpolate, limit_area="inside"), "*", 1)
+    fills = group_means(values, groups) if method == "mean" else grouped.median()
+    fills = float_math(fills, "*", 1) if fills.dtype.kind == "f" else fills
+    return values.where(values.notna(), fills.take(groups).array) if values.hasnans else values
 
 
 def moving_average(numbers: Any, groups: Any, size: int) -> Any:
@@ -168,6 +185,7 @@ __all__ = (
     "column_rank",
     "column_sum",
     "correlate_groups",
+    "fill_groups",
     "over_window",
     "summarize_groups",
 )

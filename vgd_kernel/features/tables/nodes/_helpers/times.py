@@ -99,6 +99,19 @@ def add_months(dates: Any, months: Any) -> Any:
     return in_zone(moved, dates.dt.tz).where(counts != 0, dates)
 
 
+def make_dates(years: Any, months: Any, days: Any) -> Any:
+    """Build dates from their parts. A date with an empty part is empty."""
+    parts = np.array([each.to_numpy("float64", na_value=np.nan) for each in (years, months, days)])
+    is_empty = np.isnan(parts).any(axis=0)
+    year, month, day = np.nan_to_num(parts).clip(1, [[9999], [12], [31]]).astype("int64")
+    starts = ((year - 1970) * 12 + month - 1).astype("datetime64[M]")
+    dates = starts + (day - 1).astype("timedelta64[D]")
+    is_valid = (parts == [year, month, day]).all(axis=0) & (dates.astype("datetime64[M]") == starts)
+    if (is_wrong := ~is_valid & ~is_empty).any():
+        raise ValueError("year {:g}, month {:g}, day {:g} is no date".format(*parts.T[is_wrong][0]))
+    return pd.Series(dates.astype("datetime64[us]"), years.index).mask(is_empty)
+
+
 def period_start(dates: Any, period: str) -> Any:
     """Round down on the local clock. Periods of up to an hour keep the zone."""
     local = dates.dt.tz_localize(None)
@@ -149,6 +162,7 @@ __all__ = (
     "expect_format",
     "fill_periods",
     "in_zone",
+    "make_dates",
     "parse_durations",
     "parse_times",
     "period_start",

@@ -76,6 +76,11 @@ def _aggregate(probe: pd.DataFrame, aggregation: Aggregation) -> _Aggregate:
         return _Aggregate([column.n_unique() - (column.null_count() > 0).cast(pl.UInt32)])
     if function in _PICKS:
         return _Aggregate([_PICKS[function](column)], _PICKS[function])
+    if function == "join":
+        if not is_text(probe[name]):
+            raise unsupported(name, probe[name].dtype)
+        parts = [column.str.join(aggregation.separator), column.count()]
+        return _Aggregate(parts, finish=lambda text, count: pl.when(count > 0).then(text))
     if function == "sum":
         return _sum(_numbers(probe, name, exact_numbers))
     return _statistic(probe, aggregation)

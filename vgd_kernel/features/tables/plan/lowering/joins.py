@@ -12,7 +12,7 @@ import polars as pl
 
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes._table import Table, kind_of
-from vgd_kernel.features.tables.nodes.join_tables import JoinTables
+from vgd_kernel.features.tables.nodes.join_tables import MAX_ROWS, JoinTables
 from vgd_kernel.features.tables.plan.lowering.dtypes import cells, is_text, nullable
 from vgd_kernel.features.tables.plan.lowering.expressions import Translator
 from vgd_kernel.features.tables.plan.lowering.join_checks import MATCHED, JoinChecks
@@ -84,7 +84,27 @@ def lower_join(step: JoinTables, left: Query, right: Query) -> Query:
             probes = left.sample, Translator(right.sample).value(second)
             renamed = translate(ast.unparse(second), right, right.sample)
             return _join(step, (left, renamed), probes, **options)
+        case [ast.Assign(value=ast.Call(ast.Attribute(_, "merge"), [second]))]:
+            return _cross_join(left, translate(ast.unparse(second), right, right.sample))
     raise NotLowered("An as-of join needs both tables in memory.")
+
+
+def _cross_join(left: Query, right: Query) -> Query:
+    def operation(first: pl.LazyFrame, second: pl.LazyFrame) -> pl.LazyFrame:
+        return first.join(visible(second), how="cross", maintain_order="left_right")
+
+    def measure(_: pl.LazyFrame, *frames: pl.LazyFrame) -> pl.LazyFrame:
+        sizes = (each.select(pl.len().alias(str(at))) for at, each in enumerate(frames))
+        return pl.concat(sizes, how="horizontal")
+
+    def judge(evidence: Evidence) -> list[str]:
+        first, second = evidence.counts.values()
+        if first * second > max(MAX_ROWS, first, second):
+            raise NotLowered("It has too many combinations of rows.")
+        return []
+
+    checks = [Check(measure, judge, is_guard=True)]
+    return Query(operation, [left, right], "all", renumbers=True, checks=checks)
 
 
 def _join(

@@ -1,0 +1,185 @@
+"""SQL syntax in formulas, and steps known from Power Query, against DuckDB's answers."""
+
+import duckdb
+import pandas as pd
+import pytest
+from table_chains import assert_as_reference, query_of, run
+
+from vgd_kernel import Flow, col
+from vgd_kernel.features.tables.nodes.add_column import AddColumn
+from vgd_kernel.features.tables.nodes.clean_table import CleanTable
+from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
+from vgd_kernel.features.tables.nodes.group_rows import GroupRows
+from vgd_kernel.features.tables.nodes.join_tables import JoinTables
+from vgd_kernel.features.tables.plan import lowering
+from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.model.convert.python_script import python_script
+from vgd_kernel.model.errors import ExpressionError, FlowError
+from vgd_kernel.model.values.table_values import native_cell
+
+TABLE = pd.DataFrame(
+    {
+        "id": [1, 2, 3, 4, 5, 6, 7],
+        "shop": ["a", "b", "a", None, "b", None, "a"],
+        "v": [1.0, None, None, 4.0, 2.5, None, 8.0],
+        "tags": ["x, y", "5% off", None, "X.y", "a_b\nc", "", "xy,"],
+        "end": [2024, 2023, 2024, 1, 9999, 2000, 1900],
+        "case": pd.array([2, 12, None, 1, 12, 2, 2], dtype="Int64"),
+    },
+    index=[5, 5, 3, 2, 1, 0, 9],
+)
+TYPINGS = {
+    "plain": TABLE,
+    "objects": TABLE.astype(object).where(TABLE.notna(), None),
+    "categories": TABLE.astype({"shop": "category", "tags": "category"}),
+    "arrow": TABLE.convert_dtypes(dtype_backend="pyarrow"),
+}
+every_typing = pytest.mark.parametrize("table", TYPINGS.values(), ids=TYPINGS)
+
+
+def rows(frame):
+    return [tuple(map(native_cell, row)) for row in frame.astype(object).itertuples(index=False)]
+
+
+def answer(query):
+    with duckdb.connect() as database:
+        database.register("t", TABLE)
+        return rows(database.sql(query).df())
+
+
+def add(expression):
+    return AddColumn(column="x", mode="expression", expression=expression)
+
+
+@every_typing
+def test_sql_conditions_select_the_rows_that_sql_does(table):
+    for condition in (
+        "v between 1 and 4",
+        "v BETWEEN id - 3 AND 2 * 2 and id > 1",
+        "id not between 2 and 5 or v = 4",
+        "v is null",
+        "not v is not null and id < 4",
+        *(f"tags like '{each}'" for each in ("x%", "%y", "_._", "%", "", "a%c", "%(%", "x")),
+        "tags ilike 'x%Y'",
+        "tags not like '%y%' and shop is not null and id != 3",
+        "case when v > 2 then true else false end",
+    ):
+        expected = answer(f"select coalesce({condition}, false) from t")
+        assert rows(add(condition).apply(table)[0][["x"]]) == expected, condition
+
+
+@every_typing
+def test_case_gives_the_values_that_sql_does(table):
+    for formula in (
+        "case when v > 2 then 1 else 0 end",
+        "CASE WHEN v > 4 THEN 'high' WHEN v > 2 THEN 'mid' END",
+        "case shop when 'a' then id when 'b' then -id else 0.5 end * 2",
+        "case when id > 3 then case when v is null then 1 else 2 end end",
+    ):
+        assert rows(add(formula).apply(table)[0][["x"]]) == answer(f"select {formula} from t")
+
+
+def test_a_backslash_makes_a_wildcard_literal():
+    assert add(r"tags like '%\%%' or tags like '_\__%'").apply(TABLE)[0].query("x").id.size == 2
+
+
+def test_columns_may_have_the_names_of_sql_words():
+    formula = "case when case between 2 and 11 then end else case end"
+    expected = answer('select if("case" between 2 and 11, "end", "case") from t')
+    assert rows(add(formula).apply(TABLE)[0][["x"]]) == expected
+
+
+@pytest.mark.parametrize(
+    ("formula", "advice"),
+    [
+        ("v between 1, 3", 'Expected "and", as in: price between 1 and 3'),
+        ("v is 3", 'Expected "null"'),
+        ("case when v > 1 then 2", 'Expected "end"'),
+        ("v not 3", 'Expected "in", "between" or "like"'),
+        ("tags like shop", "Put it in quotes"),
+        ("date(end, 1)", "date.year, month, day."),
+    ],
+)
+def test_incomplete_sql_syntax_says_what_is_missing(formula, advice):
+    with pytest.raises(FlowError, match=advice):
+        AddColumn.load({"mode": "expression", "expression": formula}).apply(TABLE)
+
+
+@every_typing
+def test_a_date_is_built_from_its_parts(table):
+    expected = answer('select make_date("end", "case", id + 21) from t')
+    assert rows(add("date(end, case, id + 21)").apply(table)[0][["x"]]) == expected
+
+
+@pytest.mark.parametrize("parts", ["2023, 2, 29", "2024, 13, 1", "2024, 1, 0", "2024, 1.5, 1"])
+def test_parts_of_no_date_are_refused(parts):
+    with pytest.raises(ExpressionError, match="is no date"):
+        add(f"date({parts})").apply(TABLE)
+
+
+@every_typing
+def test_a_cell_is_split_into_rows(table):
+    step = DatesAndTexts(column="tags", action="rows", separator=",", to="tag")
+    expected = answer("select id, trim(unnest(coalesce(string_split(tags, ','), [null]))) from t")
+    assert rows(step.apply(table)[0][["id", "tag"]]) == expected
+    assert list(step.apply(table.head(0))[0]) == [*table, "tag"]
+
+
+@every_typing
+@pytest.mark.parametrize("column", ["tags", "case"])
+def test_the_values_of_a_group_are_joined(table, column):
+    step = GroupRows(by="end", summaries=[{"function": "join", "column": column, "separator": "|"}])
+    query = f'select "end", string_agg("{column}", \'|\' order by id) from t group by 1 order by 1'
+    assert rows(step.apply(table)[0]) == answer(query)
+    assert step.apply(table.head(0))[0].empty
+
+
+@every_typing
+@pytest.mark.parametrize(
+    ("action", "sql"),
+    [
+        ("down", "last_value(v ignore nulls) over (partition by shop order by id)"),
+        ("up", "last_value(v ignore nulls) over (partition by shop order by id desc)"),
+        ("mean", "coalesce(v, avg(v) over (partition by shop))"),
+        ("median", "coalesce(v, median(v) over (partition by shop))"),
+        ("interpolate", "if(id = 3, 4.5, v)"),
+    ],
+)
+def test_cells_are_filled_within_their_group(table, action, sql):
+    step = CleanTable(rules=[{"action": action, "columns": ["v"], "by": ["shop"]}])
+    assert rows(step.apply(table)[0][["v"]]) == answer(f"select {sql} from t order by id")
+    assert step.apply(table.head(0))[0].empty
+
+
+def test_a_cross_join_has_every_combination():
+    frame, _ = JoinTables(how="cross").apply(TABLE, TABLE[["id", "v"]])
+    assert list(frame) == [*TABLE, "id_2", "v_2"]
+    assert rows(frame) == answer("select a.*, b.id, b.v from t a, t b order by a.id, b.id")
+
+
+def test_a_cross_join_that_is_too_large_is_refused():
+    table = pd.DataFrame({"a": range(5000)})
+    with pytest.raises(FieldError, match="25,000,000"):
+        JoinTables(how="cross").apply(table, table)
+
+
+@pytest.mark.integration
+def test_queries_give_the_same_results():
+    table = TABLE.reset_index(drop=True)
+    for step, *others in (
+        [add("case when tags like 'x%' or v between 2 and 4 then id end")],
+        [add("date(2024, id, id)")],
+        [GroupRows(by="end", summaries=[{"function": "join", "column": "tags"}])],
+        [JoinTables(how="cross"), table[["id", "v"]]],
+    ):
+        links = [(step, others)]
+        assert_as_reference(lowering.collect(query_of(table, links), run), table, links)
+
+
+def test_python_writes_the_same_steps_and_reads_them_back():
+    flow = Flow("steps")
+    source = flow.inject().add_column(day=col.date(col("y"), 1, 2)).filter_rows(col("a").like("x%"))
+    source.group_rows("day", names=col("a").join("; "))
+    code = python_script(flow)
+    for part in ('col.date(col("y"), 1, 2)', 'col("a").like("x%")', 'col("a").join("; ")'):
+        assert part in code
