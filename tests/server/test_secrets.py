@@ -1,7 +1,10 @@
 """Secrets over REST: set, listed by name, removed; never shown."""
 
 import pytest
+from vgd_server.viewers import Mask
 from waiting import until_value
+
+from vgd_kernel.services.secrets.intake import EXACT
 
 
 async def test_a_secret_is_kept_named_and_forgotten(call):
@@ -35,3 +38,20 @@ async def test_a_worker_masks_a_stored_secret_whatever_its_variable_is_called(ca
         return str(await call("GET", "/deployments/{name}/logs", name="a"))
 
     assert "using [secret], 10 long" in await until_value(logs, lambda text: "using" in text)
+
+
+async def test_a_value_that_is_set_is_encoded_and_one_that_is_copied_is_not(call, keeper):
+    store, node = (await keeper.get()).secrets, {"id": "n", "type": "", "url": "/a?k=${secret:w}"}
+    for values, query in (({}, "a%2Bb%26c"), ({EXACT: ""}, "a+b&c")):
+        body = {"values": {"value": "a+b&c", **values}}
+        await call("PUT", "/secrets/{id}", id="w", body=body, expect=204)
+        assert store.give([node])[0]["url"] == f"/a?k={query}"
+        assert await call("GET", "/secrets") == {"secrets": [{"node": "w", "names": ["value"]}]}
+
+
+async def test_replaced_and_removed_secrets_stay_hidden_after_a_restart(call, keeper):
+    for value in ("north7gate", "south8gate", ""):
+        await call("PUT", "/secrets/{id}", id="w", body={"values": {"value": value}}, expect=204)
+    assert await call("GET", "/secrets") == {"secrets": []}
+    (mask := Mask()).refresh(await keeper.get(), [])
+    assert mask.known("north7gate, south8gate") == "[secret], [secret]"

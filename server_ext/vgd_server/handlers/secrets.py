@@ -11,6 +11,7 @@ from pydantic import Field
 
 from vgd_kernel.app import secret_store
 from vgd_kernel.model.registry import installed
+from vgd_kernel.services.secrets.intake import EXACT, VALUE
 from vgd_kernel.services.shared_files import is_shared, wait_until_shared
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
@@ -32,7 +33,8 @@ class SecretsHandler(VGDHandler):
 class NodeSecretsHandler(VGDHandler):
     @allowed("secrets:change")
     async def put(self, id: str) -> None:
-        await self._set(id, self.body(SecretsBody).values)
+        values = self.body(SecretsBody).values
+        await self._set(id, ({EXACT: values[VALUE] and "1"} if VALUE in values else {}) | values)
 
     @allowed("secrets:change")
     async def delete(self, id: str) -> None:

@@ -171,6 +171,7 @@ def test_caches_environments_backups_pipes_and_named_files_are_left_out(work, vg
         (work / name).parent.mkdir(exist_ok=True, parents=True)
         (work / name).touch()
     os.mkfifo(work / "pipe")
+    (work / ".jupyter_ystore.db").write_text("a password as it was typed")
     vgd("backup", work)
     with serve(work):
         archive = vgd("backup", work, "--exclude", "*.tmp", "--exclude", "data/raw/")["archive"]

@@ -84,8 +84,8 @@ class FileWalk:
             or (role == "home" and name.startswith("."))
         ):
             return True
-        if name in _DERIVED or ARCHIVE_NAME.fullmatch(name):
-            return True
+        if name in _DERIVED or ARCHIVE_NAME.fullmatch(name) or ".jupyter_ystore.db" in name:
+            return True  # the last is the history of edits, with secrets as they were typed
         return role in ("files", "home") and (
             path.endswith(".local/share/jupyter/runtime")  # tokens of running servers
             or any(fnmatchcase(each, p) for p in self._patterns for each in (name, path))

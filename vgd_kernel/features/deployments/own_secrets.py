@@ -11,7 +11,7 @@ from vgd_kernel.model.registry import installed
 from vgd_kernel.model.security.literal_secrets import references_in, with_values
 from vgd_kernel.services.base_client import BaseClient
 from vgd_kernel.services.secrets import SecretStore
-from vgd_kernel.services.secrets.intake import has_moved_mark, has_moved_secrets, place_of
+from vgd_kernel.services.secrets.intake import EXACT, has_moved_mark, has_moved_secrets, place_of
 from vgd_kernel.services.secrets.secret_store import flow_in
 from vgd_kernel.settings import read_settings, secrets_folder
 
@@ -32,7 +32,8 @@ def with_own_secrets(server: BaseClient, entries: list[Entry]) -> list[Entry]:
         store.with_own_secrets(e) if has_moved_mark(e) and place_of(e) in lacking else e
         for e in entries
     ]
-    return [with_values(entry, installed().get(entry["type"]), values.get) for entry in entries]
+    exact = [place for place, own in store.used_by(moved).items() if EXACT in own]
+    return [with_values(e, installed().get(e["type"]), values.get, exact) for e in entries]
 
 
 def send_own_secrets(server: BaseClient, file: Path) -> None:
@@ -48,7 +49,7 @@ def send_own_secrets(server: BaseClient, file: Path) -> None:
     own = _own_store().used_by(entries) if moved else {}
     if available := own.keys() & moved:
         for place in sorted(available - {each["node"] for each in server.secrets()}):
-            server.set_secrets(place, own[place])
+            server.set_secrets(place, {EXACT: ""} | own[place])
 
 
 def _own_store() -> SecretStore:

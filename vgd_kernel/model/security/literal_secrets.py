@@ -14,16 +14,18 @@ from __future__ import annotations
 import json
 import operator
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Mapping
 from functools import partial
 from typing import Any
+from urllib.parse import quote as percent_encode
+from urllib.parse import unquote
 
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
 from vgd_kernel.model.security.credentials import NodeWithCredentials
 from vgd_kernel.model.security.recognition import TOKEN, is_named_secret
 from vgd_kernel.model.security.recognition import is_secret_name as is_secret_name
-from vgd_kernel.model.security.redaction import REDACTED, conceal
+from vgd_kernel.model.security.redaction import PATH_CHARACTERS, REDACTED, conceal
 
 UNCHANGED = "__PWRD__"
 """The placeholder that Node-RED's editor sends for a password that it does not know."""
@@ -40,7 +42,12 @@ _SCRIPT = (  # comments and regular expressions may contain quotes
     r"//.*|/\*[\s\S]*?\*/|[(,=:]\s*/(?![/*])(?:\\.|[^/\\\n])+/|"
     r"(?P<prefix>)(?P<quote>(`)|['\"])(?:\\[\s\S]|(?(3)[^\\]|[^\\\n]))*?\2"
 )
-_TOKENS = {"python": _PYTHON, "javascript": _SCRIPT, "typescript": _SCRIPT, "json": _SCRIPT}
+_TOKENS = dict.fromkeys(("javascript", "typescript", "json", "jsonata"), _SCRIPT)
+_TOKENS |= {"python": _PYTHON, "sql": r"""--.*|/\*[\s\S]*?\*/|(?P<quote>['"])[\s\S]*?\1"""}
+_JSON_START = re.compile(r'\s*[\[{][\s\[{]*"')
+_VERBATIM = "{{=\1 \2=}}%s\1={{ }}=\2"  # Mustache has no escapes, so change its delimiters
+_URL_VALUE = re.compile(r"""(?:\?|[^\s&]&)[\w.%\[\]-]+=[^\s&"'`]*\0|://[^\s/:]*:[^\s/@]*\0\w*@""")
+_URL_PATH = re.compile(r"""://[^\s/"'`]+/[^\s"'`]*\0""")
 _VARIABLE = re.compile(r"\s*(?:\$\{[^}]*\}|\$\([^)]*\))\s*")
 _PLACEHOLDER = re.compile(
     r"\[secret\]|\$\{|\$\(|\{\{|<[^>]*>|\*{3}|^x+$|\.\.\.|…|your[\s_-]|example|change[\s_-]?me|placeholder|"
@@ -153,27 +160,65 @@ def replace_references(value: Any, look_up: Callable[[str], str | None]) -> Any:
     return _map(value, lambda _, item: replace_references(item, look_up))
 
 
-def with_values(entry: Entry, kind: type[Node] | None, look_up: Callable[[str], Any]) -> Entry:
-    """Like `replace_references`, but escape the values in the string literals of code fields."""
+def with_values(
+    entry: Entry, kind: type[Node] | None, look_up: Callable[[str], Any], exact: Container[str] = ()
+) -> Entry:
+    """Like `replace_references`, but escape the values in the string literals of code fields.
 
-    def in_token(token: re.Match[str]) -> Any:
-        escape = partial(_escaped, token["prefix"], token["quote"]) if token["quote"] else str
-        return replace_references(token[0], lambda name: escape(look_up(name) or ""))
-
-    filled: Entry = replace_references(entry, look_up)
+    Those named in ``exact`` are also escaped in URLs, SQL, templates and typed JSON. The others
+    were cut out of such text, so they are put back as they were written.
+    """
+    languages = {}
     for key, field in kind.model_fields.items() if kind else ():
         extra: Any = field.json_schema_extra
         language = extra.get("x-vgd", {}).get("language", "") if isinstance(extra, dict) else ""
         language = str(entry.get(language[1:]) or "javascript") if language[:1] == "=" else language
-        if language in _TOKENS and isinstance(code := entry.get(name := field.alias or key), str):
-            tokens = rf"{_TOKENS[language]}|\$\{{secret:[\w.-]+\}}"
-            filled = filled | {name: re.sub(tokens, in_token, code)}
-    return filled
+        languages[field.alias or key] = language
+
+    def written(row: Any, key: str, match: re.Match[str]) -> str:
+        if not (value := look_up(match[1])):
+            return match[0]
+        language = languages.get(key, "") if row is entry else ""
+        if match[1] not in exact:
+            return _in_literal(match, value, language) if language != "sql" else str(value)
+        types = [row.get(k) for k in (f"{key}Type", f"{key}t", "type", "output") if key]
+        is_json = "json" in types or _JSON_START.match(match.string)
+        data = "jsonata" if "jsonata" in types else "json" if is_json else ""
+        text = _in_literal(match, _for_url(match, value), language if language in _TOKENS else data)
+        is_template = language == "mustache" and row.get("syntax") != "plain"
+        return _VERBATIM % text if is_template and "{" in text else text
+
+    def fill(row: Any, key: str, value: Any) -> Any:
+        if isinstance(value, str):
+            return _REFERENCE.sub(partial(written, row, key), value)
+        return _map(value, partial(fill, value))
+
+    return dict(fill(None, "", entry))
+
+
+def _for_url(reference: re.Match[str], value: str) -> str:
+    """Percent-encode a value if its reference is in a URL, and it is not already encoded."""
+    text = reference.string
+    marked = _REFERENCE.sub("_", f"{text[: reference.start()]}\0{text[reference.end() :]}")
+    if _URL_VALUE.search(marked):
+        is_encoded = percent_encode(unquote(value), safe="").lower() == value.lower()
+        return value if is_encoded else percent_encode(value, safe="")
+    return percent_encode(value, safe=PATH_CHARACTERS) if _URL_PATH.search(marked) else value
+
+
+def _in_literal(reference: re.Match[str], value: str, language: str) -> str:
+    for token in re.finditer(_TOKENS[language], reference.string) if language in _TOKENS else ():
+        if (quote := token["quote"]) and token.start() < reference.start() < token.end():
+            if language == "sql":
+                return value.replace(quote, quote * 2)
+            text = _escaped(token["prefix"], quote, value)
+            return text.replace("\\'", "\\u0027") if (language, quote) == ("jsonata", "'") else text
+    return value
 
 
 def _escaped(prefix: str, quote: str, value: str) -> str:
     text = re.sub(rf"[\\{quote[0]}]" + r"|\$(?=\{)" * (quote == "`"), r"\\\g<0>", value)
-    text = re.sub(r"[\r\n]" if quote in "'\"" else r"\r", lambda m: json.dumps(m[0])[1:-1], text)
+    text = re.sub(r"[\0-\x1f]" if quote in "'\"" else r"\r", lambda m: json.dumps(m[0])[1:-1], text)
     if "r" in prefix.lower() and text != value:  # a raw string has no escapes, so interrupt it
         text = f"{quote} {re.sub('[rR]', '', prefix)}{quote}{text}{quote} {prefix}{quote}"
     return re.sub("[{}]", r"\g<0>\g<0>", text) if "f" in prefix.lower() else text

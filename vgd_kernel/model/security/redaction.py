@@ -29,10 +29,12 @@ SHORTEST_LINE = 16
 MAX_SECRETS = 1000
 """The number of secrets that are remembered. The oldest are dropped first."""
 
+PATH_CHARACTERS = "/?&=:@+%,;"  # not encoded in a secret that is part of a URL's path
+
 _known: dict[str, None] = {}
 _forms: list[str] = []
 
-in_code: deque[str] = deque(maxlen=MAX_SECRETS)
+in_code: deque[str] = deque(maxlen=10 * MAX_SECRETS)
 """Secrets in the code and fields of nodes. They are removed only from logs; data stays intact."""
 
 spared: ContextVar[list[str] | None] = ContextVar("spared", default=None)
@@ -52,6 +54,10 @@ def conceal(text: str) -> None:
         del _known[next(iter(_known))]
     forms = {form for known in _known for form in encoded_forms(known) if len(form) >= SHORTEST}
     _forms[:] = sorted(forms, key=len, reverse=True)
+
+
+def conceal_in_logs(secret: str) -> None:
+    in_code.extend({*encoded_forms(secret)}.difference(in_code.copy()))
 
 
 def redact(text: str) -> str:
@@ -104,6 +110,7 @@ def encoded_forms(secret: str) -> Iterator[str]:
         yield escaped.replace('"', "&#34;").replace("'", "&#39;")
         yield html.escape(text)
     yield quote(secret, safe="")
+    yield quote(secret, safe=PATH_CHARACTERS)
     yield quote_plus(secret)
     data = secret.encode("utf-8", "surrogatepass")
     for before in range(3):  # each alignment within a Base64 group

@@ -34,6 +34,9 @@ from vgd_kernel.model.security.secret_stripping import secrets_of
 VALUE = "value"
 """Name of the one secret in a place that a reference names."""
 
+EXACT = "$exact"
+"""Is set beside a value that a user has entered, as opposed to text that was cut out of a flow."""
+
 VARIABLES = "env."
 """Prefix of the places that hold the environment variables of deployments."""
 

@@ -26,18 +26,20 @@ from vgd_kernel.model.errors import FlowSyntaxError, PlatformError, Problem
 from vgd_kernel.model.flow import Entry, parse_entries
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.security.literal_secrets import (
+    SHORTEST,
     reference_to,
     references_in,
     replace_references,
     with_values,
 )
-from vgd_kernel.model.security.redaction import conceal, in_code
+from vgd_kernel.model.security.redaction import MAX_SECRETS, conceal, conceal_in_logs
 from vgd_kernel.model.security.secret_stripping import secrets_of
 from vgd_kernel.services.json_text import read_json, write_json
 from vgd_kernel.services.secrets.cipher import decrypt, encrypt
 from vgd_kernel.services.secrets.credentials import CredentialSet
 from vgd_kernel.services.secrets.external import ExternalSecrets
 from vgd_kernel.services.secrets.intake import (
+    EXACT,
     PARAMETERS,
     VALUE,
     VARIABLES,
@@ -53,6 +55,7 @@ _FILE = "secrets.json"
 _KEY = "secrets.key"
 _LOCK = "secrets.lock"
 _OWNERS = "owners.json"
+_FORMER = "$former"  # replaced values, which old messages still contain and viewers must not see
 
 ResultT = TypeVar("ResultT")
 
@@ -81,7 +84,8 @@ class SecretStore:
         Raises:
             PlatformError: They cannot be read.
         """
-        return {node: sorted(values) for node, values in sorted(self._read().items())}
+        stored = sorted(self._read().items())
+        return {node: sorted(values.keys() - {EXACT}) for node, values in stored if node != _FORMER}
 
     def set(self, node: str, values: Mapping[str, str] | None) -> None:
         """Update a node's secrets by name. An empty string removes one, and None removes all.
@@ -95,6 +99,11 @@ class SecretStore:
             changed = {} if values is None else {**before, **values}
             if remaining := {name: text for name, text in changed.items() if text != ""}:
                 stored[node] = remaining
+            former = stored.get(_FORMER, {})
+            for name, text in () if node.startswith((PARAMETERS, VARIABLES)) else before.items():
+                if len(text) >= SHORTEST and text not in (remaining.get(name), *former.values()):
+                    former[f"{name}.{secrets.token_hex(8)}"] = text
+                    stored[_FORMER] = dict(list(former.items())[-MAX_SECRETS:])
             if remaining != before:
                 self._write(stored)
 
@@ -206,19 +215,15 @@ class SecretStore:
                 return entry
             if problem := _missing_reference(entry, secrets_by_place):
                 raise PlatformError(str(problem))
-            stored = {
-                **entry,
-                "env": None,
-                "credentials": {n: secrets_by_place[n][VALUE] for n in names},
-            }
+            values = {name: secrets_by_place[name][VALUE] for name in names}
+            stored = {**entry, "env": None, "credentials": values}
             if self._external is not None:
                 (stored,) = self._external.resolve([stored])
             for name, value in stored["credentials"].items():
-                if name.startswith(PARAMETERS):
-                    conceal(value)
-                elif value not in in_code:
-                    in_code.append(value)
-            return with_values(entry, self._registry.get(entry["type"]), stored["credentials"].get)
+                (conceal if name.startswith(PARAMETERS) else conceal_in_logs)(value)
+            exact = [name for name in names if EXACT in secrets_by_place[name]]
+            kind = self._registry.get(entry["type"])
+            return with_values(entry, kind, stored["credentials"].get, exact)
 
         return [resolve(entry) for entry in entries]
 
@@ -293,12 +298,8 @@ class SecretStore:
     def values(self) -> list[str]:
         """Return every secret but the variables of deployments, which are often common words."""
         stored = (self.export() or {}).items()
-        return [
-            value
-            for place, values in stored
-            if not place.startswith(VARIABLES)
-            for value in values.values()
-        ]
+        places = [values for place, values in stored if not place.startswith(VARIABLES)]
+        return [value for values in places for name, value in values.items() if name != EXACT]
 
     def missing(self, entries: Iterable[Mapping[str, Any]]) -> list[Problem]:
         """Return a problem for each entry that needs a secret that is not stored.

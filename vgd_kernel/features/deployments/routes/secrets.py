@@ -8,6 +8,7 @@ from typing import Any
 from vgd_kernel.features.audit.differences import Facts, Hidden
 from vgd_kernel.features.audit.extension import MAX_NAME_LENGTH, StoredWatch
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.services.secrets.intake import EXACT
 
 
 class SecretWatch(StoredWatch):
@@ -16,7 +17,7 @@ class SecretWatch(StoredWatch):
     async def read(self, key: str) -> Facts | None:
         """Return the secrets of a node, hidden."""
         stored = await asyncio.to_thread((await self.handler.platform()).secrets.export)
-        return {name: Hidden(value) for name, value in (stored or {}).get(key, {}).items()}
+        return {k: Hidden(v) for k, v in (stored or {}).get(key, {}).items() if k != EXACT}
 
     async def change(self, after: Facts | None) -> dict[str, Any]:
         change = await super().change(after)
