@@ -83,3 +83,39 @@ with flow.run() as run:
     print(run.values("out"))
 """
     assert python(code) == "[42]"
+
+
+def test_the_help_of_the_command_comes_from_the_index() -> None:
+    code = """
+import sys
+from vgd_kernel.cli.start import start
+sys.argv = ["vgd", "--help"]
+start()
+ours = (name.split(".") for name in sys.modules if name.startswith(("vgd_", "pydantic")))
+print(sorted(".".join(words[1:]) for words in ours if words[1:2] != ["features"]))
+"""
+    text, _, modules = python(code).rpartition("\n")
+    assert modules == "['', '_moved_modules', 'cli', 'cli.index', 'cli.start', 'feature']"
+    assert text == python("from vgd_kernel.cli.main import main; main(['--help'])")
+
+
+def test_a_script_imports_only_the_node_types_that_it_uses(tmp_path) -> None:
+    (tmp_path / "in.csv").write_text("day,units\n2024-01-31,3\n")
+    code = f"""
+import os, sys
+from vgd_kernel import Flow, col
+from vgd_kernel.model.registry import node_classes
+os.chdir({str(tmp_path)!r})
+flow = Flow("small")
+rows = flow.read_table("in.csv").filter_rows("units > 2").dates_and_text("day", action="period")
+rows.group_rows("day", units=col("units").sum()).write_table("out.csv")
+with flow.run() as run:
+    assert run.wait()
+ours = [module for name, module in [*sys.modules.items()] if name.startswith("vgd_")]
+types = {{cls.spec.type for module in ours for cls in node_classes(module)}}
+print(len(ours), *sorted(types), sep=",")
+"""
+    count, *types = python(code).splitlines()[-1].split(",")
+    used = {"dates and texts", "filter rows", "group rows", "read table", "write table"}
+    assert set(types) == used | {"notebook variable", "python", "sandbox", "vgd-pinned"}
+    assert int(count) <= 650

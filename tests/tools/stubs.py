@@ -1,9 +1,10 @@
 """Write the files that list what discovery finds at run time; `make fix` runs this.
 
 They are for readers that cannot discover it: type checkers, editors, and the code generators in
-`vgd_kernel.model`, which do not import `Flow`.
+`vgd_kernel.model`, which do not import `Flow`, and code that must start without importing it all.
 """
 
+import importlib
 import inspect
 import re
 import textwrap
@@ -14,6 +15,7 @@ from pydantic import BaseModel
 
 import vgd_kernel
 from vgd_kernel import feature
+from vgd_kernel.cli.start import command_modules
 from vgd_kernel.model.builder.names import attribute_name, methods
 from vgd_kernel.model.builder.parameters import annotation_of
 from vgd_kernel.model.builder.signatures import signature_of
@@ -139,12 +141,28 @@ def _assembled():
         yield "): ..."
 
 
-def _attributes(**constants):
-    yield '"""The attribute names of flows and nodes, which node methods must avoid."""\n'
+def _attributes(registry, **constants):
+    yield '"""The names that node methods must avoid, and methods not named after their type."""\n'
     for constant, names in constants.items():
         yield f'{constant} = frozenset("""'
         yield textwrap.indent(textwrap.fill(" ".join(names), 96), "    ")
         yield '""".split())  # fmt: skip # noqa: SIM905'
+    yield "METHOD_TYPES = {"
+    for name, type in methods(registry).items():
+        if name.replace("_", " ") != type:
+            yield f'    "{name}": "{type}",'
+    yield "}"
+
+
+def _commands():
+    yield '"""The name and summary of the subcommand in each module; None for other modules."""\n'
+    yield "# ruff: noqa: E501"
+    yield "COMMANDS: dict[str, tuple[str, str] | None] = {"
+    for name, package in command_modules():
+        module = importlib.import_module(f"{package}.{name}")
+        command = (module.NAME, module.HELP) if hasattr(module, "NAME") else None
+        yield f"    {module.__name__!r}: {command!r},"
+    yield "}  # fmt: skip"
 
 
 def generated():
@@ -157,8 +175,9 @@ def generated():
     files = {
         "__init__.pyi": _public_names(),
         "assembled.pyi": _assembled(),
+        "cli/index.py": _commands(),
         "model/builder/attributes.py": _attributes(
-            FLOW_ATTRIBUTES=of_flow, NODE_ATTRIBUTES=of_node
+            flow.registry, FLOW_ATTRIBUTES=of_flow, NODE_ATTRIBUTES=of_node
         ),
         "node_stubs.pyi": _node_methods(flow.registry, of_flow, of_node),
     }

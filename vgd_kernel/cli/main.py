@@ -5,7 +5,7 @@ subcommand. ``HELP`` is its summary, ``add_arguments(parser)`` declares its argu
 ``run(arguments) -> int`` runs it. ``PERMISSION`` is the server permission that it needs: a dict by
 verb if it has verbs, or empty if it uses no server. Server commands get ``--space``, which
 `vgd_kernel.cli.remote.server` applies. ``TASKS`` in such a package's ``__init__.py`` groups its
-commands under the `HEADINGS` of ``vgd --help``.
+commands under the `start.HEADINGS` of ``vgd --help``.
 
 Exit codes: 0 success, 1 completed with problems, 2 rejected (nothing was started or changed).
 """
@@ -16,7 +16,6 @@ import argparse
 import importlib
 import io
 import json
-import pkgutil
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
@@ -24,29 +23,17 @@ from importlib.metadata import version
 from types import ModuleType
 from typing import Any
 
-from vgd_kernel import cli
 from vgd_kernel.cli.shutdown import exit_with
+from vgd_kernel.cli.start import DESCRIPTION, command_modules, overview
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.feature import FeatureError, parts, unique
+from vgd_kernel.feature import FeatureError, unique
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
 from vgd_kernel.system.host import use_utf8_streams
-from vgd_kernel.system.patches import defer_iri_grammar
+from vgd_kernel.system.patches import defer_iri_grammar, skip_httpx_command
 
 # An upgrade imports this module to check that the settings of all features load.
 with suppress(FeatureError):  # `main` gets it again, and reports it
     importlib.import_module("vgd_kernel.cli.remote")
-
-HEADINGS = {
-    "common": "Common commands",
-    "flows": "Work with flow files",
-    "deploy": "Manage deployments",
-    "monitor": "Monitor",
-    "cluster": "Run on several machines",
-    "team": "Work in a team",
-    "admin": "Administer",
-    "extend": "Extend and integrate",
-    "other": "Other commands",
-}
 
 
 class _Parser(argparse.ArgumentParser):
@@ -64,24 +51,7 @@ class _Parser(argparse.ArgumentParser):
         super()._check_value(action, value)
 
     def format_help(self) -> str:
-        formatter = argparse.HelpFormatter(self.prog)
-        formatter.add_usage(self.usage, self._actions, [])
-        formatter.add_text(self.description)
-        tasks = [getattr(package, "TASKS", {}) for package in parts("cli")]
-        tasks = [cli.TASKS, *sorted(tasks, key=len, reverse=True)]  # the broadest features first
-        left = dict(self.helps)
-        for key, heading in HEADINGS.items():
-            names = [name for each in tasks for name in each.get(key, ())]
-            formatter.start_section(heading)
-            for name in list(left) if key == "other" else names:
-                if name in left:
-                    formatter.add_argument(argparse.Action([], name, help=left.pop(name)))
-            formatter.end_section()
-        formatter.start_section("Options")
-        formatter.add_arguments([action for action in self._actions if action.option_strings])
-        formatter.end_section()
-        formatter.add_text("Run `vgd COMMAND --help` for the options of a command.")
-        return formatter.format_help()
+        return overview(self.helps)
 
 
 def subcommands(only: str = "") -> list[ModuleType]:
@@ -90,11 +60,7 @@ def subcommands(only: str = "") -> list[ModuleType]:
     Args:
         only: Import only the subcommand with this name, if it exists.
     """
-    names = sorted(
-        (module.name, package.__name__)
-        for package in (cli, *parts("cli"))
-        for module in pkgutil.iter_modules(package.__path__)
-    )
+    names = command_modules()
     for chosen in ([each for each in names if each[0] == only], names):
         modules = [importlib.import_module(f"{package}.{name}") for name, package in chosen]
         commands = [module for module in modules if hasattr(module, "NAME")]
@@ -108,9 +74,7 @@ def make_parser(only: str = "") -> argparse.ArgumentParser:
     """Return the parser of the whole command line, or of one subcommand (see `subcommands`)."""
     from vgd_kernel.cli.remote import take_space
 
-    parser = _Parser(
-        prog="vgd", description="VisualGridDev: check, run, deploy and schedule flows."
-    )
+    parser = _Parser(prog="vgd", description=DESCRIPTION)
     parser.add_argument("--version", action="version", version=f"vgd {version('visualgriddev')}")
     commands = parser.add_subparsers(
         dest="command", required=True, metavar="COMMAND", parser_class=argparse.ArgumentParser
@@ -151,6 +115,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if argv is None:
         use_utf8_streams()
         defer_iri_grammar()
+        skip_httpx_command()
     words = list(sys.argv[1:] if argv is None else argv)
     if words[:1] == ["help"]:
         words = [*words[1:], "--help"]

@@ -208,10 +208,15 @@ class Registry:
         A built-in type that is overridden is listed under its qualified name.
         """
         classes = {self.builtin_name(name): cls for name, cls in self._builtin.classes.items()}
-        for name in (*self._packages.classes, *self._classes, *self.guests.classes):
+        for name in self.foreign_types:
             if (cls := self.get(name)) is not None:
                 classes[name] = cls
         return MappingProxyType(classes)
+
+    @property
+    def foreign_types(self) -> tuple[str, ...]:
+        """The names of the types that are not built in."""
+        return (*self._packages.classes, *self._classes, *self.guests.classes)
 
     @property
     def shown(self) -> Mapping[str, type[Node]]:

@@ -226,6 +226,16 @@ def defer_iri_grammar() -> None:
     process.apply(lazy_iri_grammar)
 
 
+def skip_httpx_command() -> None:
+    """Keep httpx from importing its own command line.
+
+    Condition: the ``vgd`` program. Reason: that loads click, rich and pygments if they are
+    installed, which takes longer than the rest of httpx. It expects this import to fail.
+    """
+    modules: dict[str, Any] = sys.modules
+    modules.setdefault("httpx._main", None)
+
+
 def interruptible_sleep(thread_prefix: str) -> AbstractContextManager[None]:
     """Make `time.sleep` sleep in slices in the threads whose names have a prefix.
 

@@ -8,6 +8,7 @@ from collections.abc import Container, Iterable, Mapping
 from difflib import get_close_matches
 
 from vgd_kernel.model.builder.attributes import FLOW_ATTRIBUTES as FLOW_ATTRIBUTES
+from vgd_kernel.model.builder.attributes import METHOD_TYPES
 from vgd_kernel.model.builder.attributes import NODE_ATTRIBUTES as NODE_ATTRIBUTES
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.node import Node
@@ -67,6 +68,10 @@ def type_of_method(registry: Registry, name: str) -> str | None:
     cls = registry.get(type)  # imports one module instead of all
     if cls is not None and not cls.spec.hidden and not cls.spec.label:
         return type
+    if (type := METHOD_TYPES.get(name, "")) and registry.get(type):
+        foreign = registry.foreign_types
+        if type not in foreign and name not in map(snake_case, foreign):
+            return type
     return _spellings(registry).get(name)
 
 
