@@ -128,6 +128,15 @@ def test_a_text_category_that_arrives_as_a_number_is_still_known(steps):
         assert np.allclose(model(rows)["probabilities"], estimator.predict_proba(table))
 
 
+@pytest.mark.parametrize("type", [object, "date32[pyarrow]"])
+def test_a_model_that_was_fitted_with_days_as_text_takes_dates(type):
+    table = pd.DataFrame({"day": ["2026-03-01", "2026-03-02"] * 10, "age": [1, 2, 3, 4] * 5})
+    estimator = pipeline().fit(table, LABELS)
+    rows = plain(table.assign(day=pd.to_datetime(table.day).dt.date.astype(type)))
+    model = SklearnModel(*saved(estimator), ())
+    assert np.allclose(model(rows)["probabilities"], estimator.predict_proba(table))
+
+
 def test_a_model_that_was_fitted_with_booleans_takes_0_and_1():
     vip = pd.Series([True, False, np.nan, True] * 5, dtype=object)
     table = pd.DataFrame({"vip": vip, "age": [1, 2, 3, 4] * 5})

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import re
+from datetime import date
 from typing import Any
 
 import numpy as np
@@ -84,6 +85,8 @@ class SklearnModel:
                     row[at] = codes.get(None, row[at])
                 elif type(row[at]) in (int, float):
                     row[at] = codes.get(row[at], row[at])
+                elif type(row[at]) is date and str(row[at]) in codes:
+                    row[at] = str(row[at])
         # NumPy and pandas infer types from all rows, so only rows of the same types share a call
         return in_groups(self._predict, cells, self._types)
 
@@ -182,8 +185,8 @@ def _text_columns(estimator: Any, names: list[Any], is_text: bool = True) -> set
     return set()
 
 
-def _codes(estimator: Any, names: list[int]) -> dict[int, dict[float | None, object]]:
-    """Return, by input column, the fitted spelling of each number, and None if it was fitted."""
+def _codes(estimator: Any, names: list[int]) -> dict[int, dict[object, object]]:
+    """Return, by input column, the fitted spelling of numbers and days, and None if fitted."""
     if getattr(estimator, "n_features_in_", len(names)) != len(names):
         return {}
     if hasattr(estimator, "steps"):  # an imputer passes the values on
@@ -199,16 +202,17 @@ def _codes(estimator: Any, names: list[int]) -> dict[int, dict[float | None, obj
         return {name: {None: None} for name in names if estimator.missing_values is None}
     else:
         parts = [(step, names) for step in _first_steps(estimator) if step is not estimator]
-    found: dict[int, dict[float | None, object]] = {}
+    found: dict[int, dict[object, object]] = {}
     for name, codes in (pair for step, own in parts for pair in _codes(step, own).items()):
         found.setdefault(name, {}).update(codes)
     return found
 
 
-def _spellings(categories: Any) -> dict[float | None, object]:
+def _spellings(categories: Any) -> dict[object, object]:
     texts = [x for x in categories if isinstance(x, str) and _NUMBER.fullmatch(x)]
-    codes: dict[float | None, object] = {_number(x): x for x in sorted(texts, key=len)[::-1]}
+    codes: dict[object, object] = {_number(x): x for x in sorted(texts, key=len)[::-1]}
     codes |= {int(x): x for x in categories if type(x) is bool}  # some databases return 0 and 1
+    codes |= {x: x for x in categories if isinstance(x, str) and len(x) == len("2026-03-01")}
     if any(x is None for x in categories) and not any(map(_is_missing, categories)):
         codes[None] = None
     return codes

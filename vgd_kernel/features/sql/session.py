@@ -92,8 +92,8 @@ class Driver(Protocol):
     def unload(self, name: str) -> None:
         """Remove a loaded table."""
 
-    def write(self, target: str, table: Incoming, create: str) -> None:
-        """Create ``target`` (quoted) with the ``create`` keywords, and append the rows."""
+    def write(self, target: str, table: Incoming, create: str) -> list[str] | None:
+        """Create ``target`` (quoted) with the ``create`` keywords, append, and return warnings."""
 
     def end(self, *, commit: bool) -> None:
         """End the transaction, if there is one."""
@@ -389,11 +389,11 @@ class Session:
         if if_exists == "replace":
             self._execute(f"DROP TABLE IF EXISTS {filled}")
         create = "CREATE TABLE IF NOT EXISTS" if if_exists == "append" else "CREATE TABLE"
-        self._driver.write(filled, table, create)
+        warnings = self._driver.write(filled, table, create)
         if suffix:
             self._execute(f"DROP TABLE IF EXISTS {target}")
             self._execute(f"RENAME TABLE {filled} TO {target}")
-        return Fetched(changed=len(table.data))
+        return Fetched(changed=len(table.data), warnings=set(warnings or ()))
 
     def _for_rows(self, script: Script, rows: Rows) -> Fetched:
         if script.is_repeatable and len(rows) >= BULK_ROWS:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import re
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import islice
 from pathlib import Path
@@ -26,18 +26,18 @@ from vgd_kernel.features.sql.model import (
     statement_refusal,
 )
 from vgd_kernel.features.sql.results import Fetched, plain
-from vgd_kernel.features.sql.statements import Statement
-from vgd_kernel.features.sql.times import (
+from vgd_kernel.features.sql.sqlite_times import (
     COLLATE,
     COLLATION,
-    LOCAL_TIME,
-    as_written,
-    collate_times,
+    SPELLED,
+    Rewriter,
+    columns_in,
     compare_times,
-    local_time,
-    with_local_times,
+    spelling,
 )
-from vgd_kernel.features.tables.stored_times import with_stored_time_format
+from vgd_kernel.features.sql.statements import Statement
+from vgd_kernel.features.sql.times import LOCAL_TIME, local_time, with_local_times
+from vgd_kernel.features.tables.stored_times import spelled_like, with_stored_time_format
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.system.patches import connect_apsw, locks_are_shared
@@ -52,15 +52,15 @@ _HARMLESS_PRAGMAS = frozenset({
 })  # fmt: skip
 _HARMLESS_TO_READ = frozenset({"journal_mode", "page_count", "page_size", "user_version"})
 _COPIES = re.compile(r"(?i)\s*CREATE\s+(TEMP\w*\s+)?TABLE\s[^(]*\sAS\s")
+_VIEW = re.compile(r"(?i)\s*CREATE\s+(TEMP\w*\s+)?VIEW\s")
+_USES_ROWS = ("select", "with", "insert", "replace", "update", "delete")
 _NATIVE = (int, float, str, bytes, type(None))
 _COLUMNS = r"""SELECT t.name, c.name, c.type FROM pragma_table_list t, pragma_table_info(t.name) c
     WHERE t.type != 'shadow' AND t.name NOT LIKE 'sqlite\_%' ESCAPE '\' AND NOT EXISTS (
         SELECT 1 FROM pragma_table_list v
         WHERE v.type = 'virtual' AND t.name GLOB v.name || '_vector_chunks[0-9]*')
     ORDER BY t.name, c.cid"""
-_TIME_COLUMNS = """SELECT t.schema, t.name, c.name
-    FROM pragma_table_list t, pragma_table_info(t.name, t.schema) c
-    WHERE t.type = 'table' AND (c.type LIKE 'TIMESTAMP%' OR c.type LIKE 'DATETIME')"""
+_AS_TEXT = "This statement treats the dates in {} as text, whose formats differ. Use datetime()."
 
 
 class SqliteDriver:
@@ -74,8 +74,8 @@ class SqliteDriver:
         """``is_late`` returns whether the timeout has expired."""
         self._database, self._functions, self._is_late = database, functions, is_late
         self._refused = self._zone = ""
-        self._names: list[str] = []
-        self._declared: list[str] = []
+        self._described: Sequence[Any] = ()
+        self._rewritten: dict[tuple[str, ...], tuple[str, Sequence[Any], set[str]]] = {}
 
     def connect(self) -> None:
         database, functions = self._database, self._functions
@@ -99,6 +99,7 @@ class SqliteDriver:
         connection.create_scalar_function("complete", partial(_for_one, functions.complete), 1)
         connection.create_scalar_function("similar", partial(_for_one, functions.similar), 2)
         connection.create_scalar_function(LOCAL_TIME, lambda *t: local_time(t[0], self._zone), 1)
+        connection.create_scalar_function(SPELLED, spelled_like, 2)
         connection.create_collation(COLLATION, compare_times)
         connection.set_progress_handler(self._is_late, STEPS_PER_CHECK)
         if database.is_confined or database.read_only:
@@ -116,6 +117,7 @@ class SqliteDriver:
 
     def begin(self, *, only_reads: bool) -> None:
         """Begin a transaction. A writer takes its lock immediately, so it waits for others."""
+        self._rewritten.clear()
         is_reading = only_reads or self._database.read_only
         self._connection.execute("BEGIN" if is_reading else "BEGIN IMMEDIATE")
 
@@ -124,36 +126,44 @@ class SqliteDriver:
         before = connection.total_changes()
         cursor = connection.cursor()
         cursor.exec_trace = self._note_columns  # unavailable later if there are no rows
-        text, values = statement.text, list(map(_bound, values))
-        if statement.verb not in ("create", "alter") or _COPIES.match(text):
-            # schemas are never rewritten, because other programs read them too
-            text = self._comparing_times(with_local_times(text) if self._zone else text, values)
+        values = list(map(_bound, values))
+        text, described, warnings = self._with_times(statement, values)
         try:
             cursor.execute(unshadowed(connection, text), values)
             rows = list(islice(cursor, most))
         finally:
             cursor.close(force=True)
         has_changed = connection.total_changes() != before and statement.verb != "create"
-        return Fetched(
-            self._names, rows, connection.changes() if has_changed else 0, declared=self._declared
-        )
+        changed, described = connection.changes() * has_changed, described or self._described
+        names = [name.replace(ALIAS, "distance") for name, _ in described]
+        types = [type or "" for _, type in described]
+        return Fetched(names, rows, changed, declared=types, warnings=set(warnings))
 
-    def _comparing_times(self, sql: str, values: Sequence[Any]) -> str:
-        """Add the collation only if a stored column needs it, because no index can then be used."""
-        if collate_times(sql, values) == sql:
-            return sql
-        columns: list[Any] = self._connection.execute(_TIME_COLUMNS).fetchall()
-        result = sql
-        for names in columns:
-            if re.search(rf"(?i)(?<!\w){re.escape(names[2])}(?!\w)", sql):
-                schema, table, column = map(quoted, names)
-                first = f"SELECT {column} FROM {schema}.{table} WHERE {column} NOT NULL LIMIT 1"  # noqa: S608 - quoted
-                stored = str(self._connection.execute(first).get)
-                if (clock := stored[10:]).startswith("T") or re.search(r"[-+Z]", clock):
-                    return collate_times(sql, values, stored=stored)
-                if clock == " 00:00:00":  # a day, as pandas and "write table" store it
-                    result = collate_times(sql, values, only_days=True, stored=stored)
-        return result
+    def _with_times(
+        self, statement: Statement, values: Sequence[Any]
+    ) -> tuple[str, Sequence[Any], set[str]]:
+        """Return the SQL to run, the original's result columns if it differs, and warnings."""
+        connection, sql = self._connection, statement.text
+        is_schema = statement.verb in ("create", "alter", "drop")
+        if is_schema:
+            self._rewritten.clear()
+        if (key := (sql, self._zone, *map(spelling, values))) in self._rewritten:
+            return self._rewritten[key]
+        if statement.verb not in _USES_ROWS and not (_COPIES.match(sql) or _VIEW.match(sql)):
+            return sql, (), set()
+        local = with_local_times(sql) if self._zone else sql
+        rewriter = Rewriter(local, columns_in(sql, connection))
+        text, described, warnings = rewriter.rewritten(values) or local, (), set[str]()
+        if text != sql:
+            described = apsw.ext.query_info(connection, unshadowed(connection, sql)).description
+            try:
+                apsw.ext.query_info(connection, unshadowed(connection, text))
+            except apsw.SQLError:
+                text = ""
+            if not text or _VIEW.match(sql):  # other programs read the schema too
+                text = sql if is_schema else local
+                warnings = {_AS_TEXT.format(", ".join(sorted(rewriter.names)) or "its tables")}
+        return self._rewritten.setdefault(key, (text, described, warnings))
 
     def execute_many(self, statement: Statement, rows: Sequence[Sequence[Any]]) -> int:
         connection, self._refused, changed = self._connection, "", 0
@@ -164,7 +174,7 @@ class SqliteDriver:
                 yield list(map(_bound, row))
                 changed += connection.changes()  # the total would include those of triggers
 
-        text = self._comparing_times(statement.text, [*map(_bound, rows[0])] if rows else ())
+        text, *_ = self._with_times(statement, [*map(_bound, rows[0])] if rows else ())
         connection.executemany(unshadowed(connection, text), counted())
         return changed
 
@@ -194,8 +204,9 @@ class SqliteDriver:
         with self._unsealed():
             self._connection.execute(f"DROP TABLE IF EXISTS temp.{quoted(name)}")
 
-    def write(self, target: str, table: Incoming, create: str) -> None:
+    def write(self, target: str, table: Incoming, create: str) -> list[str]:
         self._refused = ""
+        self._rewritten.clear()
         self._connection.execute(f"{create} {target} ({table.definition})")
         query = f"SELECT * FROM {target}"  # noqa: S608 - quoted
         stored = apsw.ext.query_info(self._connection, query).description
@@ -204,13 +215,14 @@ class SqliteDriver:
         insert = f"INSERT INTO {target} ({table.names}) VALUES ({marks})"  # noqa: S608 - quoted
         columns = enumerate(table.columns.items())
         times = {at: quoted(name) for at, (name, type) in columns if TEMPORAL.match(type)}
-        days = {name.lower() for name, type in stored if (type or "").upper() == "DATE"}
-        rows = _with_days(table, days)
         try:
-            rows = with_stored_time_format(rows, self._connection, target, times)
+            rows, warnings = with_stored_time_format(table.data, self._connection, target, times)
         except ValueError as error:
             raise SqlError(f"Could not append: {error}.") from None
+        if not target.startswith("temp."):
+            insert = Rewriter(insert, columns_in(insert, self._connection)).rewritten(()) or insert
         self._connection.executemany(insert, rows)
+        return warnings
 
     @contextlib.contextmanager
     def _unsealed(self) -> Iterator[None]:
@@ -272,11 +284,7 @@ class SqliteDriver:
         return not self._is_late()
 
     def _note_columns(self, cursor: apsw.Cursor, sql: str, values: Any) -> bool:
-        self._names = [
-            as_written(name).replace(ALIAS, "distance").replace(COLLATE, "")
-            for name, _ in cursor.get_description()
-        ]
-        self._declared = [type or "" for _, type in cursor.get_description()]
+        self._described = cursor.get_description()
         return True
 
     def _authorize(self, action: int, first: str | None, second: str | None, *_: Any) -> int:
@@ -292,16 +300,6 @@ class SqliteDriver:
         else:
             return apsw.SQLITE_OK
         return apsw.SQLITE_DENY
-
-
-def _with_days(table: Incoming, days: Collection[str]) -> Any:
-    """Return a table's rows without the times of those columns that have only midnights."""
-    rows, midnight = table.data, "T00:00:00"
-    for at, (name, type) in enumerate(table.columns.items()):
-        is_day = type == "TIMESTAMP" and name.lower() in days
-        if is_day and all((row[at] or midnight).endswith(midnight) for row in rows):
-            rows = [(*row[:at], row[at] and row[at][:10], *row[at + 1 :]) for row in rows]
-    return rows
 
 
 def _for_one(function: Callable[..., list[Any]], *values: Any) -> Any:

@@ -10,34 +10,49 @@ from typing import Any
 
 ISO_TIME = re.compile(r"(\d{4}-\d\d-\d\d)([T ]?)([\d:.]*)(Z|[+-][\d:]+|)")
 MIDNIGHT = "00:00:00.000000000"
+DAY = "0000-00-00"
+
+
+def stored_time(database: Any, table: str, name: str) -> Any:
+    """Return a column's first value; of several times, the one that shows their format."""
+    first_rows = f"SELECT {name} AS t FROM {table} LIMIT 1000"  # noqa: S608 - names are quoted
+    query = f"SELECT t FROM ({first_rows}) WHERE t <> '' LIMIT 20"  # noqa: S608
+    stored = [cell for (cell,) in database.execute(query).fetchall()]
+    times = (cell for cell in stored if ISO_TIME.fullmatch(str(cell)))
+    return min(times, key=len, default=max(stored, key=lambda x: isinstance(x, str), default=None))
+
+
+def spelled_like(cell: Any, stored: str) -> Any:
+    """Return an ISO time in the format of a stored one, as far as that loses nothing."""
+    time = isinstance(cell, str) and ISO_TIME.fullmatch(cell)
+    if not (time and (model := ISO_TIME.fullmatch(stored))):
+        return cell
+    day, separator, clock, zone = time.groups()
+    padded, length = clock + MIDNIGHT[len(clock) :], len(model[3])
+    if padded[length:] == MIDNIGHT[length:] and (length or not zone):
+        clock = padded[:length]
+    zone = "Z" if model[4] == "Z" and zone == "+00:00" else zone
+    return day + (clock and (model[2] or separator) + clock) + zone
 
 
 def with_stored_time_format(rows: Any, database: Any, table: str, columns: dict[int, str]) -> Any:
-    """Return rows with the ISO times of some columns, given by position and quoted name."""
-    formats = {}
+    """Return rows with the ISO times of some columns, by position and quoted name; and warnings."""
+    formats, warnings = {}, []
     for at, name in columns.items():
-        first_rows = f"SELECT {name} AS t FROM {table} LIMIT 1000"  # noqa: S608 - names are quoted
-        query = f"SELECT t FROM ({first_rows}) WHERE t <> '' LIMIT 20"  # noqa: S608
-        stored = [cell for (cell,) in database.execute(query).fetchall()]
-        if stored and all(isinstance(cell, int | float) for cell in stored):
+        if isinstance(stored := stored_time(database, table, name), int | float):
             raise ValueError(
-                f"column {name} stores numbers, such as {stored[0]}, but the new rows have times. "
+                f"column {name} stores numbers, such as {stored}, but the new rows have times. "
                 "Convert them to the same kind of number first"
             )
-        if times := [time for cell in stored if (time := ISO_TIME.fullmatch(str(cell)))]:
-            separator = next((time[2] for time in times if time[2]), "")
-            formats[at] = separator, min(len(time[3]) for time in times), times[0][4] == "Z"
+        if isinstance(stored, str) and ISO_TIME.fullmatch(stored):
+            formats[at] = stored
+        elif stored:
+            warnings.append(
+                f"Column {name} has another date format in the file than in the new rows, which "
+                "use ISO. To match the file, convert the column to text first."
+            )
 
     def formatted(row: Any) -> list[Any]:
-        cells = list(row)
-        for at, (separator, length, uses_z) in formats.items():
-            if time := ISO_TIME.fullmatch(cells[at] or ""):
-                day, own_separator, clock, zone = time.groups()
-                padded = clock + MIDNIGHT[len(clock) :]
-                if padded[length:] == MIDNIGHT[length:] and (length or not zone):  # loses nothing
-                    clock = padded[:length]
-                zone = "Z" if uses_z and zone == "+00:00" else zone
-                cells[at] = day + (clock and (separator or own_separator) + clock) + zone
-        return cells
+        return [spelled_like(x, formats[at]) if at in formats else x for at, x in enumerate(row)]
 
-    return map(formatted, rows) if formats else rows
+    return map(formatted, rows) if formats else rows, warnings

@@ -14,8 +14,10 @@ from waiting import wait_until
 
 from vgd_kernel import Flow
 from vgd_kernel.features.jobs.running.folder import APPENDS, warning_of
+from vgd_kernel.features.sql import sqlite
 from vgd_kernel.features.sql.model import Database
 from vgd_kernel.features.sql.nodes.sql import Sql
+from vgd_kernel.features.sql.sqlite_times import compare_times
 from vgd_kernel.features.sql.statements import parse_script
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.runtime.append_log import store
@@ -672,6 +674,7 @@ def test_a_retry_that_cannot_skip_writes_and_warns(
     assert attempt([1], query) == attempt([again], query, first) == [False]
     assert [row["id"] for row in desk.rows()] == stored
     assert "may have added the same rows" in warning_of(tmp_path)
+    assert "in the node" in warning_of(tmp_path)
 
 
 def test_a_float_that_becomes_text_keeps_its_digits_or_is_named(desk):
@@ -828,17 +831,13 @@ def test_a_code_that_is_compared_with_a_number_is_named(desk, tmp_path, monkeypa
 
 
 @only("sqlite")
-def test_a_pandas_date_that_cannot_match_is_named(desk):
+def test_a_pandas_date_matches_a_day_and_a_time_in_a_date_column_is_named(desk):
     desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (d DATE)"
-    day = pd.Timestamp("2026-03-02")
-    desk.rows("INSERT INTO @ VALUES ('2026-03-02')")
-    assert warnings_of(desk, "SELECT 1 AS n FROM @ WHERE d = date(:x)", {"x": day})[1] == []
-    for query, payload in (
-        ("SELECT d FROM @ WHERE d IN :x", {"x": [day]}),
-        ("DELETE FROM @ WHERE d < date(:x); INSERT INTO @ VALUES (:x)", {"x": day}),
-    ):
-        [warning] = warnings_of(desk, query, payload)[1]
-        assert "Write date()" in warning
+    day, insert = pd.Timestamp("2026-03-02"), "INSERT INTO @ VALUES (:x)"
+    assert warnings_of(desk, insert, {"x": day})[1] == []
+    assert desk.rows("SELECT max(d) d FROM @ WHERE d IN :x", {"x": [day]}) == [{"d": "2026-03-02"}]
+    [warning] = warnings_of(desk, insert, {"x": day.replace(hour=8)})[1]
+    assert "keeps a time of day" in warning
 
 
 @pytest.mark.parametrize("day", ["d", "date(d)"])
@@ -858,10 +857,10 @@ def test_a_repeated_day_is_loaded_once_also_with_empty_columns(desk, day):
 @only("sqlite")
 def test_a_date_column_that_holds_midnights_keeps_that_format(desk):
     desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (d DATE)"
-    desk.rows("INSERT INTO @ VALUES ('2026-03-02T00:00:00')")
+    desk.rows("INSERT INTO @ VALUES ('2026-03-01T00:00:00'), ('2026-03-02T00:00:00')")
     query = "DELETE FROM @ WHERE d IN (SELECT d FROM payload); INSERT INTO @ SELECT * FROM payload"
     assert warnings_of(desk, query, pd.DataFrame({"d": [pd.Timestamp("2026-03-02")]}))[1] == []
-    assert desk.rows("SELECT * FROM @") == [{"d": "2026-03-02T00:00:00"}]
+    assert desk.rows("SELECT * FROM @") == [{"d": f"2026-03-0{day}T00:00:00"} for day in (1, 2)]
 
 
 @only(MARIADB)
@@ -956,3 +955,85 @@ def test_a_fraction_for_a_column_of_integers_says_what_to_change(desk):
     desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (kg BIGINT)"
     error = outcome(desk, "", pd.DataFrame({"kg": [30.2]}), table=desk.table)
     assert "Change the stored column to DECIMAL" in error
+
+
+DAYS = [  # SQL, and the number that it returns
+    ("SELECT count(*) FROM @s s JOIN @f f ON f.id = s.id AND f.day = s.day", 2),
+    ("SELECT count(*) FROM @f f JOIN payload p ON f.day = p.day", 4),
+    ("SELECT count(*) FROM @f JOIN payload USING (id, day)", 2),
+    ("SELECT count(*) FROM @f NATURAL JOIN @s", 2),
+    ("SELECT count(*) FROM (SELECT * FROM @f EXCEPT SELECT * FROM @s) x", 0),
+    ("SELECT count(*) FROM @s WHERE day = date(picked)", 1),
+    ("SELECT count(*) FROM @s WHERE date(picked) >= day -- both", 2),
+    ("SELECT count(*) FROM @s WHERE date(picked) IN (SELECT day FROM @s)", 1),
+    ("SELECT count(*) FROM @s WHERE date(picked) = (SELECT max(day) FROM @s)", 1),
+    ("SELECT count(*) FROM @s WHERE date(picked) BETWEEN day AND day", 1),
+    ("SELECT count(*) FROM @f WHERE date(:d) IN (SELECT day FROM @s)", 2),
+    ("SELECT count(*) FROM @f WHERE (SELECT min(day) FROM @f) >= (SELECT max(day) FROM @s)", 2),
+    ("UPDATE @f SET day = (SELECT max(day) FROM @s)", 2),
+    ("SELECT count(*) FROM (SELECT date(picked) FROM @s EXCEPT SELECT day FROM @s) x", 1),
+    ("SELECT count(*) FROM @f f JOIN @s s ON s.day <= f.day AND f.day = date(s.picked)", 2),
+    ("SELECT count(*) FROM @f WHERE (day, id) IN (SELECT day, id FROM @s)", 2),
+    ("SELECT count(*) FROM @f WHERE day = :d AND day >= :d AND day IN (:d)", 2),
+    ("SELECT count(*) FROM @f WHERE day = (SELECT max(day) FROM @s)", 2),
+    (
+        "WITH a AS (SELECT day AS x FROM @f), b AS (SELECT day AS y FROM @s) "
+        "SELECT count(*) FROM a JOIN b ON x = y",
+        4,
+    ),
+    ("DELETE FROM @f WHERE day IN (SELECT day FROM @s); INSERT INTO @f SELECT * FROM @s", 2),
+    ("INSERT INTO @f SELECT * FROM @s WHERE true ON CONFLICT (id, day) DO NOTHING", 2),
+    ("INSERT INTO @f (day, id) VALUES (:d, 1) ON CONFLICT DO NOTHING RETURNING id", 2),
+    ("UPDATE @f SET picked = picked, day = :d WHERE day = :d", 2),
+]
+
+
+@only("sqlite", POSTGRESQL)
+def test_a_day_means_the_same_in_every_table_parameter_and_function(desk):
+    day, picked = pd.Timestamp("2026-03-02"), ["2026-03-02 08:15", "2026-03-03 09:00"]
+    table = pd.DataFrame({"id": [1, 2], "day": day, "picked": pd.to_datetime(picked)})
+    desk.rows("CREATE TABLE @f (id INTEGER, day DATE, picked TIMESTAMP, UNIQUE (id, day))")
+    for name in "sf":
+        desk.rows("", table, table=desk.table + name)
+    for sql, count in DAYS:
+        is_query = sql.startswith(("SELECT", "WITH"))
+        with desk.start(sql if is_query else f"{sql}; SELECT count(*) FROM @f") as live:
+            msg = call(live, payload=table, params={"d": day})
+            assert (msg.get("error") or [*msg["payload"][0].values()]) == [count], sql
+            assert not [line.text for line in live.logs() if line.level == "warn"], sql
+    assert desk.rows("SELECT DISTINCT day FROM @f") == [{"day": "2026-03-02"}]
+    joined = desk.rows("SELECT day FROM @f JOIN @s USING (id, day)", output="arrow")
+    assert len(joined) == 2
+    assert str(joined["day"].type).startswith(("date", "timestamp"))
+
+
+@only("sqlite")
+def test_midnights_keep_their_format_and_later_times_and_a_view_is_named(desk):
+    for time in ("2026-03-02", "2026-03-03 08:15"):
+        desk.rows("", pd.DataFrame({"t": [pd.Timestamp(time)]}), table=f"{desk.table}s")
+    desk.rows("INSERT INTO @s VALUES (:d)", {"d": date(2026, 3, 4)})
+    stored = [row["t"] for row in desk.rows("SELECT t FROM @s")]
+    assert stored == ["2026-03-02T00:00:00", "2026-03-03T08:15:00", "2026-03-04T00:00:00"]
+    [warning] = warnings_of(desk, "CREATE VIEW v AS SELECT 1 FROM @s WHERE t = date(t)", {})[1]
+    assert "dates in t as text" in warning
+
+
+@only("sqlite")
+@pytest.mark.parametrize("join", ["ON c.day = p.day", "USING (day)", "ON c.day = date(p.t)"])
+def test_days_in_two_formats_are_joined_without_comparing_all_pairs(desk, monkeypatch, join):
+    calls = []
+    monkeypatch.setattr(sqlite, "compare_times", lambda *x: calls.append(x) or compare_times(*x))
+    table = pd.DataFrame({"day": pd.date_range("2026-01-01", periods=200)})
+    desk.rows("CREATE TABLE @c (day DATE PRIMARY KEY)")
+    desk.rows("", table, table=f"{desk.table}c")
+    query = f"SELECT count(c.day) AS n FROM payload p LEFT JOIN @c c {join}"
+    assert desk.rows(query, table.assign(t=table.day)) == [{"n": 200}]
+    assert len(calls) < 10_000
+
+
+@only("sqlite")
+def test_a_column_that_starts_in_utc_is_compared_by_instants(desk):
+    for time in ("2026-01-01T12:00Z", "2026-06-01T12:00+01:00"):
+        desk.rows("", pd.DataFrame({"t": [pd.Timestamp(time)]}), table=f"{desk.table}s")
+    moment = {"t": pd.Timestamp("2026-06-01T11:30Z")}
+    assert desk.rows("SELECT count(*) AS n FROM @s WHERE t < :t", moment) == [{"n": 2}]

@@ -1,6 +1,8 @@
 """Steps against DuckDB and Python's decimal, in the flow and in exported code."""
 
+import contextlib
 import decimal
+import sqlite3
 from decimal import Decimal
 
 import duckdb
@@ -10,6 +12,7 @@ import pyarrow as pa
 import pytest
 
 from vgd_kernel import Flow, col
+from vgd_kernel.features.tables.nodes._formats.script_writing import for_excel, write_rows
 from vgd_kernel.features.tables.nodes._frames import to_frame
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes.append_tables import Rounds
@@ -553,3 +556,16 @@ def test_a_join_can_ignore_spaces_inside_a_key():
     left, right = pd.DataFrame({"k": ["DE 12"]}), pd.DataFrame({"k": ["DE12"], "n": [1]})
     joined = result("join tables", left, right, keys=[{"column": "k"}], ignoreSpaces=True)
     assert joined == {"k": ["DE 12"], "n": [1]}
+
+
+def test_a_long_average_is_a_number_in_excel_and_a_long_id_is_text():
+    cells = pd.Series([Decimal("20.5658333333333333"), Decimal(ID)])
+    assert for_excel(cells) == [20.5658333333333333, str(ID)]
+
+
+def test_appending_to_another_date_format_in_sqlite_warns():
+    with contextlib.closing(sqlite3.connect(":memory:")) as database:
+        database.executescript("CREATE TABLE t (day); INSERT INTO t VALUES ('01.02.2024')")
+        days = pd.DataFrame({"day": [pd.Timestamp("2024-02-01")]})
+        [warning] = write_rows(days, database, "t", appends=True)
+    assert "another date format" in warning

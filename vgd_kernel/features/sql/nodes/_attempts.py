@@ -72,8 +72,8 @@ class Attempts:
         if not (is_new and self._is_lasting and self._adds) or self._targets & self._cleared:
             return
         if not (ids and self._can_skip) or any(self._earlier.values()) or self._log.is_incomplete:
-            target = self._database.table or "a database"
-            warn_of_repeat(self._ctx, f"added the same rows to {target}")
+            target, node = self._database.table or "a database", self._ctx.name or self._ctx.id
+            warn_of_repeat(self._ctx, f'added the same rows to {target} in the node "{node}"')
 
     def add_warnings(self, warnings: Sequence[str]) -> None:
         """Add warnings about changed values to the job's run, since nobody watches its log."""

@@ -10,7 +10,6 @@ from typing import Any
 
 from vgd_kernel.features.sql.incoming import NUMERIC, TEMPORAL, clock_duration, is_table
 from vgd_kernel.features.sql.model import Connection, Database
-from vgd_kernel.features.sql.nodes._comparisons import day_columns
 from vgd_kernel.features.sql.statements import calculated_names, inserted_names, sorted_names
 from vgd_kernel.features.tables.stray_text import numeric_text_columns, with_numbers
 from vgd_kernel.model import Context, Message
@@ -168,18 +167,16 @@ async def _as_inserted(frame: Any, sql: str, dialect: str, connection: Connectio
     """Convert the columns whose pandas type does not suit the stored column that they go into.
 
     MySQL's TIME refuses "0 days 07:00:00". PostgreSQL refuses text for a number even if it is all
-    empty. SQLite would store a day with midnight as its time, which equals no other day.
+    empty.
     """
     if dialect == "postgresql":
         names = _empty_columns(frame, "Of")
     else:
-        kind = {"mysql": "m", "sqlite": "M"}.get(dialect)
-        names = [name for name, cells in frame.items() if cells.dtype.kind == kind]
+        names = [name for name, x in frame.items() if x.dtype.kind == "m" and dialect == "mysql"]
     if not names:
         return frame
     tables = await stored_types(connection)
     types = dict(inserted_names(sql, dialect, tables, [str(x).lower() for x in frame.columns]))
-    days = await day_columns(sql, tables, connection) if dialect == "sqlite" else []
     frame = frame.copy(deep=False)
     for name in names:
         cells, type = frame[name], types.get(str(name).lower(), "").upper()
@@ -188,8 +185,6 @@ async def _as_inserted(frame: Any, sql: str, dialect: str, connection: Connectio
         elif dialect == "postgresql" and "[" not in type:
             for dtype in (dtype for pattern, dtype in _DTYPES if pattern.match(type)):
                 frame[name] = cells.astype(object).where(cells.notna(), None).astype(dtype)
-        elif type == "DATE" and str(name).lower() in days and cells.dt.normalize().equals(cells):
-            frame[name] = cells.dt.date
     return frame
 
 

@@ -28,6 +28,7 @@ _REPLACED = (  # a type, the values that it replaces, and how
 )
 _POSITIONS = "takes a number as a position in its list. Convert the numbers to text first"
 _ADDS_ZERO = 'turns a float such as 4711 into "4711.0". Convert it to integers or text first'
+_KEEPS_TIME = "in SQLite keeps a time of day, so it equals no day. Store date() of it instead"
 _CLOCK = re.compile(r":\d\d[.\d]*\s*(Z|UTC|[-+]\d[\d:]*)?$")
 
 
@@ -49,6 +50,10 @@ def losses(
             effect = _ADDS_ZERO if any(map(_is_whole_float, cells)) else ""
         elif type in ("ENUM", "SET") and database.dialect == "mysql":
             effect = _POSITIONS if any(re.fullmatch(r"[\d.]+", repr(x)) for x in cells) else ""
+        elif type.upper() == "DATE" and database.dialect == "sqlite":
+            effect = (
+                _KEEPS_TIME if any(re.search(r"[T ][0:.]*[1-9]", str(x)) for x in cells) else ""
+            )
         elif NUMERIC.match(type) or (database.dialect != "sqlite" and _OTHERS.match(type)):
             acts_as = type
             if database.dialect == "sqlite":  # it has neither scales nor small floats

@@ -461,7 +461,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
             types[""] = {}  # they are read only once
             with contextlib.suppress(VgdError):  # the rows are committed
                 types.update(await stored_types(connection))
-        warnings = await mismatches(compared, sql, database, types, connection)
+        warnings = mismatches(compared, sql, database, types)
         if has_stored:
             changes = (text for each in values for text in losses(each, sql, database, types))
             warnings += await asyncio.to_thread(list[str], changes)

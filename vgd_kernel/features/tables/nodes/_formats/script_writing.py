@@ -123,8 +123,8 @@ def refuse_changed_cells(column: pd.Series, stored: str) -> None:
 
 def write_rows(
     frame: pd.DataFrame, database: sqlite3.Connection, table: str, *, appends: bool = False
-) -> None:
-    """Fill a table in one transaction; ``to_sql`` commits between dropping and filling it."""
+) -> list[str]:
+    """Fill a table in one transaction, unlike ``to_sql``, and return warnings."""
     frame, table = plain(frame), sql_name(table)
     if frame.columns.empty:
         raise ValueError("the incoming table is empty and has no columns")
@@ -142,9 +142,10 @@ def write_rows(
             refuse_changed_cells(frame[own], stored)
     database.execute(f"CREATE TABLE IF NOT EXISTS {table} ({', '.join(columns)})")
     times = {at: sql_name(n) for at, n in enumerate(frame.columns) if frame[n].dtype.kind == "M"}
-    rows = with_stored_time_format(rows, database, table, times)
+    rows, warnings = with_stored_time_format(rows, database, table, times)
     names, places = ", ".join(map(sql_name, frame.columns)), ", ".join("?" * len(columns))
     database.executemany(f"INSERT INTO {table} ({names}) VALUES ({places})", rows)  # noqa: S608 - names are quoted
+    return warnings
 
 
 def refuse_other_sheets(path: str, title: str) -> None:
@@ -211,7 +212,8 @@ def for_excel(column: pd.Series) -> list[Any]:
         if isinstance(cell, int | float):
             is_exact = abs(cell) < (_EXACT_IN_EXCEL if isinstance(cell, int) else float("inf"))
         elif isinstance(cell, Decimal):
-            is_exact = cell.is_finite() and Decimal(f"{cell:.15g}") == cell
+            is_quotient = cell.is_finite() and int(cell.as_tuple().exponent) <= -12  # as in "sql"
+            is_exact = is_quotient or (cell.is_finite() and Decimal(f"{cell:.15g}") == cell)
             cells[at] = float(cell)
         elif isinstance(cell, datetime.timedelta | datetime.time):
             is_exact = not getattr(cell, "tzinfo", None)

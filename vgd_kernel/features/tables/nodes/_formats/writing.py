@@ -216,7 +216,7 @@ def _store(
     exists = old.exists() and old.stat().st_size > 0
     if style.format == "sqlite":
         with opened(path) as database:
-            write_rows(frame, database, style.sheet, appends=style.appends)
+            return write_rows(frame, database, style.sheet, appends=style.appends)
     elif style.format == "excel":
         mixed = stray_word_columns(frame)
         frame = frame.assign(**{name: numbers_beside_words(frame[name]) for name in mixed})

@@ -1,0 +1,256 @@
+"""Makes SQLite, which has only text for days and times, treat them as other databases do.
+
+How a time is spelled never matters. A statement stores it as its column spells times, and compares
+with a collation where spellings differ. Only there, because no index can then be used.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from datetime import datetime
+from itertools import accumulate
+from typing import Any, NamedTuple
+
+from vgd_kernel.features.sql.incoming import TEMPORAL, quoted
+from vgd_kernel.features.sql.statements import tokens_of, unquoted, words_of
+from vgd_kernel.features.tables.stored_times import DAY, ISO_TIME, stored_time
+
+COLLATION, SPELLED = "vgd_time", "vgd_spelled"
+COLLATE = f" COLLATE {COLLATION}"
+
+_MIDNIGHT = "0000-00-00T00:00:00"
+_NANOSECONDS = re.compile(r"\.\d{6}(\d*[1-9])")
+_COLUMNS = """SELECT t.schema, t.name, c.name, upper(c.type), c.hidden
+    FROM pragma_table_list t, pragma_table_xinfo(t.name, t.schema) c
+    WHERE t.type IN ('table', 'view') AND instr(lower(?), lower(t.name))"""
+_OPERATOR = r"(?:[<>=!]+|(?:not )?(?:in|between)|is(?: not)?(?: distinct from)?)"
+_SUBQUERY = re.compile(rf"{_OPERATOR} (?:[=>] )?\( select [^,]*?(\S+) (?:\) )?from\b")
+_JOIN = re.compile(r"((?:\S+ \. )?(\S+)) = ((?:\S+ \. )?(\S+)) (?=[a-z)]|$)(?!collate)")
+_CLAUSE = re.compile(r" (?:and|or|where|on|from|when|then|having|group|order|left|join) ")
+_DATE_CALL = re.compile(r"\bdate \((?:[^()]|\([^()]*\))*\)")
+_COMPOUND = re.compile(r"\b(?:union(?! all)|except|intersect)\b")
+_COMPARES = re.compile(r"(?i)[<>=]|\b(?:between|in|is|using|natural|union|except|intersect)\b")
+_BY_COLUMN = re.compile(r"\b(?:using|natural|union|except|intersect|with)\b|(?:from|join) \(")
+_COMPUTES = re.compile(r"\b(?:(date|datetime|strftime|substr) \(|current_(date|timestamp)\b)")
+_ENDS = (",", "from", "where", "returning", "on", "")
+
+
+class Column(NamedTuple):
+    """A column of a statement's table; ``time`` is a stored one, "" if unknown, None if no time."""
+
+    schema: str
+    table: str
+    name: str
+    type: str
+    is_generated: bool
+    time: str | None
+
+
+def compare_times(first: str, second: str) -> int:
+    """Compare ISO times, so that 2024-01-31 and 2024-01-31 00:00 equal 2024-01-31T00:00:00.
+
+    Two times with offsets are compared as instants. Otherwise their clock times are compared.
+    """
+    if first == second:
+        return 0
+    keys: list[Any]
+    try:
+        keys = [datetime.fromisoformat(first), datetime.fromisoformat(second)]
+    except ValueError:  # such as a month
+        keys = [text.replace(" ", "T") + _MIDNIGHT[len(text) :] for text in (first, second)]
+    else:
+        if (keys[0].tzinfo is None) != (keys[1].tzinfo is None):
+            keys = [moment.replace(tzinfo=None) for moment in keys]
+        if keys[0] == keys[1]:
+            keys = [_NANOSECONDS.findall(first), _NANOSECONDS.findall(second)]
+    return int(keys[0] > keys[1]) - int(keys[0] < keys[1])
+
+
+def spelling(value: Any) -> str:
+    """Return the same text for times that compare rightly as text; "?" for those that never do."""
+    if not (time := isinstance(value, str) and ISO_TIME.fullmatch(value)):
+        return ""
+    clock = re.sub(r"\.(?!0+$)\d{6}$", "", time[3]) if time[2] == "T" else time[3]
+    return "?" if time[4] else f"{DAY}{time[2]}{'0' * len(clock)}"
+
+
+def columns_in(sql: str, connection: Any) -> list[Column]:
+    """Return the columns of the tables that a statement names."""
+    words, columns = words_of(sql, "sqlite"), []
+    for schema, table, name, type, hidden in connection.execute(_COLUMNS, [sql]).fetchall():
+        if table.lower() in words:
+            time, is_declared = None, TEMPORAL.match(type)
+            is_compared = name.lower() in words and type in ("", "TEXT") and _COMPARES.search(sql)
+            if is_declared or is_compared or type == "NUM":  # NUM is a copy's DATE
+                cell = stored_time(connection, f"{quoted(schema)}.{quoted(table)}", quoted(name))
+                time = cell if spelling(cell) else "" if is_declared and cell is None else None
+            columns.append(Column(schema, table, name, type, bool(hidden), time))
+    return columns
+
+
+class Rewriter:
+    """Adds text around the tokens of one statement."""
+
+    def __init__(self, sql: str, columns: Sequence[Column]) -> None:
+        tokens = [" " if x.startswith(("--", "/*")) else x for x in tokens_of(sql, "sqlite")]
+        self._parts, self._columns = [*tokens, " "], columns
+        self._places = [at for at, x in enumerate(self._parts) if x.strip()] + [len(tokens)]
+        self._words = [self._parts[at].strip().lower() for at in self._places]
+        self._depths = list(accumulate((x == "(") - (x == ")") for x in self._words))
+        names = set(map(unquoted, self._words))
+        has_all = "natural" in names or ("*" in names and names & {"union", "except", "intersect"})
+        times = (x for x in columns if x.time is not None)
+        self._times = [x for x in times if has_all or x.name.lower() in names]
+        self._spellings = {spelling(x.time) or "?" for x in self._times}
+        computed = {x[1] or x[2] for x in _COMPUTES.finditer(" ".join(self._words))}
+        computed = {DAY if name == "date" else "?" for name in computed}
+        self._differ = bool(self._times) and (
+            "?" in self._spellings or len(self._spellings | computed) > 1
+        )
+        self.names: set[str] = set()
+        """The columns that the changes concern."""
+
+    def rewritten(self, values: Sequence[Any]) -> str:
+        """Return the statement with all changes, or "" if it needs none."""
+        before = "".join(self._parts)
+        self._compare(values)
+        self._shadow_tables()
+        self._store()
+        return "" if before == (after := "".join(self._parts)) else after
+
+    def _wrap(self, first: int, start: str, last: int, end: str) -> None:
+        self._parts[self._places[first]] = start + self._parts[self._places[first]]
+        self._parts[self._places[last]] += end
+
+    def _find(self, start: int, *words: str) -> int:
+        """Return the position of one of some words outside parentheses, or else the end."""
+        places = range(start, len(self._words))
+        matches = (at for at in places if self._words[at] in words and not self._depths[at])
+        return next(matches, len(self._words) - 1)
+
+    def _assignments(self) -> Iterator[tuple[int, int]]:
+        """Yield the position of each column after ``SET``, and the end of its value."""
+        at = self._find(0, "set")
+        while self._words[at] in ("set", ","):
+            yield at + 1, (at := self._find(at + 1, *_ENDS))
+
+    def _join(self, at: int) -> range:
+        """Let ``a = b`` find each spelling of the other, by index too. Return its positions."""
+        is_start = self._words[at - 1] in ("on", "and", "or", "where")
+        match = _JOIN.match(" ".join(self._words[at : at + 9])) if is_start else None
+        names = {unquoted(match[2]), unquoted(match[4])} if match else set()
+        columns = [x for x in self._times if x.name.lower() in names]
+        if not match or names != {x.name.lower() for x in columns}:
+            return range(0)
+        times, end = {x.time or "" for x in columns}, at + len(match[0].split())
+        shapes = {x[10] + x[-6:] if spelling(x) == "?" else spelling(x) for x in times}
+        if len(shapes) > 1 or "" in times:
+            self.names |= names
+            self._wrap(at, "(", end - 1, COLLATE)
+            for a, b in (match.group(1, 3), match.group(3, 1)):
+                spelled = ", ".join(f"{SPELLED}({b}, '{time}')" for time in sorted(times))
+                is_known = all(shape.startswith(DAY) for shape in shapes)
+                self._wrap(at, "", end - 1, f" AND {a} IN ({b}, {spelled})" * is_known)
+            self._wrap(at, "", end - 1, ")")
+        return range(at, end)
+
+    def _compare(self, values: Sequence[Any]) -> None:
+        """Collate the values and the columns that are compared with another spelling."""
+        words, remaining = self._words, iter(values)
+        names, targets = {x.name.lower() for x in self._times}, dict(self._assignments())
+        joined = {at for first in range(len(words) if names else 0) for at in self._join(first)}
+        for at, word in enumerate(words if names else ()):
+            before = " ".join(words[max(at - 14, 0) : at])
+            after = " ".join(words[at + 1 : at + 14])
+            item = _SUBQUERY.match(after) if self._differ and at not in targets else None
+            if item and unquoted(item[1]) in names:
+                self._wrap(0, "", at, COLLATE * (word not in ("<", ">", "!", "not")))
+            if word == "?" or word.startswith("'"):
+                own = spelling(next(remaining, None) if word == "?" else word[1:-1].upper())
+                is_start = own == DAY and re.search(r"(> =|<|\bbetween)$", before)  # sorts first
+                if own and not is_start and (own == "?" or self._spellings != {own}):
+                    if member := re.search(r"(not )?\bin \(( ('[^']*'|\?) ,)*$", before):
+                        operand = at - 1 - len(words_of(member[0], "sqlite"))  # decides for IN
+                        self._wrap(0, "", operand, COLLATE)
+                    elif words[at - 1] != "as":
+                        self._wrap(0, "", at, COLLATE)
+            elif self._differ and unquoted(word) in names and at not in {*targets, *joined}:
+                plain = re.match(rf"(\) )*{_OPERATOR} (= |> |\( )?(['?]|null\b)", after)
+                left = re.match(rf"((, [^()]*)?\) )*{_OPERATOR} ", after)
+                right = re.search(r"(?:[<>=]|between) (\w+ \( )*(\S+ \. )?$", f"{before} ")
+                is_range = re.match(r"(not )?between ", after) and "(" in after
+                is_used = is_range or (not plain and (left or right))
+                if is_used and words[at + 1] != "(" and self._differs(before, word, after):
+                    self._wrap(0, "", at, COLLATE)
+                    self.names.add(unquoted(word))
+
+    def _differs(self, before: str, word: str, after: str) -> bool:
+        """Return False if the operands of the condition around a column have one spelling."""
+        end = after if "between" in after.split()[:2] else _CLAUSE.split(after)[0]
+        text = _DATE_CALL.sub("current_date", f"{_CLAUSE.split(before)[-1]} {word} {end}")
+        known = [("current_date", DAY), *((x.name.lower(), spelling(x.time)) for x in self._times)]
+        operands = [x for x in words_of(text, "sqlite") if x in dict(known)]
+        spellings = {own for name, own in known if name in operands}
+        spellings |= {"?" for call in _COMPUTES.finditer(text) if call[0] != "current_date"}
+        return len(operands) < 2 or len(spellings) > 1 or not spellings.isdisjoint(("", "?"))
+
+    def _shadow_tables(self) -> None:
+        """Collate whole tables if columns are compared without their names, as by ``USING``."""
+        tables = {(x.schema, x.table) for x in self._times}
+        own = [
+            {(x.name.lower(), spelling(x.time)) for x in self._times if x.table == t}
+            for _, t in tables
+        ]
+        pairs = {pair for each in own for pair in each}
+        text = " ".join(self._words)
+        has_common = own and set.intersection(*({x for _, x in each} for each in own))
+        is_mixed = len(tables) > 1 and (len(pairs) > len(dict(pairs)) or not has_common)
+        if not (
+            (is_mixed and _BY_COLUMN.search(text)) or (self._differ and _COMPOUND.search(text))
+        ):
+            return
+        # SQLite builds no index for an outer join on a column that has one
+        shadows, kind = [], "MATERIALIZED" if "left" in self._words else "NOT MATERIALIZED"
+        for schema, table in sorted(tables):
+            names = ((quoted(x.name), x in self._times) for x in self._columns if x.table == table)
+            items = ", ".join(f"{name}{COLLATE * is_time} AS {name}" for name, is_time in names)
+            source = f"SELECT {items} FROM {quoted(schema)}.{quoted(table)}"  # noqa: S608 - quoted
+            shadows.append(f"{quoted(table)} AS {kind} ({source})")
+        self.names |= {x.name for x in self._times}
+        at = self._find(0, "with", "select", "insert", "replace", "update", "delete")
+        if self._words[at] == "with":
+            self._wrap(0, "", at + (self._words[at + 1] == "recursive"), f" {', '.join(shadows)},")
+        else:
+            self._wrap(at, f"WITH {', '.join(shadows)} ", 0, "")
+
+    def _store(self) -> None:
+        """Pass what ``INSERT`` and ``UPDATE`` store through the spelling of its column."""
+        words, verb = [*self._words, "", "", ""], self._find(0, "into", "update")
+        at = verb + 1 + 2 * (words[verb + 1] == "or")
+        at += 2 * (words[at + 1 : at + 2] == ["."])
+        own = [x for x in self._columns if x.table.lower() == unquoted(words[at])]
+        empty = DAY if "?" in words or "from" in words else ""  # a literal can start any spelling
+        times = {x.name.lower(): x.time or empty * (x.type == "DATE") for x in own}
+        times |= {x.name.lower(): "" for x in own if x.time is None or x.type in ("", "TEXT")}
+        for first, end in self._assignments():
+            if time := times.get(unquoted(words[first])):
+                self._wrap(first + 2, f"{SPELLED}(", end - 1, f", '{time}')")
+        start = self._find(at, "values", "select", "with", "default")
+        if words[verb] != "into" or words[start] == "default":
+            return
+        names = [x.name.lower() for x in own if not x.is_generated]
+        if words[start - 1] == ")":
+            names = list(map(unquoted, words[words.index("(", at) + 1 : start : 2]))
+        if spelled := {name for name in names if times.get(name)}:
+            self.names |= spelled
+            end = min(self._find(start, "conflict") - 1, self._find(start, "returning"))
+            end += words[end] not in ("on", "returning")
+            items = (
+                f"{SPELLED}({quoted(x)}, '{times[x]}')" if x in spelled else quoted(x)
+                for x in names
+            )
+            select = f") SELECT {', '.join(items)} FROM vgd_new WHERE true "  # noqa: S608 - quoted
+            self._wrap(
+                start, f" WITH vgd_new({', '.join(map(quoted, names))}) AS (", end - 1, select
+            )
