@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 from datetime import datetime
-from itertools import accumulate
+from itertools import accumulate, pairwise
 from typing import Any, NamedTuple
 
 from vgd_kernel.features.sql.incoming import TEMPORAL, quoted
@@ -189,9 +189,13 @@ class Rewriter:
         """Return False if the operands of the condition around a column have one spelling."""
         end = after if "between" in after.split()[:2] else _CLAUSE.split(after)[0]
         text = _DATE_CALL.sub("current_date", f"{_CLAUSE.split(before)[-1]} {word} {end}")
-        known = [("current_date", DAY), *((x.name.lower(), spelling(x.time)) for x in self._times)]
-        operands = [x for x in words_of(text, "sqlite") if x in dict(known)]
-        spellings = {own for name, own in known if name in operands}
+        aliases = set(pairwise(unquoted(x) for x in self._words if x != "as"))
+        operands = [{DAY}] * text.count("current_date")
+        for alias, name in re.findall(r"(?:(\S+) \. )?(\S+)", text):
+            named = [x for x in self._times if x.name.lower() == unquoted(name)]
+            own = [x for x in named if alias == x.table or (x.table.lower(), alias) in aliases]
+            operands += [{spelling(x.time) for x in own or named}] if named else []
+        spellings = {each for operand in operands for each in operand}
         spellings |= {"?" for call in _COMPUTES.finditer(text) if call[0] != "current_date"}
         return len(operands) < 2 or len(spellings) > 1 or not spellings.isdisjoint(("", "?"))
 
