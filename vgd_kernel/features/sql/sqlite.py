@@ -99,7 +99,7 @@ class SqliteDriver:
         connection.create_scalar_function("complete", partial(_for_one, functions.complete), 1)
         connection.create_scalar_function("similar", partial(_for_one, functions.similar), 2)
         connection.create_scalar_function(LOCAL_TIME, lambda *t: local_time(t[0], self._zone), 1)
-        connection.create_scalar_function(SPELLED, spelled_like, 2)
+        connection.create_scalar_function(SPELLED, lambda *x: spelled_like(*x), 2)
         connection.create_collation(COLLATION, compare_times)
         connection.set_progress_handler(self._is_late, STEPS_PER_CHECK)
         if database.is_confined or database.read_only:
@@ -153,7 +153,8 @@ class SqliteDriver:
             return sql, (), set()
         local = with_local_times(sql) if self._zone else sql
         rewriter = Rewriter(local, columns_in(sql, connection))
-        text, described, warnings = rewriter.rewritten(values) or local, (), set[str]()
+        text, warnings = rewriter.rewritten(values) or local, set[str]()
+        described: Sequence[Any] = ()
         if text != sql:
             described = apsw.ext.query_info(connection, unshadowed(connection, sql)).description
             try:

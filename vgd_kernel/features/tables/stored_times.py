@@ -22,7 +22,7 @@ def stored_time(database: Any, table: str, name: str) -> Any:
     return min(times, key=len, default=max(stored, key=lambda x: isinstance(x, str), default=None))
 
 
-def spelled_like(cell: Any, stored: str) -> Any:
+def spelled_like(cell: Any, stored: Any) -> Any:
     """Return an ISO time in the format of a stored one, as far as that loses nothing."""
     time = isinstance(cell, str) and ISO_TIME.fullmatch(cell)
     if not (time and (model := ISO_TIME.fullmatch(stored))):
@@ -35,7 +35,9 @@ def spelled_like(cell: Any, stored: str) -> Any:
     return day + (clock and (model[2] or separator) + clock) + zone
 
 
-def with_stored_time_format(rows: Any, database: Any, table: str, columns: dict[int, str]) -> Any:
+def with_stored_time_format(
+    rows: Any, database: Any, table: str, columns: dict[int, str]
+) -> tuple[Any, list[str]]:
     """Return rows with the ISO times of some columns, by position and quoted name; and warnings."""
     formats, warnings = {}, []
     for at, name in columns.items():
