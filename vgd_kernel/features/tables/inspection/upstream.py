@@ -10,6 +10,7 @@ from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.planning.compile import NodePlan, Plan
+from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.preview import PREVIEW_ROWS, Arrival, Preview, Previews
 from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.document.pins import pins_of
@@ -180,7 +181,11 @@ class Upstream:
             elif is_read and hint.get("widget") == "file":
                 arrivals = [self._with_located_file(arrival) for arrival in arrivals]
         assert isinstance(config, Previews), "only nodes with a preview are asked"
-        return config.preview(arrivals)
+        preview = config.preview(arrivals)
+        table = preview.table
+        return (
+            preview if table is None else replace(preview, table=functions()["as_objects"](table))
+        )
 
     def _value_of(self, node: NotebookVariable) -> Any:
         value = self.variables().read(node.variable, node.snapshot)

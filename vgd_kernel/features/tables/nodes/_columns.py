@@ -68,7 +68,11 @@ def is_decimal(table: Table, name: str) -> bool:
     if table.frame is None or (column := table.frame[name]).dtype.kind != "O":
         return False
     kind = pd.api.types.infer_dtype(column, skipna=True)
-    return kind == "decimal" or (kind == "integer" and column.dropna().abs().max() >= 2**63)
+    return (
+        column.dtype.name.startswith("decimal")
+        or kind == "decimal"
+        or (kind == "integer" and column.dropna().abs().max() >= 2**63)
+    )
 
 
 def exact_numbers(table: Table, name: str, field: str) -> str:
@@ -91,7 +95,8 @@ def dates(table: Table, name: str, field: str) -> str:
         if (arrow := getattr(dtype, "pyarrow_dtype", None)) is None:
             return code
         zone = getattr(arrow, "tz", None)  # Arrow's dates have no periods, and equal no text
-        return f"{code}.astype({literal(f'datetime64[us, {zone}]' if zone else 'datetime64[us]')})"
+        unit = f"us, {zone}" if zone else "us" if hasattr(arrow, "tz") else "s"
+        return f"{code}.astype({literal(f'datetime64[{unit}]')})"
     advice = 'Choose another column, or parse this one as dates with "dates and text".'
     if kind in ("number", "boolean", "duration", "other"):
         raise _type_error(table, name, "dates", advice, field)
@@ -122,6 +127,8 @@ def texts(table: Table, name: str) -> str:
     code = table.column(name)
     if table.frame is None or isinstance(table.frame[name].dtype, pd.StringDtype):
         return code
+    if getattr(getattr(table.frame[name].dtype, "pyarrow_dtype", None), "num_fields", 0):
+        return f'as_objects({code}.to_frame())[{literal(name)}].astype("string")'
     return f'{without_fractions(table, name)}.astype("string")'
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import datetime
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table, literal
@@ -19,7 +19,6 @@ _TYPES: dict[str, Any] = {
     "text": "string", "string": "string", "bool": "bool", "boolean": "bool",
     "category": "category",
 }  # fmt: skip
-_EXACT_TYPES = ("int", "uint", "bool")
 _CELLS = frozenset({str, int, float, bool, type(None), datetime.datetime})
 """Cell types that a DataFrame would not change."""
 
@@ -63,7 +62,7 @@ def to_frame(value: Any) -> pd.DataFrame:
         if isinstance(value, pd.Series):
             return value.to_frame()
         if hasattr(value, "to_pandas"):  # polars, Arrow
-            return _from_arrow(value)
+            return to_frame(functions()["as_objects"](to_table(value)))
         if isinstance(value, (bytes, str)):
             text = value.decode("utf-8") if isinstance(value, bytes) else value
             frame: pd.DataFrame = functions()["parse_csv"](text)
@@ -89,16 +88,15 @@ def _make_table(data: Any) -> pd.DataFrame:
     return frame
 
 
-def _from_arrow(value: Any) -> pd.DataFrame:
-    """Return a polars or Arrow table, whose own conversion makes floats of integers with nulls."""
-    frame = to_frame(value.to_pandas())
+def to_table(value: Any) -> pd.DataFrame:
+    """Return what `to_frame` does, with the Arrow types that the source has declared."""
+    from vgd_kernel.features.tables.nodes._helpers import arrow_columns  # imports pandas
+
+    if not hasattr(value, "to_pandas"):
+        return cast("pd.DataFrame", arrow_columns.as_declared(to_frame(value)))
     arrow = value.to_arrow() if hasattr(value, "to_arrow") else value
-    for at, name in enumerate(getattr(arrow, "column_names", ())):
-        column = arrow.column(at)
-        if column.null_count and name in frame and str(column.type).startswith(_EXACT_TYPES):
-            filled = functions()["allow_gaps"](column.drop_null().to_pandas())
-            frame[name] = column.to_pandas(types_mapper={column.type: filled.dtype}.get).array
-    return frame
+    is_table = hasattr(arrow, "column_names")
+    return to_frame(arrow_columns.from_arrow(arrow) if is_table else value.to_pandas())
 
 
 def rows_code(value: Any) -> str:

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING, Any, Protocol
 
+from vgd_kernel.features.tables.nodes._handover import hand_over
 from vgd_kernel.model import Context, Message, Node
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.runtime.platform_context import platform
@@ -90,9 +91,9 @@ def streaming(
     """Return the *write table* handler for any table; ``write`` gets only in-memory ones."""
 
     async def work(msg: Message) -> Message | None:
-        if is_deferred(msg.get("payload")) and (planner := planner_of(ctx)):
-            return await planner.write(ctx, node, msg, write)
-        return await write(msg)
+        if is_deferred(table := msg.get("payload")) and (planner := planner_of(ctx)):
+            return await hand_over(ctx, msg, [table], planner.write(ctx, node, msg, write))
+        return await hand_over(ctx, msg, [table], write(msg))
 
     return work
 

@@ -20,7 +20,9 @@ from typing import TYPE_CHECKING, Annotated, Any
 from pydantic import BeforeValidator
 
 from vgd_kernel.features.tables.nodes._expression_parser import with_variables
-from vgd_kernel.features.tables.nodes._frames import names, to_frame
+from vgd_kernel.features.tables.nodes._frames import names, to_frame, to_table
+from vgd_kernel.features.tables.nodes._handover import hand_over
+from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._planning import planner_of
 from vgd_kernel.features.tables.nodes._table import TABLE_COLOR, PandasCode, Table, counted, literal
@@ -97,6 +99,29 @@ class TableStep(Node):
         Raises:
             ExpressionError: The step does not suit the tables.
         """
+        warning_count = len(tables[0].warnings)
+        try:
+            return self._code(tables, result)
+        except ExpressionError:
+            frames = [each.frame for each in tables if each.frame is not None]
+            if len(frames) < len(tables) or not any(map(functions()["held_columns"], frames)):
+                raise
+        del tables[0].warnings[warning_count:]
+        return self._code_for_objects(tables, result)
+
+    def _code_for_objects(self, tables: Sequence[Table], result: str) -> PandasCode:
+        """Return code that does with Python objects what pandas cannot with Arrow's types."""
+        as_objects, as_declared = functions()["as_objects"], functions()["as_declared"]
+        copies = [
+            Table(f"{each}_objects", as_objects(each.frame), each.warnings) for each in tables
+        ]
+        code = self._code(copies, result)
+        last = copies[0] if code.hands_on else result
+        lines = [f"{each}_objects = as_objects({each})" for each in tables]
+        lines += [*code.lines, f"{result} = as_declared({last}, {', '.join(map(str, copies))})"]
+        return PandasCode(lines, as_declared(code.frame, *(each.frame for each in copies)))
+
+    def _code(self, tables: Sequence[Table], result: str) -> PandasCode:
         table, *others = (Table(each.name, each.frame, tables[0].warnings) for each in tables)
         lines = []
         try:
@@ -139,7 +164,7 @@ class TableStep(Node):
 
     def _apply(self, values: Sequence[Any]) -> tuple[pd.DataFrame, list[str], str]:
         """Return what `apply` does, and the code that ran."""
-        tables = [Table(f"table{at}", to_frame(value)) for at, value in enumerate(values)]
+        tables = [Table(f"table{at}", to_table(value)) for at, value in enumerate(values)]
         code = self.to_pandas(tables, tables[0].name)
         assert code.frame is not None, "known tables have a known result"
         frame = code.frame.copy(deep=False) if code.frame is values[0] else code.frame
@@ -162,8 +187,8 @@ class TableStep(Node):
     async def execute(self, ctx: Context, msg: Message, *values: Any) -> Message | None:
         """Return the message with the result; None if an earlier step of its query has failed."""
         if any(map(is_deferred, values)) and (planner := planner_of(ctx)):
-            return await planner.step(ctx, self, msg, values)
-        return await self.in_memory(ctx, msg, *values)
+            return await hand_over(ctx, msg, values, planner.step(ctx, self, msg, values))
+        return await hand_over(ctx, msg, values, self.in_memory(ctx, msg, *values))
 
     async def in_memory(self, ctx: Context, msg: Message, *values: Any) -> Message:
         """Compute the result in a thread, update the status, and return the message."""

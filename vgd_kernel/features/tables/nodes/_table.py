@@ -174,7 +174,9 @@ def kind_of(column: pd.Series[Any]) -> Kind:
         return kind_of(column.dtype.categories.to_series())
     if isinstance(column.dtype, pd.StringDtype):
         return "text"
-    if column.dtype.kind in "OU":
+    if column.dtype.name.startswith(("decimal", "null")):  # Arrow's
+        return "number" if column.dtype.name.startswith("decimal") else "unknown"
+    if column.dtype.kind in "OUS":
         return _INFERRED.get(pd.api.types.infer_dtype(column, skipna=True), "other")
     kinds: dict[str, Kind] = {
         "b": "boolean",

@@ -12,6 +12,7 @@ from vgd_kernel.features.tables.nodes._columns import bad_rows, read_number, row
 from vgd_kernel.features.tables.nodes._expression import operate
 from vgd_kernel.features.tables.nodes._expression_functions import is_empty
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value
+from vgd_kernel.features.tables.nodes._handover import convert_payload
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, counted, literal, quoted
@@ -232,7 +233,8 @@ class CheckTable(TableStep):
             valid = await self.execute(ctx, msg, table)
             if step is not None:
                 rows, _ = await asyncio.to_thread(step.apply, table)
-                ctx.outputs[1](clone({**msg, "payload": rows}))
+                await convert_payload(bad := {**msg, "payload": rows}, keeps_arrow=False)
+                ctx.outputs[1](clone(bad))
             return valid
 
         return ctx.parallel(work, at_once=1)

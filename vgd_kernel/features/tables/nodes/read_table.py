@@ -19,6 +19,7 @@ from vgd_kernel.features.tables.nodes._formats.options import (
     Reading,
     TableError,
 )
+from vgd_kernel.features.tables.nodes._handover import convert_payload
 from vgd_kernel.features.tables.nodes._planning import scan_or_read
 from vgd_kernel.features.tables.nodes._table import SOURCE_COLOR, PandasCode, Table, counted
 from vgd_kernel.features.tables.nodes._table_files import (
@@ -370,6 +371,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
         ctx.report_ready()
         _report_reading(ctx, reading)
         msg["payload"] = reading.frame
+        await convert_payload(msg, keeps_arrow=platform(ctx).may_defer)
         if name:
             msg["filename"] = reading.files[0] if "://" in name else name_of(node.path, msg)
             msg[READ_FROM] = msg["filename"]

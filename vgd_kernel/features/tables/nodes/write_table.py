@@ -13,7 +13,7 @@ from pydantic import Field
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._appends import Appends, SaveOnce
 from vgd_kernel.features.tables.nodes._formats.options import Format, Options, TableError
-from vgd_kernel.features.tables.nodes._frames import to_frame
+from vgd_kernel.features.tables.nodes._frames import to_frame, to_table
 from vgd_kernel.features.tables.nodes._planning import before_write, streaming
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, PandasCode, Table, counted
 from vgd_kernel.features.tables.nodes._table_files import (
@@ -185,7 +185,7 @@ class WriteTable(TableFileNode):
 
             if not name:
                 raise TableError("No file name is set. Enter one in the form, or set msg.filename.")
-            frame = to_frame(value)
+            frame = to_table(value)
             options = Options(storage=self.storage(), guard=guard_of(ctx.service))
             save = partial(write, frame, name, self.file_style(), publishing, options)
             if "://" in name or self.append:

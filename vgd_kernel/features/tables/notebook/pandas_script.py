@@ -265,6 +265,10 @@ class _Script:
             if PurePath(config.path) in self._workbooks:
                 raise FlowError('plain pandas cannot add a sheet safely. Use to_python("flow").')
             self._workbooks.add(PurePath(config.path))
+        frame = tables[0].frame if tables else None
+        if frame is not None and not isinstance(config, TableStep | WriteTable):
+            objects = _helpers.functions()["as_objects"](frame)
+            tables = tables if objects is frame else [Table(f"as_objects({tables[0]})", objects)]
         code = config.to_pandas(tables, name)
         return self._take(node, code, tables[0] if code.hands_on else Table(name, code.frame))
 

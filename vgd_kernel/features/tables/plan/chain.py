@@ -16,6 +16,7 @@ from weakref import WeakSet
 import pandas as pd
 
 from vgd_kernel.features.tables.model import Publishing
+from vgd_kernel.features.tables.nodes._handover import convert_payload
 from vgd_kernel.features.tables.nodes._planning import Waiting, Write
 from vgd_kernel.features.tables.nodes._step import TableStep, add_warnings
 from vgd_kernel.features.tables.nodes._table import counted
@@ -160,6 +161,7 @@ class Link:
                 with contextlib.suppress(FlowError):
                     msg["payload"] = await _in_thread(self._ctx, self._settings, table.evaluate)
                     _report(table, msg)
+                    await convert_payload(msg, keeps_arrow=False)
 
     async def step(self, step: TableStep, msg: Message, values: Sequence[Any]) -> Message:
         """Add a step to the query, and run that unless the next nodes continue it."""

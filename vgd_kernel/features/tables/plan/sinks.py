@@ -15,6 +15,7 @@ from vgd_kernel.features.tables.nodes._formats.options import TableError
 from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, json_text, plain
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES
 from vgd_kernel.features.tables.nodes._formats.writing import Style
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import to_arrow
 from vgd_kernel.features.tables.plan.table import Spooled
 from vgd_kernel.features.tables.plan.work import Work
 
@@ -101,7 +102,7 @@ def _write_csv(
 def _write_parquet(
     deciding: pd.DataFrame, batches: Iterable[pd.DataFrame], path: Path, style: Style
 ) -> None:
-    schema = pa.Table.from_pandas(plain(deciding), preserve_index=False).schema
+    schema = to_arrow(plain(deciding)).schema
     with parquet.ParquetWriter(path, schema) as writer:
         for batch in batches:
-            writer.write_table(pa.Table.from_pandas(plain(batch), schema, preserve_index=False))
+            writer.write_table(to_arrow(plain(batch), schema))

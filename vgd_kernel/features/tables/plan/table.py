@@ -26,7 +26,7 @@ from vgd_kernel.features.tables.nodes._formats.files import read_file
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.reader import joined, read_table
 from vgd_kernel.features.tables.nodes._formats.sources import Source, local_files
-from vgd_kernel.features.tables.nodes._frames import to_frame
+from vgd_kernel.features.tables.nodes._frames import to_table
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.plan import lowering
@@ -403,7 +403,7 @@ class StepTable(LazyTable):
         self.step = step.model_copy()  # warnings find their table by its identity
         self.outcome: Outcome | None = None
         self.why_local: str | None = None
-        inputs = [each if isinstance(each, LazyTable) else to_frame(each) for each in values]
+        inputs = [each if isinstance(each, LazyTable) else to_table(each) for each in values]
         queries = [
             each.query if isinstance(each, LazyTable) else _query_of(each, is_first=not at)
             for at, each in enumerate(inputs)

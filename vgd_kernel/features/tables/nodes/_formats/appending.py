@@ -15,7 +15,12 @@ from vgd_kernel.features.tables.nodes._formats.dates import align_zones
 from vgd_kernel.features.tables.nodes._formats.options import Options, Rule, listed, quoted
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.script_reading import stacked
-from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, json_text, write_text
+from vgd_kernel.features.tables.nodes._formats.script_writing import (
+    for_csv,
+    json_text,
+    write_arrow,
+    write_text,
+)
 from vgd_kernel.features.tables.nodes._table import kind_of
 
 _COMMA_NUMBER = re.compile(r"[;\n]-?\d+,\d+(?![^;\r\n])")
@@ -30,7 +35,7 @@ def append(frame: pd.DataFrame, old: Path, path: Path, options: Options) -> list
     """
     if options.format in ("parquet", "feather"):
         both = _below(read_table(str(old), options).frame, frame)
-        getattr(both, f"to_{options.format}")(path)
+        write_arrow(both, path, options.format)
         return []
     with get_handle(old, "rb", compression="infer", is_text=False) as file:
         data = file.handle.read()

@@ -22,7 +22,7 @@ from vgd_kernel.features.tables.nodes._formats.script_reading import (
     row_text,
 )
 from vgd_kernel.features.tables.nodes._formats.sources import without_secrets
-from vgd_kernel.features.tables.nodes._helpers import notation, strings
+from vgd_kernel.features.tables.nodes._helpers import arrow_columns, notation, strings
 from vgd_kernel.features.tables.nodes._table import PandasCode, is_code_name, literal
 
 _LINE_LENGTH = 88
@@ -57,7 +57,9 @@ def pandas_code(location: str, options: Options, result: str) -> PandasCode:
             paths = _listing(str(Path(location).expanduser()), parts)
         lines = _loop(parts, paths, result, options, imports)
     code = PandasCode(
-        lines, frame, [*imports, *definitions(lines, notation, strings, script_reading)]
+        lines,
+        frame,
+        [*imports, *definitions(lines, arrow_columns, notation, strings, script_reading)],
     )
     if is_local:
         _verify(code, result, frame)

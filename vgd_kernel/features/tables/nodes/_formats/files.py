@@ -30,9 +30,10 @@ from vgd_kernel.features.tables.nodes._formats.options import (
     quoted,
 )
 from vgd_kernel.features.tables.nodes._formats.records import read_database, read_json
-from vgd_kernel.features.tables.nodes._formats.script_reading import MEAN, TOTAL, from_arrow
+from vgd_kernel.features.tables.nodes._formats.script_reading import MEAN, TOTAL
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, Source, suffix_of
 from vgd_kernel.features.tables.nodes._formats.workbooks import read_workbook
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow
 from vgd_kernel.system.live_files import SQLITE_HEADER, first_bytes
 
 _MARKS: dict[bytes, Format] = {

@@ -262,18 +262,6 @@ def flat_row(row: dict[str, Any], prefix: str = "") -> dict[str, Any]:
     return cells | nested
 
 
-def from_arrow(table: Any) -> pd.DataFrame:
-    """Convert an Arrow table, preserving integers and booleans in columns with nulls."""
-    frame: pd.DataFrame = table.to_pandas(use_threads=len(table) > 50_000)
-    for name, cells in zip(table.column_names, table.columns, strict=True):
-        kind = str(cells.type)
-        if cells.null_count and name in frame and re.fullmatch(r"u?int\d+|bool", kind):
-            nullable = kind.replace("u", "U").replace("i", "I").replace("bool", "boolean")
-            types = {cells.type: pd.api.types.pandas_dtype(nullable)}
-            frame[name] = cells.to_pandas(types_mapper=types.get).array
-    return frame
-
-
 def in_order(paths: list[str]) -> list[str]:
     """Sort paths in natural order: 2.csv before 10.csv."""
     return sorted(paths, key=lambda path: re.sub(r"\d+", lambda n: n[0].zfill(20), path))

@@ -15,6 +15,7 @@ from typing import Any
 import pandas as pd
 from pandas.io.common import get_handle  # type: ignore[import-not-found]  # not in the stubs
 
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, to_arrow
 from vgd_kernel.features.tables.stored_times import with_stored_time_format
 
 FORMULA = r"^('*[=+\-@\t\r])"
@@ -37,6 +38,14 @@ def plain(frame: pd.DataFrame) -> pd.DataFrame:
     return frame.set_axis([" ".join(map(str, each)).strip() for each in parts], axis=1)
 
 
+def write_arrow(frame: pd.DataFrame, path: str | Path, format: str) -> None:
+    """Write Parquet or Feather."""
+    from pyarrow import feather, parquet
+
+    write = parquet.write_table if format == "parquet" else feather.write_feather
+    write(to_arrow(plain(frame)), path)
+
+
 def duration_text(duration: datetime.timedelta) -> str:
     """Return a duration as spreadsheets read it: 30:00:00."""
     seconds, rest = divmod(abs(duration) // datetime.timedelta(microseconds=1), 10**6)
@@ -53,7 +62,7 @@ def cells_of(column: pd.Series) -> list[Any]:
 
 def for_csv(frame: pd.DataFrame, decimal: str = ".") -> pd.DataFrame:
     """Return a table in which no text is a formula, and durations are hours."""
-    frame = plain(frame)
+    frame = as_objects(plain(frame))
     for name, column in frame.items():
         if column.dtype.kind in "iuf" and decimal == ".":
             continue
@@ -90,7 +99,8 @@ def for_json(cell: Any) -> Any:
 
 def json_text(frame: pd.DataFrame, *, lines: bool = False) -> str:
     """Return a list of rows, or a row on each line."""
-    frame, encode = plain(frame), json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
+    frame = as_objects(plain(frame))
+    encode = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
     names, columns = list(frame), [map(for_json, cells_of(cells)) for _, cells in frame.items()]
     rows = (encode(dict(zip(names, row, strict=True))) for row in zip(*columns, strict=True))
     return "".join(f"{row}\n" for row in rows) if lines else f"[{','.join(rows)}]"
@@ -125,7 +135,7 @@ def write_rows(
     frame: pd.DataFrame, database: sqlite3.Connection, table: str, *, appends: bool = False
 ) -> list[str]:
     """Fill a table in one transaction, unlike ``to_sql``, and return warnings."""
-    frame, table = plain(frame), sql_name(table)
+    frame, table = as_objects(plain(frame)), sql_name(table)
     if frame.columns.empty:
         raise ValueError("the incoming table is empty and has no columns")
     kinds = {"i": "INTEGER", "u": "INTEGER", "b": "INTEGER", "f": "REAL", "M": "TIMESTAMP"}
@@ -164,7 +174,7 @@ def write_workbook(frame: pd.DataFrame, path: Any, title: str, epoch: Any = None
     from openpyxl.styles import Font
     from openpyxl.utils import get_column_letter
 
-    frame = plain(frame)
+    frame = as_objects(plain(frame))
     if len(frame) > EXCEL_ROWS or frame.shape[1] > EXCEL_COLUMNS:
         raise ValueError(
             f"the table has {len(frame):,} rows and {frame.shape[1]:,} columns; Excel supports at "

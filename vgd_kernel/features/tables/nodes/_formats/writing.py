@@ -31,6 +31,7 @@ from vgd_kernel.features.tables.nodes._formats.script_writing import (
     json_text,
     plain,
     refuse_other_sheets,
+    write_arrow,
     write_rows,
     write_text,
     write_workbook,
@@ -42,6 +43,7 @@ from vgd_kernel.features.tables.nodes._formats.sources import (
     suffix_of,
     without_secrets,
 )
+from vgd_kernel.features.tables.nodes._helpers import arrow_columns
 from vgd_kernel.features.tables.nodes._helpers.notation import numbers_beside_words
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table, literal
 from vgd_kernel.system.files import locked_folder
@@ -90,12 +92,10 @@ class Style:
         )
 
     def arguments(self) -> dict[str, Any]:
-        """Return the keyword arguments for pandas' writer of the format."""
-        if self.format == "csv":
-            chosen = {"sep": self.separator, "decimal": self.decimal, "encoding": self.encoding}
-            usual = {"sep": ",", "decimal": ".", "encoding": "utf-8"}
-            return {"index": False} | {k: v for k, v in chosen.items() if v != usual[k]}
-        return {} if self.format == "feather" else {"index": False}
+        """Return the keyword arguments for ``to_csv``."""
+        chosen = {"sep": self.separator, "decimal": self.decimal, "encoding": self.encoding}
+        usual = {"sep": ",", "decimal": ".", "encoding": "utf-8"}
+        return {"index": False} | {k: v for k, v in chosen.items() if v != usual[k]}
 
 
 def write(
@@ -248,7 +248,7 @@ def _store(
     elif style.format in ("json", "jsonl"):
         write_text(json_text(frame, lines=style.format == "jsonl"), path)
     else:
-        getattr(frame, f"to_{style.format}")(path, **style.arguments())
+        write_arrow(frame, path, style.format)
     return []
 
 
@@ -293,9 +293,9 @@ def pandas_code(table: str, frame: pd.DataFrame | None, name: str, style: Style)
     elif style.format in ("json", "jsonl"):
         lines = [f"write_text(json_text({table}, lines={style.format == 'jsonl'}), {path})"]
     else:
-        lines = [f"plain({table}).to_{style.format}({path}{arguments})"]
+        lines = [f"write_arrow({table}, {path}, {literal(style.format)})"]
     if target.parent != Path():
         imports.append("from pathlib import Path")
         lines.insert(0, f"Path({path}).parent.mkdir(parents=True, exist_ok=True)")
-    imports += definitions(lines, script_writing, stored_times)
+    imports += definitions(lines, arrow_columns, script_writing, stored_times)
     return PandasCode(lines, imports=imports, hands_on=True)

@@ -18,6 +18,7 @@ HAS_NODES = False
 
 _MODULES = (
     "arithmetic",
+    "arrow_columns",
     "checks",
     "gaps",
     "joins",

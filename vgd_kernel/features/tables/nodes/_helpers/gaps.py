@@ -105,6 +105,8 @@ def parse_csv(text: str) -> Any:
 
 def parse_numbers(values: Any) -> Any:
     """Convert to numbers; an invalid cell becomes empty, and integers stay integers."""
+    if values.dtype.name == "null[pyarrow]":
+        return values.astype("float64")
     numbers = pd.to_numeric(values, errors="coerce")
     is_read = numbers.notna().to_numpy()
     if numbers.dtype.kind != "f" or is_read.all() or not is_read.any():

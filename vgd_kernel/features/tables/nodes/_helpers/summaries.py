@@ -114,6 +114,8 @@ def summarize_groups(table: Any, keys: list[str], /, **columns: Any) -> Any:
             cells = values[is_filled].groupby(codes[is_filled]).agg(function).reindex(result.index)
         else:
             cells = values.groupby(groups, observed=False).agg(function, *arguments)
+        if function == "count":  # which is in Arrow's type for Arrow's columns
+            cells = cells.astype("int64") if isinstance(cells.dtype, pd.ArrowDtype) else cells
         result[name] = cells.set_axis(result.index)
     return result
 

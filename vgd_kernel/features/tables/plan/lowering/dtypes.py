@@ -65,7 +65,8 @@ def cells(probe: pd.DataFrame, name: str) -> pl.Expr:
     column = probe[name]
     if column.dtype.kind == "f":
         return pl.col(name).fill_nan(None)
-    is_plain = column.dtype == object and kind_of(column) in ("date", "number")
+    is_held = column.dtype == object or str(column.dtype).startswith(("decimal", "date32"))
+    is_plain = is_held and kind_of(column) in ("date", "number")
     if is_plain or is_text(column) or polars_type(column.dtype) is not None:
         return pl.col(name)
     raise unsupported(name, column.dtype)
@@ -97,8 +98,10 @@ def make_probe(
         if is_generic and key in cache:
             columns[name] = cache[key]
             continue
-        if column.dtype == object and not column.count():
-            column = next((each[name] for each in origins if name in each), column).astype(object)
+        if column.dtype.kind == "O" and not column.count():
+            own = (each[name] for each in origins if name in each)
+            column = next((each for each in own if column.dtype in (object, each.dtype)), column)
+            column = column.astype(like[name].dtype)
         values = _values(column)
         if name in gaps and not (isinstance(column.dtype, np.dtype) and column.dtype.kind in "iub"):
             values.iloc[-1] = None
@@ -167,6 +170,8 @@ def copy_of_arrow(name: str, column: Any, dtype: Any) -> pd.Series[Any]:
 
 
 def _converted(column: pl.Series, dtype: Any) -> pd.Series[Any]:
+    if isinstance(dtype, pd.ArrowDtype):
+        return pd.Series(pd.arrays.ArrowExtensionArray(column.to_arrow().cast(dtype.pyarrow_dtype)))
     if dtype is not None and dtype == np.dtype(object):
         objects = column.to_arrow().to_pandas(integer_object_nulls=True)
         return pd.Series(objects, dtype=object)

@@ -46,6 +46,8 @@ def result_of(step: TableStep, probes: Sequence[pd.DataFrame]) -> pd.DataFrame:
 def code_of(step: TableStep, probe: pd.DataFrame) -> list[str]:
     """Return the pandas expressions that a step writes, each for the whole next table."""
     lines = step.to_pandas([Table(TABLE, probe)], TABLE).lines
+    if lines and lines[0].startswith(f"{TABLE}_objects"):
+        raise NotLowered("Only pandas can do this with columns of these types.")
     return [line.removeprefix(f"{TABLE} = ") for line in lines]
 
 

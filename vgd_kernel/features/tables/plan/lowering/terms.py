@@ -54,7 +54,7 @@ class Term:
     @property
     def type(self) -> pl.DataType:
         """Its polars type; `NotLowered` is raised if it has none."""
-        if self.dtype == object and isinstance(self.value, pd.Series) and self.value.count():
+        if self.dtype.kind == "O" and isinstance(self.value, pd.Series) and self.value.count():
             first = self.value.dropna().iloc[0]
             if isinstance(first, Decimal) and first.is_finite():
                 return pl.Decimal(38, max(0, -int(first.as_tuple().exponent)))
