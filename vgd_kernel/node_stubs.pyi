@@ -675,7 +675,7 @@ class _SharedMethods:
         """Reshapes a table from long to wide (pivot) or from wide to long (unpivot)."""
     def plot(
         self, /,
-        kind: Literal["line", "scatter", "bar", "histogram", "box", "area", "heatmap", "map"] = "line",
+        kind: Literal["auto", "line", "scatter", "bar", "histogram", "box", "area", "heatmap", "map"] = "line",
         *, property: str | Property = "payload", x: str | Column = "",
         y: str | Column | Sequence[str | Column] = "", color: str | Column = "", title: str = "",
         window: int = 0, facet: str | Column = "",

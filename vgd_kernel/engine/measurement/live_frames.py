@@ -152,9 +152,11 @@ class LiveFrames:
 
 
 def _node(counters: NodeCounters, status: StatusChanged | None) -> dict[str, Any]:
-    shown = None
+    shown: dict[str, Any] | None = None
     if status is not None and (status.fill or status.shape or status.text):
         shown = {"fill": status.fill, "shape": status.shape, "text": shown_status(status.text)}
+        if isinstance(duration_s := status.details.get("duration_s"), float):
+            shown["duration_s"] = duration_s
     return {
         "received": counters.received,
         "sent": list(counters.sent),

@@ -125,3 +125,18 @@ def native_cell(value: Any) -> Any:
     if isinstance(own, datetime.datetime) and own.tzinfo is None:
         return own.replace(tzinfo=datetime.UTC)
     return None if isinstance(own, float) and math.isnan(own) else own
+
+
+_TYPE_NAMES = {
+    **dict.fromkeys(("integer", "floating", "mixed-integer-float", "decimal"), "number"),
+    **dict.fromkeys(("datetime64", "datetime", "date"), "date"),
+    **dict.fromkeys(("timedelta64", "timedelta"), "duration"),
+    "boolean": "boolean",
+}
+
+
+def type_name(column: Any) -> str:
+    """Return the type of a pandas column as forms, the data panel and messages name it."""
+    from pandas.api.types import infer_dtype
+
+    return _TYPE_NAMES.get(infer_dtype(getattr(column.dtype, "categories", column)), "text")

@@ -299,6 +299,7 @@ def _message_json(place: str, message: RetainedMessage) -> dict[str, Any]:
         "preview": shown,
         "omitted": message.omitted,
         "is_shared": message.is_shared,
+        "is_page": _is_page(msg) and not message.omitted,
         "warnings": _warnings(msg) if kind != "message" else [],
     }
 
@@ -308,6 +309,13 @@ def _warnings(msg: Message) -> list[str]:
     warnings = msg.get("warnings")
     last = warnings[-20:] if isinstance(warnings, list) else []
     return [redact(text)[:1000] for text in last if isinstance(text, str)]
+
+
+def _is_page(msg: Message) -> bool:
+    """Return whether the payload is the content of an HTML file, as *report* sends it."""
+    payload, name = msg.get("payload"), msg.get("filename")
+    is_html = isinstance(payload, str) and payload[:14].lower() == "<!doctype html"
+    return is_html and isinstance(name, str) and name.endswith(".html")
 
 
 def _is_image(value: Any) -> bool:

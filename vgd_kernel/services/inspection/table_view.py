@@ -18,6 +18,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.values.deferred import Deferred, is_deferred
+from vgd_kernel.model.values.table_values import type_name
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -262,6 +263,7 @@ class _Column:
         return {
             "name": redact(" / ".join(str(part) for part in parts if str(part))),
             "type": inferred if is_inferred else str(self._values.dtype),
+            "type_name": type_name(self._present() if self._is_object else self._values),
             "kind": self._kind,
             "is_index": self._is_index,
         }

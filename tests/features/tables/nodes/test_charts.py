@@ -121,3 +121,29 @@ def test_the_empty_category_is_drawn(shape, kind):
     rows = [{"region": "North", "sum": 1}, {"region": None, "sum": 2}]
     (trace,) = figure(shape(rows), kind=kind, xColumn="region", yColumns="sum")["data"]
     assert (trace["x"], trace["y"]) == (["North", "(empty)"], [1, 2])
+
+
+DAYS = pd.to_datetime(["2026-03-02", "2026-03-01"])
+
+
+@pytest.mark.parametrize(
+    ("table", "fields", "expected"),
+    [
+        (SALES[["item", NET]], {"kind": "auto"}, ("bar", ["tea", "jam"], [7, 8])),
+        (SALES[["item", NET]], {"kind": "bar"}, ("bar", ["tea", "jam"], [7, 8])),
+        ([{"city": "Oslo", "n": 5}], {"kind": "auto"}, ("bar", ["Oslo"], [5])),
+        (SALES, {"kind": "auto", "xColumn": "item"}, ("bar", ["tea", "jam"], [7, 8])),
+        (SALES, {"kind": "auto"}, ("scatter", None, [1, 2, 4, 8])),
+        (SALES[["item", NET]], {}, ("scatter", None, [1, 2, 4, 8])),
+    ],
+)
+def test_an_automatic_chart_has_bars_over_text_and_a_line_stays_a_line(table, fields, expected):
+    trace = figure(table, **fields)["data"][0]
+    assert (trace["type"], trace.get("x"), trace["y"]) == expected
+
+
+@pytest.mark.parametrize("days", [DAYS, DAYS.strftime("%Y-%m-%d")])
+def test_an_automatic_chart_of_dates_is_a_line_in_their_order(days):
+    [trace] = figure(pd.DataFrame({"day": days, "n": [2, 1]}), kind="auto")["data"]
+    assert (trace["mode"], trace["y"]) == ("lines", [1, 2])
+    assert str(trace["x"][0]).startswith("2026-03-01")

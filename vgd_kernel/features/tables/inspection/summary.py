@@ -6,6 +6,8 @@ import datetime
 from collections.abc import Container
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.model.values.table_values import type_name
+
 if TYPE_CHECKING:
     import pandas as pd
 
@@ -23,13 +25,6 @@ MAX_VALUES = 200
 
 MAX_CELL_LENGTH = 80
 
-_TYPES = {
-    **dict.fromkeys(("integer", "floating", "mixed-integer-float", "decimal"), "number"),
-    **dict.fromkeys(("datetime64", "datetime", "date"), "date"),
-    "boolean": "boolean",
-}
-"""Maps pandas' inferred types to ours; the default is text."""
-
 
 def summarize(table: pd.DataFrame) -> dict[str, Any]:
     """Return ``rows`` and ``width`` (counts), ``columns`` and ``head``, as JSON data.
@@ -42,7 +37,7 @@ def summarize(table: pd.DataFrame) -> dict[str, Any]:
     for position, name in enumerate(table.columns[:MAX_COLUMNS]):
         column = table.iloc[:, position]
         present = column.dropna() if position < SHOWN_COLUMNS else column.head(100).dropna()
-        kind = type_of(present)
+        kind = type_name(present)
         example = cell_text(present.iloc[0]) if len(present) else ""
         facts: dict[str, Any] = {"name": str(name), "type": kind, "example": example}
         if position < SHOWN_COLUMNS:
@@ -66,13 +61,6 @@ def frequent_values(table: pd.DataFrame, names: Container[str]) -> dict[str, lis
         for position, name in enumerate(table.columns)
         if str(name) in names
     }
-
-
-def type_of(present: pd.Series[Any]) -> str:
-    """Return ``number``, ``date``, ``boolean`` or ``text`` for a column without missing values."""
-    from pandas.api.types import infer_dtype
-
-    return _TYPES.get(infer_dtype(present), "text")
 
 
 def cell_text(value: Any) -> str:

@@ -45,6 +45,19 @@ def plain_rows(value: Any) -> list[Row] | None:
     return None
 
 
+def _with_axis(frame: pd.DataFrame, chart: Chart, numeric: list[str]) -> Chart:
+    """Use a table's only label column as X, and choose bars for text and a line for dates."""
+    if chart.kind not in ("auto", "bar"):
+        return chart
+    taken = (*numeric, *chart.y, chart.color, chart.facet)
+    labels = [name for name in frame.columns if name not in taken]
+    x = chart.x or (labels[0] if len(labels) == 1 else "")
+    if x not in frame.columns or kind_of(frame[x]) not in ("text", "boolean", "date"):
+        return chart
+    is_dates = frame[x].dropna().head(20).astype(str).str.match(r"\d{4}-\d\d\b").all()
+    return replace(chart, x=x, kind=chart.kind if is_dates else "bar")
+
+
 def figure_of(value: Any, chart: Chart) -> tuple[Json, int]:
     """Return the figure of a table in any shape, and its number of rows.
 
@@ -52,7 +65,7 @@ def figure_of(value: Any, chart: Chart) -> tuple[Json, int]:
         ExpressionError: It is no table, or the chart does not suit it.
     """
     rows = plain_rows(value)
-    if rows is not None and not (chart.summary or chart.kind in ("heatmap", "map")):
+    if rows is not None and not (chart.summary or chart.kind in ("auto", "heatmap", "map")):
         resolved = complete_for_rows(chart, rows)
         if not resolved.summary:
             return draw(rows, resolved), len(rows)
@@ -94,7 +107,10 @@ def _prepared(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart]:
     frame = frame.rename(columns=str)
     frame = frame.loc[:, ~frame.columns.duplicated()]
     numeric = [name for name in frame.columns if kind_of(frame[name]) == "number"]
-    chart = completed(chart, list(frame.columns), numeric)
+    is_automatic = chart.kind == "auto"
+    chart = completed(_with_axis(frame, chart, numeric), list(frame.columns), numeric)
+    if is_automatic and chart.x and chart.kind == "line":
+        frame = frame.sort_values(chart.x, kind="stable")
     is_long = chart.kind == "heatmap" and (chart.value or not set(chart.y[:1]) <= set(numeric))
     if (is_long or chart.region) and not chart.value:
         chart = replace(chart, summary="count")
@@ -288,4 +304,6 @@ def guesses_of(value: Any, chart: Chart) -> dict[str, str]:
     """Return the inferred values of a chart's empty fields."""
     resolved = _prepared(_with_numbers(to_frame(value), chart)[0], chart)[1]
     fields = ("summary", "value", "latitude", "longitude", "region")
-    return {field: getattr(resolved, field) for field in fields if getattr(resolved, field)}
+    guesses = {field: getattr(resolved, field) for field in fields}
+    guesses["xColumn"] = "" if chart.x or chart.kind == "histogram" else resolved.x
+    return {field: guess for field, guess in guesses.items() if guess}

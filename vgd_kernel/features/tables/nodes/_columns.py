@@ -226,7 +226,7 @@ def row_name(index: int) -> str:
 def _type_error(table: Table, name: str, expected: str, advice: str, field: str) -> FieldError:
     assert table.frame is not None, "only a known table has a wrong type"
     column = table.frame[name]
-    seen = cells(column, column.notna().to_numpy()) or f"values of type {column.dtype}"
+    seen = cells(column, column.notna().to_numpy()) or f"{table.kind(name)} values"
     error = FieldError(
         f'Column "{name}" contains {seen} instead of {expected}. {advice}', field=field
     )

@@ -16,7 +16,7 @@ from typing import Any, Literal
 from vgd_kernel.features.tables.nodes._table import no_column
 from vgd_kernel.features.tables.preview import FieldError
 
-Kind = Literal["line", "scatter", "bar", "histogram", "box", "area", "heatmap", "map"]
+Kind = Literal["auto", "line", "scatter", "bar", "histogram", "box", "area", "heatmap", "map"]
 Summary = Literal["", "sum", "mean", "median", "min", "max", "count"]
 Row = Mapping[str, Any]
 Json = dict[str, Any]
@@ -77,6 +77,8 @@ def completed(chart: Chart, columns: Sequence[str], numbers: Sequence[str]) -> C
     Raises:
         FieldError: A column is missing, or none is numeric.
     """
+    if chart.kind == "auto":
+        chart = replace(chart, kind="line")
     if chart.kind == "map":
         chart = replace(_placed(chart, columns), x="", y=())
     else:

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 import re
+import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -26,6 +27,7 @@ from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._planning import planner_of
 from vgd_kernel.features.tables.nodes._table import TABLE_COLOR, PandasCode, Table, counted, literal
+from vgd_kernel.features.tables.nodes._warnings import show_result
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.errors import ExpressionError
@@ -192,6 +194,7 @@ class TableStep(Node):
 
     async def in_memory(self, ctx: Context, msg: Message, *values: Any) -> Message:
         """Compute the result in a thread, update the status, and return the message."""
+        began_s = time.perf_counter()
         is_large = any(getattr(value, "size", 0) > _LARGE_CELLS for value in values)
         loop, thread = asyncio.get_running_loop(), _LARGE_TABLES if is_large else None
         if is_large:
@@ -207,14 +210,8 @@ class TableStep(Node):
         except ExpressionError as error:
             ctx.status("red", "ring", error.seen)
             raise
-        for warning in warnings:
-            ctx.log(warning, level="warn")
-        text = counted(len(frame), "row")
-        if warnings:
-            add_warnings(msg, warnings)
-            ctx.status("yellow", "dot", f"{text}, {counted(len(warnings), 'warning')}")
-        else:
-            ctx.status("green", "dot", text)
+        add_warnings(msg, warnings)
+        show_result(ctx, counted(len(frame), "row"), warnings, began_s)
         msg["payload"] = frame
         return msg
 

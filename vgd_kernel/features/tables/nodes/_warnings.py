@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import re
-from collections.abc import Callable, Iterable
+import time
+from collections.abc import Callable, Iterable, Sequence
 
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._table import counted
@@ -33,6 +34,15 @@ def summarize(warnings: Iterable[str]) -> list[str]:
     for first, *others in groups.values():
         lines += [f"{first} ({len(others):,} more like this.)"] if others[1:] else [first, *others]
     return lines
+
+
+def show_result(ctx: Context, text: str, warnings: Sequence[str], began_s: float) -> None:
+    """Log a step's warnings, and set its status with the time since a `time.perf_counter` value."""
+    for warning in warnings:
+        ctx.log(warning, level="warn")
+    text += f", {counted(len(warnings), 'warning')}" if warnings else ""
+    details = {"duration_s": time.perf_counter() - began_s}
+    ctx.status("yellow" if warnings else "green", "dot", text, details=details)
 
 
 def expect_inputs(ctx: Context, count: Callable[[], int], advice: str) -> None:

@@ -31,8 +31,8 @@ MIME = "application/vnd.plotly.v1+json"
 """MIME type under which Jupyter draws a Plotly figure."""
 
 _KINDS = {
-    "line": "Line", "scatter": "Scatter", "bar": "Bar", "histogram": "Histogram", "box": "Box",
-    "area": "Area", "heatmap": "Heatmap", "map": "Map",
+    "auto": "Automatic", "line": "Line", "scatter": "Scatter", "bar": "Bar",
+    "histogram": "Histogram", "box": "Box", "area": "Area", "heatmap": "Heatmap", "map": "Map",
 }  # fmt: skip
 _SUMMARIES = {
     "": "Automatic", "sum": "Sum", "mean": "Mean", "median": "Median", "min": "Minimum",
@@ -50,6 +50,9 @@ class Plot(Node):
     """Draws a chart with Plotly, next to the node, in the notebook and in a report.
 
     **Input**: a DataFrame, a list of rows, a dict of columns, CSV text, one row, or a number.
+
+    An **automatic** chart has bars if X is text, and else a line. With **X** empty, automatic and
+    bar charts use the table's only column of text or dates.
 
     **Aggregation** combines the rows with the same X; by default a bar shows their sum, and a
     heatmap or a map of countries their mean. A **heatmap** has X across, Y down and **Value** as
@@ -77,7 +80,7 @@ class Plot(Node):
         form={
             "kind": hint(labels=_KINDS, half=True),
             "title": hint(half=True),
-            "xColumn": hint("", "", widget="column", empty="row number", when=_unless("map")),
+            "xColumn": hint("", "", widget="column", empty="automatic", when=_unless("map")),
             "yColumns": hint(
                 "", "", widget="columns", empty="all numeric columns", when=_unless("map")
             ),
@@ -125,7 +128,7 @@ class Plot(Node):
     kind: Kind = Field(default="line", title="Chart type")
     property: PathText = text_field("payload", title="Property")
     xColumn: Text = text_field(  # noqa: N815 - `x` and `y` are the node's place on the canvas
-        "", title="X", description="A column. Leave empty to use the index."
+        "", title="X", description="A column. Leave empty for the default."
     )
     yColumns: Text = text_field(  # noqa: N815
         "", title="Y", description="Comma-separated columns. Leave empty for all numeric columns."
@@ -148,8 +151,9 @@ class Plot(Node):
     def _chart(self, table: Any = None) -> Chart:
         is_one = self.yColumns in getattr(table, "columns", ())  # a name with a comma in it
         y = (self.yColumns,) if is_one else tuple(names(self.yColumns))
+        kind = "line" if self.kind == "auto" and self.window else self.kind
         return Chart(
-            self.kind, self.xColumn, y, self.color, self.facet, self.value, self.latitude,
+            kind, self.xColumn, y, self.color, self.facet, self.value, self.latitude,
             self.longitude, self.region, self.summary, self.stacked, self.title,
         )  # fmt: skip
 
@@ -177,7 +181,9 @@ class Plot(Node):
         put, send, state, chart = paths.setter(path), ctx.send, ctx.state, self._chart()
 
         def show(msg: Message, figure: Json, count: int) -> Message:
-            ctx.display({MIME: figure, "text/plain": f"{self.kind} chart of {count} rows"})
+            is_bar = any(trace["type"] == "bar" for trace in figure["data"])
+            kind = self.kind if self.kind != "auto" else "bar" if is_bar else "line"
+            ctx.display({MIME: figure, "text/plain": f"{kind} chart of {count} rows"})
             put(msg, figure)
             return msg
 
@@ -194,7 +200,7 @@ class Plot(Node):
             if "reset" in msg:
                 return None
             value = self._table(paths.get(msg, path))
-            if plain_rows(value) is not None and not chart.summary:
+            if plain_rows(value) is not None and not (chart.summary or chart.kind == "auto"):
                 return show(msg, *figure_of(value, chart))
             draw = partial(figure_of, value, self._chart(value))
             return show(msg, *await asyncio.to_thread(reuse_of(ctx, self), draw, inputs=value))

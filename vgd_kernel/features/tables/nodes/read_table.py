@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import threading
+import time
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -33,6 +34,7 @@ from vgd_kernel.features.tables.nodes._table_files import (
     name_of,
     separator_of,
 )
+from vgd_kernel.features.tables.nodes._warnings import show_result
 from vgd_kernel.features.tables.preview import PREVIEW_ROWS, Arrival, Preview
 from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import FlowError, PlatformError
@@ -54,7 +56,7 @@ _TYPES = {
     "text": "Text",
     "number": "Number",
     "date": "Date",
-    "boolean": "Yes or no",
+    "boolean": "Boolean (yes or no)",
     "duration": "Duration",
 }
 _ON_MISFIT = {"warn": "Warn and continue", "fail": "Stop with an error"}
@@ -357,7 +359,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
 
     async def work(msg: Message) -> Message:
         msg.pop(SENDER, None)
-        ticks = ctx.every(_PROGRESS_S, show_progress)
+        ticks, began_s = ctx.every(_PROGRESS_S, show_progress), time.perf_counter()
         try:
             name = "" if _has_content(node, msg) else locate(name_of(node.path, msg))
             options = replace(options_of(node), progress=progress, guard=guard_of(ctx.service))
@@ -369,7 +371,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
         finally:
             ticks.cancel()
         ctx.report_ready()
-        _report_reading(ctx, reading)
+        _report_reading(ctx, reading, began_s)
         msg["payload"] = reading.frame
         await convert_payload(msg, keeps_arrow=platform(ctx).may_defer)
         if name:
@@ -405,14 +407,9 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
     return receive
 
 
-def _report_reading(ctx: Context, reading: Reading) -> None:
+def _report_reading(ctx: Context, reading: Reading, began_s: float) -> None:
     for note in reading.notes:
         ctx.log(note)
-    for warning in reading.warnings:
-        ctx.log(warning, level="warn")
     rows, columns = reading.frame.shape  # all that a deferred table shares with a DataFrame
     text = f"{counted(rows, 'row')}, {counted(columns, 'column')}"
-    if reading.warnings:
-        ctx.status("yellow", "dot", f"{text}, {counted(len(reading.warnings), 'warning')}")
-    else:
-        ctx.status("green", "dot", text)
+    show_result(ctx, text, reading.warnings, began_s)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Iterable, Sequence
 from functools import partial
 from pathlib import Path
@@ -28,6 +29,7 @@ from vgd_kernel.features.tables.nodes._table_files import (
     separator_of,
     with_date,
 )
+from vgd_kernel.features.tables.nodes._warnings import show_result
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import FlowError
@@ -194,7 +196,7 @@ class WriteTable(TableFileNode):
             return len(frame), once(frame, lambda: reuse(save))
 
         async def work(msg: Message) -> Message:
-            name = self.file_name(ctx, msg)
+            name, began_s = self.file_name(ctx, msg), time.perf_counter()
             ctx.status("blue", "ring", "writing")
             try:
                 await before_write(ctx, locate(name))
@@ -209,13 +211,10 @@ class WriteTable(TableFileNode):
             text = f"{counted(rows, 'row')} {'appended' if self.append else 'written'}"
             if warnings is None:
                 text += " in an earlier attempt"
-            for warning in warnings or ():
-                ctx.log(warning, level="warn")
             if warnings:
                 earlier = msg.get("warnings")
                 msg["warnings"] = [*(earlier if isinstance(earlier, list) else ()), *warnings]
-                text += f", {counted(len(warnings), 'warning')}"
-            ctx.status("yellow" if warnings else "green", "dot", text)
+            show_result(ctx, text, warnings or (), began_s)
             msg["filename"] = locate(name) if has_setting else name
             return msg
 
