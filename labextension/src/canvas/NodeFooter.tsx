@@ -7,6 +7,7 @@ import { DisplayedChart } from './DisplayedChart.js';
 import { PREVIEW } from '../model/previewSpace.js';
 import { useServices, useLive } from './context.js';
 import { Icon } from './icons.js';
+import { durationText } from './overlay/format.js';
 import { MetricsLine } from './overlay/MetricsLine.js';
 import { useFooterWidth } from './stage/footerWidth.js';
 import { usePreviews } from './stage/usePreviews.js';
@@ -52,6 +53,9 @@ function Status({ id, status }: { id: string; status: NodeStatus }): JSX.Element
           <i className={`vgd-mark vgd-mark-${status.shape}`} data-fill={status.fill} />
         ) : null}
         <span title={status.text}>{status.text}</span>
+        {status.durationS === undefined ? null : (
+          <time>{durationText(status.durationS * 1e6)}</time>
+        )}
       </>
     )
   };

@@ -46,6 +46,7 @@ import { noteUsed } from './palette/preferences.js';
 import { releaseNode } from './focus.js';
 import { isList } from './panels/index.js';
 import { reasonOf } from '../model/reason.js';
+import { SLOTS } from './slots.js';
 import { View, type Neighbors } from './view.js';
 import type { EditorState } from './state.js';
 
@@ -160,7 +161,10 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       change(writer => {
         const tab = tabFor(writer);
         view.stay(tab);
-        const entry: Entry = { ...newEntry(type, tab, place), ...fields };
+        const initial = SLOTS.initialFields.flatMap(fill =>
+          Object.entries(fill(typeName, now(), from?.node ?? into?.source))
+        );
+        const entry = { ...newEntry(type, tab, place), ...Object.fromEntries(initial), ...fields };
         id = entry.id;
         writer.add(entry);
         const hasOutputs = (entry['wires'] as readonly Json[]).length > 0;

@@ -1,9 +1,11 @@
 /** The places in the editor where features render components of their own. */
 
 import { createElement, type ComponentType, type ReactNode } from 'react';
-import type { Entry } from '../model/entry.js';
+import type { Entry, JsonObject } from '../model/entry.js';
 import type { FlowSnapshot } from '../model/flow.js';
+import type { TableColumn } from '../model/nodeData.js';
 import type { Draft, FormPart } from './form/form.js';
+import type { EditorState } from './state.js';
 
 export interface FormProps {
   readonly entry: Entry;
@@ -17,7 +19,26 @@ export interface FormActionProps {
   readonly onSaved: () => void;
 }
 
+/** The output that sent a table. On a node's input side, `target` is that node. */
+export interface TableOrigin {
+  readonly node: string;
+  readonly port: number;
+  readonly target?: string;
+}
+
+export interface ColumnToolProps {
+  readonly origin: TableOrigin;
+  readonly columns: readonly TableColumn[];
+  readonly column: TableColumn;
+  /** The arguments of `data.column`. */
+  readonly args: JsonObject;
+}
+
 export interface Slots {
+  /** In the header of each column in the data panel. */
+  readonly columnTools: ComponentType<ColumnToolProps>[];
+  /** Return values in place of the defaults of a new node, which may be wired to a `source`. */
+  readonly initialFields: ((type: string, state: EditorState, source?: string) => JsonObject)[];
   /** At the end of the toolbar. */
   readonly tools: ComponentType[];
   /** Below the toolbar. */
@@ -44,6 +65,8 @@ export interface Slots {
 
 /** Filled by `installFeatures`. */
 export const SLOTS: Slots = {
+  columnTools: [],
+  initialFields: [],
   tools: [],
   bars: [],
   overlays: [],

@@ -7,6 +7,8 @@ export interface NodeStatus {
   readonly fill: string;
   readonly shape: string;
   readonly text: string;
+  /** How long the work took that the status describes. */
+  readonly durationS?: number;
 }
 
 export interface NodeLive {
@@ -354,7 +356,8 @@ function parseStatus(data: unknown): NodeStatus | null {
   const status = {
     fill: textOf(data['fill']),
     shape: textOf(data['shape']),
-    text: textOf(data['text'])
+    text: textOf(data['text']),
+    ...(typeof data['duration_s'] === 'number' && { durationS: data['duration_s'] })
   };
   return status.fill || status.shape || status.text ? status : null;
 }

@@ -16,6 +16,8 @@ export interface DataMessage {
   /** Describes the data omitted from the retained copy. Empty if it is complete. */
   readonly omitted: string;
   readonly is_shared: boolean;
+  /** The payload is the content of an HTML file, such as a report. */
+  readonly is_page?: boolean;
   /** `msg.warnings` of a table or chart. */
   readonly warnings?: readonly string[];
 }
@@ -45,7 +47,10 @@ export interface NodeData {
 
 export interface TableColumn {
   readonly name: string;
+  /** How it is stored, such as `int64`. */
   readonly type: string;
+  /** Its type as forms and messages name it. Workers of earlier releases omit it. */
+  readonly type_name?: string;
   readonly kind: string;
   readonly is_index: boolean;
 }

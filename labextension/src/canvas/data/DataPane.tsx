@@ -13,6 +13,7 @@ import {
   type DataPort,
   type NodeData
 } from '../../model/nodeData.js';
+import { offlinePage } from '../../model/offlinePage.js';
 import { outputLabel } from '../../model/palette.js';
 import { reasonOf } from '../../model/reason.js';
 import { useServices, useLive, useSnapshot } from '../context.js';
@@ -52,7 +53,14 @@ export function DataPane({ node, entry, data, side, isTitled }: PaneProps): JSX.
     ports.find(each => keyOf(each) === portKey) ?? ports.find(each => each.count > 0) ?? ports[0];
   const message = port?.messages.find(each => each.ref === ref) ?? port?.messages.at(-1);
   const isChart = side === 'out' && data.has_display && !message;
-  const kind = isList ? 'message' : message?.kind;
+  const ownKind = message?.is_page ? 'page' : message?.kind;
+  const kind = isList ? 'message' : ownKind;
+  const { store } = useServices();
+  const sender = side === 'out' ? entry.id : (port?.sender ?? '');
+  const origin =
+    port && store.getSnapshot().byId.has(sender)
+      ? { node: sender, port: port.port, ...(side === 'in' && { target: entry.id }) }
+      : undefined;
   const notes = [
     port && gapText(port),
     kind !== 'message' && message && noteOf(message),
@@ -109,7 +117,7 @@ export function DataPane({ node, entry, data, side, isTitled }: PaneProps): JSX.
           />
         ) : null}
         <span className="vgd-spring" />
-        {message && message.kind !== 'message' ? (
+        {ownKind && ownKind !== 'message' ? (
           <button
             type="button"
             className="vgd-button"
@@ -118,7 +126,7 @@ export function DataPane({ node, entry, data, side, isTitled }: PaneProps): JSX.
               setIsList(!isList);
             }}
           >
-            {isList ? `Show ${message.kind}` : 'Show messages'}
+            {isList ? `Show ${ownKind}` : 'Show messages'}
           </button>
         ) : null}
         {message ? <NewCellButton node={node} message={message} /> : null}
@@ -135,7 +143,14 @@ export function DataPane({ node, entry, data, side, isTitled }: PaneProps): JSX.
           {port?.count ? '' : `Nothing was ${side === 'in' ? 'received' : 'sent'}.`}
         </p>
       ) : kind === 'table' ? (
-        <Grid key={message.ref} node={node} table={message.ref} query={query} onQuery={setQuery} />
+        <Grid
+          key={message.ref}
+          {...{ node, origin, query }}
+          table={message.ref}
+          onQuery={setQuery}
+        />
+      ) : kind === 'page' ? (
+        <Page args={{ node, ref: message.ref, path: ['payload'] }} />
       ) : kind === 'image' ? (
         <Picture question="data.bundle" args={{ node, ref: message.ref, path: ['payload'] }} />
       ) : (
@@ -273,6 +288,21 @@ function Picture(props: {
         <p className="vgd-panel-hint">{reason || 'Loading…'}</p>
       )}
     </div>
+  );
+}
+
+/** An HTML page, whose scripts can access neither the editor nor the network. */
+function Page({ args }: { readonly args: JsonObject }): JSX.Element {
+  const { value, reason } = useAnswer('data.text', args, 0);
+  if (typeof value !== 'string') return <p className="vgd-panel-hint">{reason || 'Loading…'}</p>;
+  return (
+    <iframe
+      className="vgd-data-page"
+      title="Page"
+      data-testid="data-page"
+      sandbox="allow-scripts"
+      srcDoc={offlinePage(value)}
+    />
   );
 }
 

@@ -3,6 +3,7 @@
 import { useEffect, useRef, useState, type JSX } from 'react';
 import { counted, grouped, type TableColumn } from '../../model/nodeData.js';
 import { Icon } from '../icons.js';
+import { renderSlot, SLOTS, type TableOrigin } from '../slots.js';
 import { useStable } from '../stable.js';
 import { useAnswer } from '../watch/requests.js';
 import { Statistics } from './Statistics.js';
@@ -26,6 +27,8 @@ interface GridProps {
   readonly node: string;
   /** The `ref` of the message. */
   readonly table: string;
+  /** Absent if no node on the canvas sent the table. */
+  readonly origin: TableOrigin | undefined;
   readonly query: Query;
   readonly onQuery: (query: Query) => void;
 }
@@ -42,7 +45,7 @@ export function Grid(props: GridProps): JSX.Element {
 }
 
 function Body(props: GridProps & Shape): JSX.Element {
-  const { node, table, query, onQuery, columns } = props;
+  const { node, table, origin, query, onQuery, columns } = props;
   const scroller = useRef<HTMLDivElement>(null);
   const { width, height } = useSize(scroller);
   const [position, setPosition] = useState(0);
@@ -70,8 +73,8 @@ function Body(props: GridProps & Shape): JSX.Element {
   let end = 24 + CHARACTER * String(props.rows).length;
   const labelWidth = end;
   const placed = columns.map((column, at) => {
-    const length = Math.max(column.name.length + 2, column.type.length, rows.lengths.get(at) ?? 0);
-    const size = Math.min(420, Math.max(84, Math.ceil(length * CHARACTER) + 22));
+    const length = Math.max(column.name.length + 4, rows.lengths.get(at) ?? 0);
+    const size = Math.min(420, Math.max(100, Math.ceil(length * CHARACTER) + 22));
     end += size;
     return { ...column, at, style: { left: end - size, width: size } };
   });
@@ -147,7 +150,9 @@ function Body(props: GridProps & Shape): JSX.Element {
                 <div role="columnheader" className="vgd-grid-label" style={{ width: labelWidth }}>
                   #
                 </div>
-                {shown.map(({ at, name, type, kind, style, is_index: isIndex }) => {
+                {shown.map(each => {
+                  const { at, name, type, kind, style, is_index: isIndex } = each;
+                  const typeName = each.type_name ?? kind;
                   const direction = order.descending ? 'descending' : 'ascending';
                   return (
                     <div
@@ -171,15 +176,20 @@ function Body(props: GridProps & Shape): JSX.Element {
                       </button>
                       <button
                         type="button"
-                        title={`Statistics for ${name}`}
+                        title={`Statistics for ${name} (stored as ${type})`}
                         aria-pressed={examined === at}
                         onClick={() => {
                           setExamined(examined === at ? null : at);
                         }}
                       >
-                        <span>{isIndex ? `index, ${type}` : type}</span>
+                        <span>{isIndex ? `index, ${typeName}` : typeName}</span>
                         <Icon name="chart" size={10} />
                       </button>
+                      {origin &&
+                        renderSlot(SLOTS.columnTools, {
+                          ...{ origin, columns, column: each },
+                          args: { node, ref: table, column: at }
+                        })}
                     </div>
                   );
                 })}
@@ -198,10 +208,10 @@ function Body(props: GridProps & Shape): JSX.Element {
                         role="cell"
                         data-kind={kind}
                         data-missing={isText ? undefined : ''}
-                        title={isText && cell.length > 40 ? cell : undefined}
+                        title={isText ? (cell.length > 40 ? cell : undefined) : cell[0]}
                         style={style}
                       >
-                        {isText ? cell.replaceAll('\n', '↵') : cell[0]}
+                        {isText ? cell.replaceAll('\n', '↵') : 'empty'}
                       </div>
                     );
                   })}

@@ -8,7 +8,7 @@ import { useAnswer } from '../watch/requests.js';
 
 const LABELS = {
   count: 'Values',
-  missing: 'Missing',
+  missing: 'Empty',
   distinct: 'Distinct',
   min: 'Minimum',
   max: 'Maximum',

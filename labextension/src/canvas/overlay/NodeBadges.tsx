@@ -29,6 +29,7 @@ export function NodeBadges(props: BadgesProps): JSX.Element {
   );
 }
 
+/** Shown from two messages on. A table passes each step as one. */
 function Count({ id }: { id: string }): JSX.Element | null {
   const node = useLive(useServices().live, store => store.node(id), `node:${id}`);
   const count = Math.max(
@@ -37,7 +38,7 @@ function Count({ id }: { id: string }): JSX.Element | null {
   );
   const detail = `${node.received} received, ${node.sent.join(' + ') || '0'} sent`;
   return count > 0 ? (
-    <span className="vgd-badge" title={detail} data-testid={`count-${id}`}>
+    <span className="vgd-badge" title={detail} hidden={count === 1} data-testid={`count-${id}`}>
       {countText(count)}
     </span>
   ) : null;

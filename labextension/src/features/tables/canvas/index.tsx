@@ -5,6 +5,8 @@ import type { CanvasFeature } from '../../../canvas/features.js';
 import { FieldHintsContext } from '../../../canvas/form/form.js';
 import type { FormProps } from '../../../canvas/slots.js';
 import { NO_PREVIEW } from '../model/tables.js';
+import { ColumnMenu } from './ColumnMenu.js';
+import { initialFields } from './initialFields.js';
 import { PreviewPane } from './PreviewPane.js';
 import { TableInput } from './TableInput.js';
 import { PreviewContext, usePreview, type PreviewState } from './usePreview.js';
@@ -30,7 +32,12 @@ function Preview({ node }: { readonly node: string }): JSX.Element | null {
 
 const feature: CanvasFeature = {
   controls: { table: TableInput },
-  slots: { formProviders: [PreviewProvider], formFooters: [Preview] }
+  slots: {
+    columnTools: [ColumnMenu],
+    initialFields: [initialFields],
+    formProviders: [PreviewProvider],
+    formFooters: [Preview]
+  }
 };
 
 export default feature;

@@ -4,18 +4,11 @@
 
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
 import { Widget } from '@lumino/widgets';
-
-/** Any file can be named like a report, so this policy is always added. */
-const POLICY = `<meta http-equiv="Content-Security-Policy" content="${[
-  "default-src 'none'",
-  "script-src 'unsafe-inline' 'unsafe-eval'",
-  "style-src 'unsafe-inline'",
-  'img-src data: blob:'
-].join('; ')}">`;
+import { offlinePage } from '../../../model/offlinePage.js';
 
 export class ReportPage extends Widget {
   private readonly frame = document.createElement('iframe');
-  private theme = 'light';
+  private theme: 'light' | 'dark' = 'light';
 
   constructor(private readonly context: DocumentRegistry.Context) {
     super();
@@ -40,8 +33,7 @@ export class ReportPage extends Widget {
   }
 
   private draw(): void {
-    const start = `<!doctype html><html data-theme="${this.theme}">${POLICY}`;
-    this.frame.srcdoc = start + this.context.model.toString();
+    this.frame.srcdoc = offlinePage(this.context.model.toString(), this.theme);
   }
 
   /** Opens the browser's dialog for printing, which can save a PDF. */

@@ -5,7 +5,7 @@ import { isObject } from '../../../model/entry.js';
 
 export interface Column {
   readonly name: string;
-  readonly type: 'number' | 'text' | 'date' | 'boolean';
+  readonly type: 'number' | 'text' | 'date' | 'duration' | 'boolean';
   readonly example: string;
   /** Only set for the first columns, like `bars` and `range`. */
   readonly missing?: number;

@@ -1,0 +1,39 @@
+/** Defaults of new nodes: an automatic chart, and names after the source file or the flow. */
+
+import type { EditorState } from '../../../canvas/state.js';
+import { textOf, type JsonObject } from '../../../model/entry.js';
+import { builtinType } from '../../../model/palette.js';
+import { leadsTo } from '../../../model/upstream.js';
+
+export function initialFields(typeName: string, state: EditorState, source?: string): JsonObject {
+  const { snapshot, palette, host, ui } = state;
+  const type = builtinType(palette, typeName);
+  if (type === 'plot') return { kind: 'auto' };
+  if (type !== 'report' && type !== 'write table') return {};
+  const reader = snapshot.entries.find(
+    entry =>
+      builtinType(palette, entry.type) === 'read table' &&
+      (source ? leadsTo(snapshot.byId, [entry.id], source) : entry['z'] === ui.tab)
+  );
+  const fileStem = stemOf(textOf(reader?.['path']));
+  // without a fixed source, an empty file name is right: it takes `msg.filename`
+  const stem = fileStem || (type === 'report' ? stemOf(host.title) : '');
+  if (!stem) return {};
+  const field = type === 'report' ? 'title' : 'path';
+  const words = stem.replaceAll('_', ' ');
+  const taken = new Set(snapshot.entries.map(entry => textOf(entry[field]).toLowerCase()));
+  for (let number = 1; ; number += 1) {
+    const suffix = number > 1 ? ` ${number}` : '';
+    const name =
+      type === 'report'
+        ? words.charAt(0).toUpperCase() + words.slice(1) + suffix
+        : `${stem}-result${suffix.replace(' ', '-')}.csv`;
+    if (!taken.has(name.toLowerCase())) return { [field]: name };
+  }
+}
+
+/** A file's name without folder, extensions, wildcards and placeholders. */
+function stemOf(path: string): string {
+  const name = path.replace(/(:\/\/[^?#]*).*/, '$1').replace(/.*[\\/]/, '');
+  return name.replace(/(\.[a-z]\w*)+$|\$?\{[^}]*\}|[*?]/gi, '').replace(/^[-_ .]+|[-_ .]+$/g, '');
+}
