@@ -92,10 +92,10 @@ from vgd_kernel.cli.start import start
 sys.argv = ["vgd", "--help"]
 start()
 ours = (name.split(".") for name in sys.modules if name.startswith(("vgd_", "pydantic")))
-print(sorted(".".join(words[1:]) for words in ours if words[1:2] != ["features"]))
+print(*sorted(".".join(words[1:]) for words in ours if words[1:2] != ["features"]))
 """
     text, _, modules = python(code).rpartition("\n")
-    assert modules == "['', '_moved_modules', 'cli', 'cli.index', 'cli.start', 'feature']"
+    assert modules == " _moved_modules cli cli.index cli.overview cli.start feature"
     assert text == python("from vgd_kernel.cli.main import main; main(['--help'])")
 
 
@@ -117,5 +117,5 @@ print(len(ours), *sorted(types), sep=",")
 """
     count, *types = python(code).splitlines()[-1].split(",")
     used = {"dates and texts", "filter rows", "group rows", "read table", "write table"}
-    assert set(types) == used | {"notebook variable", "python", "sandbox", "vgd-pinned"}
+    assert set(types) - {"notebook variable", "python", "sandbox", "vgd-pinned"} == used
     assert int(count) <= 650

@@ -15,7 +15,7 @@ from pydantic import BaseModel
 
 import vgd_kernel
 from vgd_kernel import feature
-from vgd_kernel.cli.start import command_modules
+from vgd_kernel.cli.overview import command_modules
 from vgd_kernel.model.builder.names import attribute_name, methods
 from vgd_kernel.model.builder.parameters import annotation_of
 from vgd_kernel.model.builder.signatures import signature_of

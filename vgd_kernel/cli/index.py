@@ -48,6 +48,7 @@ COMMANDS: dict[str, tuple[str, str] | None] = {
     'vgd_kernel.cli.nodes': ('nodes', 'list the installed node types, or show details for one'),
     'vgd_kernel.features.kubernetes.cli.operator': ('operator', "run a Kubernetes namespace's flows on pods; started by the Helm chart"),
     'vgd_kernel.cli.options': None,
+    'vgd_kernel.cli.overview': None,
     'vgd_kernel.features.environments.cli.packages': ('packages', 'install the Python packages that a flow declares, or delete unused ones'),
     'vgd_kernel.features.community.cli.palette': ('palette', 'search, install, list and remove community node packages from npm'),
     'vgd_kernel.cli.progress': None,

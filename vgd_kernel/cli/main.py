@@ -5,7 +5,7 @@ subcommand. ``HELP`` is its summary, ``add_arguments(parser)`` declares its argu
 ``run(arguments) -> int`` runs it. ``PERMISSION`` is the server permission that it needs: a dict by
 verb if it has verbs, or empty if it uses no server. Server commands get ``--space``, which
 `vgd_kernel.cli.remote.server` applies. ``TASKS`` in such a package's ``__init__.py`` groups its
-commands under the `start.HEADINGS` of ``vgd --help``.
+commands under the `overview.HEADINGS` of ``vgd --help``.
 
 Exit codes: 0 success, 1 completed with problems, 2 rejected (nothing was started or changed).
 """
@@ -23,8 +23,8 @@ from importlib.metadata import version
 from types import ModuleType
 from typing import Any
 
+from vgd_kernel.cli.overview import DESCRIPTION, command_modules, overview
 from vgd_kernel.cli.shutdown import exit_with
-from vgd_kernel.cli.start import DESCRIPTION, command_modules, overview
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.feature import FeatureError, unique
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
