@@ -394,6 +394,9 @@ class NodeContext(CooperationMixin):
         plans = self._world.plan.nodes
         return [(id, plans[id].config) for wires in plans[node].wires for id in wires]
 
+    def handled(self) -> Message | None:
+        return self._world.reports.handled()
+
     def count(self, amounts: Mapping[str, float]) -> None:
         self._world.reports.count(self._node, amounts)
 

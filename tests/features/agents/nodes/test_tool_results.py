@@ -495,3 +495,39 @@ def test_a_tool_from_a_factory_has_its_assigned_name_and_docstring(server):
     with flow.run():
         assert flow.ask("Sales?")["payload"] == "west"
     assert server.requests[0]["tools"][1]["function"]["description"] == "Sales of west."
+
+
+def asking(url):
+    from langchain_openai import ChatOpenAI
+
+    return ChatOpenAI(model="inner", base_url=url, api_key="x", streaming=True)
+
+
+def in_thread(url: str):
+    return asking(url).invoke("q").text
+
+
+def on_loop(url: str):
+    return flow.get("answer", asking(url).invoke("q").text)  # noqa: F821 - the flow context
+
+
+async def awaiting(url: str):
+    return (await asking(url).ainvoke("q")).text
+
+
+@tool
+def decorated(url: str):
+    """Ask."""
+    return asking(url).invoke("q").text
+
+
+@pytest.mark.integration
+def test_langchain_models_in_tools_are_counted_once(server):
+    flow = ModelFlow(server.url, "agent")
+    flow["node"].set(tools=[in_thread, on_loop, awaiting, decorated])
+    server.keeps_alive = False
+    with flow.run():
+        for name in ("in_thread", "on_loop", "awaiting", "decorated"):
+            server.script(Call(name, url=server.url), "inner", "outer")
+            answer = flow.ask("Ask.")
+            assert (answer["tools"][0].get("result"), answer["usage"]["requests"]) == ("inner", 3)

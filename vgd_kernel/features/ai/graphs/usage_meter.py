@@ -1,4 +1,4 @@
-"""Counts the models that a written graph calls, and applies the flow's budgets to them."""
+"""Counts the models that a written graph or a tool calls, and applies the flow's budgets."""
 
 from __future__ import annotations
 
@@ -6,16 +6,19 @@ import asyncio
 import logging
 import sys
 import threading
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import replace
-from typing import Any
+from types import SimpleNamespace
+from typing import Any, cast
 from uuid import UUID
 
 from langchain_core.callbacks import BaseCallbackHandler
 from langchain_core.runnables.config import var_child_runnable_config
 from langchain_core.tracers.context import register_configure_hook
 
+from vgd_kernel.engine.delivery.lineage import handling
 from vgd_kernel.features.ai.chat_models import ChatModels, ModelSettings, Usage
 from vgd_kernel.features.ai.models.spending import (
     TokenCount,
@@ -24,17 +27,19 @@ from vgd_kernel.features.ai.models.spending import (
     record_usage,
 )
 from vgd_kernel.features.ai.models.streaming import TRUNCATED, ending_of
-from vgd_kernel.features.ai.models.tool_usage import count_for_caller
+from vgd_kernel.features.ai.models.tool_usage import OWN_CALL, calls_of, count_for_caller
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.message import Message
+from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.system import patches
 
-_REMEDY = "The graph calls it, so add a chat model with this model name and its prices to the flow."
+_REMEDY = "Your code calls it, so add a chat model with this model name and its prices to the flow."
 
 _inherited: ContextVar[UsageMeter | None] = ContextVar("usage_meter", default=None)
-"""The meter of a thread that a step has started. LangChain adds it to each call's callbacks."""
+"""The meter of a thread that a step or a tool has started."""
 
-register_configure_hook(_inherited, inheritable=True)
+_of_tools: dict[str, UsageMeter] = {}
+"""The meter of each tool call in progress, by the call's ID."""
 
 # LangChain logs a callback's error before it raises it, and the graph's node reports it anyway.
 logging.getLogger("langchain_core.callbacks.manager").addFilter(
@@ -43,7 +48,7 @@ logging.getLogger("langchain_core.callbacks.manager").addFilter(
 
 
 class UsageMeter(BaseCallbackHandler):
-    """A LangChain callback for one run of a graph. Synchronous steps call it from other threads.
+    """A LangChain callback for one run of a graph or a tool, which may call it from threads.
 
     Those threads never wait for the event loop, which may itself be waiting for them.
     """
@@ -55,20 +60,21 @@ class UsageMeter(BaseCallbackHandler):
         self.ctx = ctx
         self._thread = thread
         self._msg = msg
-        self._loop = asyncio.get_running_loop()
+        self._loop, self.thread_id = asyncio.get_running_loop(), threading.get_ident()
         self._models = ctx.service(ChatModels).in_run(ctx)  # type: ignore[type-abstract]  # protocol
         self._calls: dict[UUID, tuple[ModelSettings, list[str], TokenCount, float]] = {}
         self._streamed: dict[UUID, list[Any]] = {}
         self._unrecorded: list[Usage] = []
         self._lock = threading.Lock()
         self.is_truncated = False  # the latest answer
-        patches.runs.apply(patches.inherited_by_threads, _inherited, current_meter)
+        patches.runs.apply(patches.inherited_by_threads, _inherited, _any_meter)
 
     def on_llm_start(
         self, serialized: Any, prompts: list[str], *, run_id: UUID, **run: Any
     ) -> None:
         """Refuse a call that a budget does not allow. LangChain calls this for chat models too."""
-        if self._loop.is_closed():  # a thread has outlived the flow
+        # a thread has outlived the flow, or the model's client does the counting
+        if self._loop.is_closed() or OWN_CALL in (run.get("metadata") or {}):
             return
         if "langchain_openai" in sys.modules:
             patches.runs.apply(patches.openai_stream_usage, lambda: bool(current_meter()))
@@ -135,3 +141,30 @@ def current_meter() -> UsageMeter | None:
     """Return the meter of the graph whose step is running here."""
     handlers = getattr((var_child_runnable_config.get() or {}).get("callbacks"), "handlers", ())
     return next((each for each in handlers if isinstance(each, UsageMeter)), _inherited.get())
+
+
+def _any_meter() -> UsageMeter | None:
+    """Return the current meter, or that of the tool call whose message a node is handling here."""
+    if meter := current_meter():
+        return meter
+    for call, meter in reversed(_of_tools.copy().items()):
+        is_on_loop = meter.thread_id == threading.get_ident()
+        msg = platform(meter.ctx).handled() if is_on_loop else (handling.get() or (None, {}))[1]
+        if call in calls_of(msg or {}):
+            return meter
+    return None
+
+
+# LangChain only calls `get`, and adds the result to each call that has no meter yet.
+register_configure_hook(cast("Any", SimpleNamespace(get=_any_meter)), True, UsageMeter)
+
+
+@contextmanager
+def metering(ctx: Context, call: str) -> Iterator[None]:
+    """Count and limit the LangChain models that the nodes of a tool call use."""
+    meter = _of_tools[call] = UsageMeter(ctx, {}, {"_linkSource": [{"id": call}]})
+    try:
+        yield
+    finally:
+        _of_tools.pop(call)
+        meter.record()

@@ -11,6 +11,7 @@ from vgd_kernel.features.ai.chat_models import ModelSettings, Turn
 from vgd_kernel.features.ai.models.failures import ignores_tools
 from vgd_kernel.features.ai.models.parameters import Parameters
 from vgd_kernel.features.ai.models.providers import CONNECT_S
+from vgd_kernel.features.ai.models.tool_usage import OWN_CALL
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.guard import Guard
 
@@ -60,7 +61,8 @@ class Connection:
     async def stream(
         self, turns: Sequence[Turn], functions: Functions, parameters: Parameters
     ) -> AsyncGenerator[Any]:
-        chunks = self.with_tools(functions).astream(turns, **self.arguments(parameters))
+        config = {"metadata": {OWN_CALL: True}}
+        chunks = self.with_tools(functions).astream(turns, config, **self.arguments(parameters))
         async with aclosing(chunks):
             async for chunk in chunks:
                 yield chunk

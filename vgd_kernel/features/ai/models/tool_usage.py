@@ -9,6 +9,9 @@ from vgd_kernel.features.ai.chat_models import Usage
 from vgd_kernel.model.errors import CallError
 from vgd_kernel.model.message import Message
 
+OWN_CALL = "vgd_counted"
+"""A key in LangChain's metadata that marks the requests of a *chat model* node."""
+
 _open: dict[str, list[Usage]] = {}
 """The requests of each tool call in progress, by the call's ID."""
 
@@ -33,7 +36,12 @@ def counting(call: str) -> Iterator[list[Usage]]:
 
 def count_for_caller(msg: Message, usage: Usage) -> None:
     """Add usage to the tool call that a message belongs to, if there is one."""
+    for call in _open.keys() & calls_of(msg):
+        _open[call].append(usage)
+
+
+def calls_of(msg: Message) -> list[str]:
+    """Return the IDs of the calls to which a message will return."""
     sources = msg.get("_linkSource")
-    for source in sources if isinstance(sources, list) else ():
-        if isinstance(source, dict) and (id := str(source.get("id"))) in _open:
-            _open[id].append(usage)
+    sources = sources if isinstance(sources, list) else ()
+    return [str(source.get("id")) for source in sources if isinstance(source, dict)]

@@ -69,6 +69,8 @@ def serve_completions(chat: Conversations, key: str) -> None:
         ctx.log(f"The chat's API is unavailable: {error}", level="warn")
     else:
         if not chat.config.page.strip():
+            if server.detour:
+                ctx.log(server.detour, level="warn")
             ctx.status("green", "dot", f"API on port {server.port}")
 
 

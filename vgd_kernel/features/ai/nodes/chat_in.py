@@ -146,5 +146,7 @@ class ChatIn(NodeWithCredentials):
             ctx.status("red", "ring", error.seen)
             ctx.log(f"The chat page is unavailable: {error}", level="warn")
         else:
+            if server.detour:
+                ctx.log(server.detour, level="warn")
             chat.url = f"{server.scheme}://localhost:{server.port}{server.root}{path}"
             ctx.status("green", "dot", f"page on port {server.port}")

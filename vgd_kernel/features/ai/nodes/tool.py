@@ -186,6 +186,8 @@ class WiredTool:
         arguments: dict[str, Any],
         properties: Mapping[str, Any],
     ) -> ToolResult:
+        from vgd_kernel.features.ai.graphs.usage_meter import metering
+
         self._refuse_if_blocked(name)
         ctx, call, timeout_s = self._ctx, self._ctx.new_id(), self._config.timeout_s
         msg = {**properties, **self._message(name, signature, arguments)}
@@ -196,7 +198,7 @@ class WiredTool:
         )
         timer = ctx.after(timeout_s, self._end, call, late)
         try:
-            with counting(call) as requests:
+            with counting(call) as requests, metering(ctx, call):
                 ctx.send({**msg, "_msgid": call, "_linkSource": [{"id": call, "node": ctx.id}]})
                 outcome = await answer
         except asyncio.CancelledError:
