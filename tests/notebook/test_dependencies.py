@@ -21,6 +21,7 @@ import pytest
 from vgd_kernel.features.ai.notebook.graph_code import graph_fields
 from vgd_kernel.features.deployments.notebook.portable import _as_python
 from vgd_kernel.model.errors import FunctionCodeError
+from vgd_kernel.notebook.dependencies import Dependencies, Literals
 from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.notebook.node_ref import code_of_definition, function_code
 
@@ -279,3 +280,52 @@ def test_defaults_and_attributes_have_the_values_that_python_uses(monkeypatch):
         names = {}
         exec(function_code(function), names)
         assert names["handle"]({}) == function({})
+
+
+@pytest.mark.parametrize(
+    ("body", "is_changed"),
+    [
+        ("first()['id'] = 2", True),
+        ("hits = [t for t in rows if t['id']]; hits[0]['id'] = 2", True),
+        ("row = first(); row['id'] = 2", True),
+        ("close(rows[0])", True),
+        ("for i, row in enumerate(sorted(rows, key=str)): row.update(id=i)", True),
+        ("a = b = table; b['id'] = 2", True),
+        ("close(table)", True),
+        ("close(table.copy())", False),
+        ("doubled(table)", False),
+        ("part = table[table.id > 0]; part['id'] = 2", False),
+        ("hits = [t for t in rows if t['id']]; hits.sort(key=str)", False),
+        ("row = dict(first()); row['id'] = 2", False),
+        ("out = []; out.append(first())", False),
+    ],
+)
+def test_a_change_to_a_copied_variable_is_a_warning(body, is_changed, caplog):
+    helpers = {"first": "def first(): return rows[0]", "close": "def close(it): it['id'] = 0"}
+    helpers["doubled"] = "def doubled(table): table = table.copy(); table['id'] *= 2"
+    needed = Dependencies("f", sources=helpers)
+    names = {"rows": [{"id": 1}], "table": pd.DataFrame({"id": [1]})}
+    needed.take_for(f"def f():\n    {body}", names)
+    needed.text()
+    assert ("own copy" in caplog.text) == is_changed
+
+
+def test_a_table_is_copied_with_its_labels_and_dtypes():
+    days = pd.date_range("2026-03-01", periods=60)
+    columns = {
+        "day": days,
+        "at": days.tz_localize("Europe/Berlin"),
+        "shop": pd.Categorical(["b", None] * 30, ["b", "a"], ordered=True),
+        "n": pd.array([2**60, None] * 30, "Int64"),
+        "zip": ["007", None] * 30,
+        "net": [0.1, float("nan")] * 30,
+    }
+    table = pd.DataFrame(columns)
+    sums = table.groupby(["zip", "day"]).net.sum()
+    for value in (table, table.set_index("day")[3:9], sums, sums.unstack(0), table[:0], table.n):
+        literals, names = Literals(), {}
+        text = literals.write(value)
+        exec("\n".join([*literals.imports, f"copy = {text}"]), names)
+        is_frame = value.ndim == 2
+        check = pd.testing.assert_frame_equal if is_frame else pd.testing.assert_series_equal
+        check(names["copy"], value, check_exact=True, check_freq=False)

@@ -23,12 +23,13 @@ import uuid
 import zoneinfo
 from collections import ChainMap
 from collections.abc import Container, Iterable, Mapping
+from contextlib import suppress
 from functools import partial
 from types import FunctionType, ModuleType
 from typing import Any
 
 from vgd_kernel.model.errors import FunctionCodeError, Problem
-from vgd_kernel.model.python.cell_names import changed_by, names_of, queried_by
+from vgd_kernel.model.python.cell_names import changes, names_of, queried_by
 from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.live_definitions import later_assignments, with_live_defaults
 
@@ -68,6 +69,7 @@ class Dependencies:
         self._imports: dict[str, None] = {}
         self._constants: dict[str, Any] = {}
         self._definitions: list[str] = []
+        self._users: list[str] = []
 
     def take(self, names: Iterable[str], namespace: Mapping[str, Any]) -> None:
         """Add the definitions of some names, and their dependencies.
@@ -102,14 +104,7 @@ class Dependencies:
         """Like `take`, for the names that a definition uses."""
         names = used_by(source) | {name for name in queried_by(source) if name in namespace}
         self.take(names, namespace)
-        containers = [n for n in names if type(self._constants.get(n)) in (list, dict, set)]
-        for name in sorted(changed_by(source, containers) & names & self._constants.keys()):
-            text = (
-                f"The function {self._function} changes {name}, but its node has its own copy: the "
-                "notebook and other nodes or tools will not see the change. To share it, use "
-                f'flow.get("{name}", default) and flow.set("{name}", value) inside the functions.'
-            )
-            logging.getLogger(__name__).warning(text)  # `warnings` would end scripts under -W error
+        self._users += [source] * source.startswith(("def ", "async ", "class ", "@"))
 
     def text(self) -> str:
         """Return the code; empty when nothing is needed."""
@@ -131,6 +126,12 @@ class Dependencies:
                     "a module, a function or a plain value",
                     "Create or load it inside the function, or pass it in the message.",
                 ) from None
+            if changes(self._users, name, value):
+                logging.getLogger(__name__).warning(  # `warnings` would end scripts under -W error
+                    f"The function {self._function} changes {name}, but its node has its own copy: "  # noqa: G004
+                    "the notebook and other nodes or tools will not see the change. To share it, "
+                    f'use flow.get("{name}", default) and flow.set("{name}", value) inside them.'
+                )
         imports = sorted(
             {*self._imports, *literals.imports}, key=lambda line: (line[0] == "f", line)
         )
@@ -371,14 +372,42 @@ class Literals:
                 return items
             return f'{self._module("numpy")}.array({items}, dtype="{value.dtype}")'
         if kind in ("DataFrame", "Series"):
-            import pandas
-
-            data = value.to_dict("list") if kind == "DataFrame" else value.tolist()
-            rebuilt = getattr(pandas, kind)(data)
-            if rebuilt.equals(value) and (kind == "DataFrame" or value.name is None):
-                return f"{self._module('pandas')}.{kind}({self._text(data, depth)})"
-            raise NoLiteralError(f"is a {kind} with a custom index or dtypes")
+            return self._of_frame(value, depth)
         raise NoLiteralError(f"is a {type(value).__module__}.{kind}")
+
+    def _of_frame(self, value: Any, depth: int) -> str:
+        """Return the text of a DataFrame or Series, after checking that it gives the same one."""
+        own, index, is_series = self._module("pandas"), value.index, value.ndim == 1
+        name = self._text(value.name if is_series else value.columns.name, depth)
+        if is_series:
+            text = f"{own}.Series({self._column(value, depth)}, name={name})"
+        else:
+            pairs = (f"{self._text(k, depth)}: {self._column(v, depth)}" for k, v in value.items())
+            text = f"{own}.DataFrame({_enclosed('{', pairs, '}')})"
+            text += f".rename_axis(columns={name})" * (name != "None")
+        if index.names != [None] or index.tolist() != [*range(len(index))]:
+            levels = [self._column(index.get_level_values(i), depth) for i in range(index.nlevels)]
+            labels = f"{own}.MultiIndex.from_arrays([{', '.join(levels)}])"
+            labels = labels if levels[1:] else levels[0]
+            text += f".set_axis({labels}).rename_axis({self._text([*index.names], depth)})"
+        with suppress(Exception):  # whatever pandas raises for a dtype that it cannot read back
+            scope: dict[str, Any] = {}
+            exec("\n".join([*self.imports, f"copy = {text}"]), scope)  # noqa: S102 - only literals
+            if scope["copy"].equals(value):
+                return text
+        raise NoLiteralError(f"is a {type(value).__name__} with labels or dtypes that have no code")
+
+    def _column(self, values: Any, depth: int) -> str:
+        own, dtype = self._module("pandas"), values.dtype
+        if dtype.name in ("int64", "float64", "bool", "object") and len(values):
+            return self._text(values.tolist(), depth)
+        items = values.astype(str) if dtype.kind in "Mm" else values
+        pairs = zip(items.tolist(), values.isna(), strict=True)
+        text = self._text([None if is_missing else item for item, is_missing in pairs], depth)
+        if dtype.name == "category":
+            categories = self._column(dtype.categories, depth)
+            return f"{own}.Categorical({text}, {categories}, ordered={dtype.ordered})"
+        return f"{own}.array({text}, dtype={str(dtype)!r})"
 
     def _module(self, name: str) -> str:
         """Record an import of a module, and return the name that it is bound to."""

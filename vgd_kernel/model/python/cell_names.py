@@ -8,10 +8,11 @@ classes are *definitions*, which are repeated where they are needed instead of b
 from __future__ import annotations
 
 import ast
+import gc
 import re
 import symtable
 import textwrap
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from vgd_kernel.model.python.syntax import parse_python
@@ -20,9 +21,6 @@ MUTATORS = frozenset({"shuffle", "heapify", "heappush", "heappop", "heapreplace"
 """Standard library functions that mutate their arguments."""
 
 _IN_PLACE = "append|extend|insert|remove|pop|popitem|clear|sort|reverse|discard|setdefault|update"
-
-_SELECTORS = frozenset({"next", "min", "max", "filter", "enumerate", "zip", "reversed"})
-"""Built-in functions that return or yield the items of their arguments."""
 
 _IMPLICIT = frozenset({"__classdict__", "__conditional_annotations__"})
 """Names that the compiler of Python 3.14 adds for annotations."""
@@ -98,41 +96,71 @@ def queried_by(source: str) -> set[str]:
     return set(re.findall(r"(?<!\w)@(\w+)", text)).difference(own, *map(_stored, parts))
 
 
-def changed_by(source: str, containers: Container[str]) -> set[str]:
-    """Return the names that code visibly changes, and ``containers`` whose items it does."""
-    parts = list(ast.walk(parse_python(source)))
-    names = {each for part in parts if isinstance(part, ast.Name) for each in _stored(part)}
-    changed: set[str] = set()
-    owners: list[tuple[set[str], str]] = []
+def changes(sources: Iterable[str], name: str, value: object) -> bool:
+    """Return whether code visibly changes a value, also through variables, arguments or results."""
+    statements = [each for source in sources for each in parse_python(source).body]
+    parts = [part for each in statements for part in ast.walk(_with_own_locals(each))]
+    is_container = isinstance(value, list | tuple | dict | set)
+    items = gc.get_referents(value) if is_container else ()
+    is_nested = not all(isinstance(each, str | float | int | None) for each in items)
+    shared, lists, count = {name}, set[str](), 0
+    while count < len(shared):
+        count = len(shared)
+        for targets, origin in _links(parts):
+            text = ast.unparse(origin)
+            is_part = is_nested and not re.search(r"^\{|(copy|dict|DataFrame|split)\(", text)
+            if shared.intersection(re.findall(r"\w+", text) if is_part else _objects(origin)):
+                shared |= targets
+                lists |= targets if re.fullmatch(r"\[.*\D\]|(sorted|list)\(.*", text) else set()
     for part in parts:
         match part:
-            case ast.Global() | ast.Nonlocal():
-                changed |= names.intersection(part.names)
+            case ast.Global(names) | ast.Nonlocal(names) if name in names:
+                return any(name in _stored(each) for each in parts if isinstance(each, ast.Name))
             case ast.Subscript() | ast.Attribute() if not isinstance(part.ctx, ast.Load):
-                changed.update(_root(part))
-            case ast.Call(func=ast.Attribute(attr="add")):  # a table's `add` returns a copy
-                changed.update(root for root in _root(part) if root in containers)
-            case ast.Call(func=ast.Attribute(attr=method)):
-                if re.fullmatch(_IN_PLACE, method) or "inplace=True" in ast.unparse(part):
-                    changed.update(_root(part))
-            case ast.For(target=target, iter=value) | ast.Assign(targets=[target], value=value):
-                owners += [(_stored(target), owner) for owner in _owners(value, containers)]
-    for _ in owners:  # an alias of an alias
-        changed |= {owner for items, owner in owners if items & changed}
-    return changed
+                if shared.intersection(_root(part)):
+                    return True
+            case ast.Call(ast.Attribute(owner, verb)) if ast.unparse(owner) not in lists - {name}:
+                is_add = verb == "add" and is_container  # a table's `add` returns a copy
+                is_change = re.fullmatch(_IN_PLACE, verb) or "inplace=True" in ast.unparse(part)
+                owner = part.args[0] if verb in MUTATORS and part.args else owner
+                if (is_add or is_change or verb in MUTATORS) and shared.intersection(_root(owner)):
+                    return True
+    return False
 
 
-def _owners(value: ast.expr, containers: Container[str]) -> Iterator[str]:
-    """Yield the names whose object, or one of whose items, an expression may give."""
-    match value:
-        case ast.Name(id=name):
-            yield name
-        case ast.Call(func=ast.Name(id=name), args=args) if name in _SELECTORS:
-            yield from (owner for each in args for owner in _owners(each, containers))
-        case ast.GeneratorExp(elt=ast.Name()):
-            yield from _owners(value.generators[0].iter, containers)
-        case _ if not re.search(r"copy\(|:", ast.unparse(value)):
-            yield from (root for root in _root(value) if root in containers)
+def _with_own_locals(statement: ast.stmt) -> ast.stmt:
+    """Prefix a function's local names with its name, to tell them from others."""
+    if isinstance(statement, ast.FunctionDef | ast.AsyncFunctionDef):
+        parts, assigned = [*ast.walk(statement)], set().union(*map(_stored, statement.body))
+        own = assigned | {part.arg for part in parts if isinstance(part, ast.arg)}
+        own = own.difference(*(getattr(p, "names", ()) for p in parts))  # global and nonlocal
+        for part in parts:
+            if isinstance(part, ast.Name) and part.id in own:
+                part.id = f"{statement.name}__{part.id}"
+    return statement
+
+
+def _links(parts: Sequence[ast.AST]) -> Iterator[tuple[set[str], ast.expr]]:
+    """Yield variables and functions, each with an expression that gives its value or result."""
+    functions = {p.name: p for p in parts if isinstance(p, ast.FunctionDef | ast.AsyncFunctionDef)}
+    for part in parts:
+        match part:
+            case ast.Assign(value=value) | ast.AnnAssign(value=ast.expr() as value):
+                yield _stored(part), value
+            case ast.For(t, value) | ast.comprehension(t, value) | ast.NamedExpr(t, value):
+                yield _stored(t), value
+            case ast.FunctionDef(name) | ast.AsyncFunctionDef(name):
+                ends = (each for each in ast.walk(part) if isinstance(each, ast.Return | ast.Yield))
+                yield from (({name}, each.value) for each in ends if each.value)
+            case ast.Call(ast.Name(name), values, keywords) if function := functions.get(name):
+                pairs = zip((each.arg for each in function.args.args), values, strict=False)
+                for key, value in (*pairs, *((each.arg, each.value) for each in keywords)):
+                    yield {f"{name}__{key}"}.difference(*map(_stored, function.body)), value
+
+
+def _objects(value: ast.expr) -> list[str]:
+    """Return the variable or function that an expression gives, or those that it lists."""
+    return [ast.unparse(each).partition("(")[0] for each in getattr(value, "elts", [value])]
 
 
 def _define(statement: ast.stmt, lines: Sequence[str], number: int, names: CellNames) -> None:

@@ -8,7 +8,12 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.ai.graph_model import GRAPH_TYPE, find_graphs
-from vgd_kernel.features.ai.notebook.graph_code import graph_fields, is_graph, tool_fields
+from vgd_kernel.features.ai.notebook.graph_code import (
+    graph_fields,
+    is_graph,
+    is_graph_factory,
+    tool_fields,
+)
 from vgd_kernel.features.ai.sugar import json_text
 from vgd_kernel.model import Node
 from vgd_kernel.model.catalog.type_names import builtin_type
@@ -87,7 +92,7 @@ class FlowAI(BaseFlow):
         return export_graph(self, expanded, starts[0], checkpointer)
 
     def _raw(self, node: NodeLike | object, config: Mapping[str, Any]) -> dict[str, Any]:
-        if is_graph(node):
+        if is_graph(node) or is_graph_factory(node):
             fields = {**graph_fields(node), **config}
             return super()._raw(self.registry.builtin_name("langgraph"), fields)
         return super()._raw(node, config)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import inspect
 import json
 import linecache
 import logging
@@ -11,14 +12,26 @@ import sys
 import traceback
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
+from numbers import Number
+from types import FunctionType
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.python.cell_names import changed_by, names_of
+from vgd_kernel.model.python.cell_names import changes, names_of
 from vgd_kernel.model.python.syntax import parse_python
-from vgd_kernel.notebook.dependencies import NODE_NAMES, Dependencies, Literals, decorated_tool
+from vgd_kernel.notebook.dependencies import (
+    NODE_NAMES,
+    Dependencies,
+    Literals,
+    decorated_tool,
+    source_of,
+)
 
-_LEFT_OUT = "The node of %s lacks `%s`. If it needs that call, build the object in a function."
+_MAY_DIFFER = "In the node of %s, %s may differ from the notebook's: %s. Build it in a function."
+_MADE_AGAIN = "it is too large to copy, so the node reads its files and computes it again"
+_OPAQUE = r"\b(get_ipython|exec|globals|setattr)\("
+_TRANSPARENT = re.compile(r"'(pandas|langchain_core\.runnables|langgraph\.graph\.state)\.")
+"""Matches the classes whose methods change an object only visibly: tables, models and graphs."""
 
 
 def is_graph(value: object) -> bool:
@@ -26,6 +39,20 @@ def is_graph(value: object) -> bool:
     return any(
         cls.__module__.startswith("langgraph.") and cls.__name__ in ("Pregel", "StateGraph")
         for cls in type(value).__mro__
+    )
+
+
+def is_graph_factory(value: object) -> bool:
+    """Return whether a function takes no message, and builds a graph without running it."""
+    if not inspect.isfunction(value) or not (source := source_of(value)):
+        return False
+    parameters = inspect.signature(value).parameters.values()
+    body = [] if value.__name__ == "<lambda>" else vars(parse_python(source).body[0])["body"]
+    own = "\n".join(ast.unparse(each) for each in body if not hasattr(each, "args"))
+    return bool(
+        all(each.name == "config" or each.default is not each.empty for each in parameters)
+        and re.search(r"(StateGraph|create_\w*agent)\(|\.compile\((\)|checkpointer|store)", own)
+        and not re.search(r"(?m)^(?!.*lambda).*\.a?(invoke|stream|batch|get_graph)\(", own)
     )
 
 
@@ -50,6 +77,11 @@ def tool_fields(tool: Any) -> tuple[dict[str, Any], dict[str, Any]]:
     """
     from langchain_core.utils.function_calling import convert_to_openai_function
 
+    if "langchain_tools.<locals>" in getattr(getattr(tool, "func", None), "__qualname__", ""):
+        raise FlowError(
+            f'The tool "{tool.name}" of an offer works only in this notebook\'s own code. For an '
+            "agent node, offer the flow over MCP and pass flow.mcp_server(offer.url + '/mcp')."
+        )
     if tool.return_direct:
         logging.getLogger(__name__).warning("return_direct of %s has no effect.", tool.name)
     if function := decorated_tool(tool):
@@ -85,13 +117,16 @@ def _origin(value: object, kind: str, example: str) -> tuple[str, str, str]:
 
 
 class _Replay:
-    """Copies what assigns or visibly changes a needed name; other calls may have side effects."""
+    """Copies the values of data, and the statements that assign or visibly change other objects.
+
+    Other statements may have side effects. They are left out, and named if they may matter.
+    """
 
     def __init__(self, namespace: Mapping[str, Any]) -> None:
         self._live = namespace
         self._statements = [*_statements(namespace)]
-        self._defs = {s.name: s for s, _ in self._statements if isinstance(s, ast.FunctionDef)}
-        self._names = [names_of(text, 0, self._defs) for _, text in self._statements]
+        functions = {s.name for s, _ in self._statements if isinstance(s, ast.FunctionDef)}
+        self._names = [names_of(text, 0, functions) for _, text in self._statements]
         self.assigned: dict[str, list[int]] = {}  # the positions of each name's assignments
         for index, names in enumerate(self._names):
             for name in sorted({*names.writes, *names.definitions} - NODE_NAMES):
@@ -100,12 +135,21 @@ class _Replay:
             is_import = isinstance(self._statements[places[-1]][0], ast.Import | ast.ImportFrom)
             if is_import or isinstance(namespace.get(name), type(sys)):
                 del self.assigned[name]
-        self._seen, self._copied, self._doubtful = set[tuple[str, int]](), set[int](), set[int]()
+        self._seen, self._copied = set[tuple[str, int]](), set[int]()
+        self._spans: list[tuple[str, range]] = []  # where a change to a name would be missed
+        self._plain, self._too_large = set[str](), set[str]()
+        for name in self.assigned.keys() & namespace.keys():
+            try:
+                Literals().write(namespace[name])
+                if getattr(namespace[name], "shape", None) != ():  # a NumPy scalar loses its type
+                    self._plain.add(name)
+            except ValueError as error:
+                if re.match("is too large|is a (DataFrame|Series|ndarray)", str(error)):
+                    self._too_large.add(name)
 
     def code(self, name: str) -> str:
         """Return the code that makes the value of a name, or raise `FunctionCodeError`."""
-        plain = {each: text for each in self.assigned if (text := self._literal(each))}
-        needed = Dependencies(name, known=self.assigned.keys() - plain.keys())
+        needed = Dependencies(name, known=self.assigned.keys() - self._plain)
         end, done = len(self._names), set[int]()
         self._need(name, end)
         while new := self._copied - done:
@@ -115,12 +159,18 @@ class _Replay:
             for each in needed.used - before:  # by functions that no cell defines
                 self._need(each, end)
             done |= new
-        for index in sorted(self._doubtful - done):
-            logging.getLogger(__name__).warning(_LEFT_OUT, name, self._statements[index][1])
+        doubts = dict.fromkeys(self._too_large & needed.used, _MADE_AGAIN)
+        for each, span in self._spans:
+            if lacking := [i for i in span if i not in done and self._may_change(i, each)]:
+                texts = [f"`{self._statements[index][1]:.200}`" for index in lacking]
+                doubts[each] = f"the node lacks {', '.join(dict.fromkeys(texts))}"
+        for each in sorted(doubts):
+            logging.getLogger(__name__).warning(_MAY_DIFFER, name, each, doubts[each])
         texts = [self._statements[index][1] for index in sorted(done)]
-        reset = sorted(n for n in needed.used & plain.keys() if done & {*self.assigned[n]})
-        texts += [f"{n} = {plain[n]}" for n in reset]
-        return "\n\n".join([needed.text(), *texts]).strip()
+        touched = {n for i in done for n in self._names[i].writes | self._names[i].changes}
+        literals, reset = Literals(self._live), sorted(needed.used & self._plain & touched)
+        values = [f"{each} = {literals.write(self._live[each])}" for each in reset]
+        return "\n\n".join([needed.text(), *texts, *sorted(literals.imports), *values]).strip()
 
     def _need(self, name: str, at: int) -> None:
         """Copy the assignment that a name had at a position, and the changes to that object."""
@@ -129,57 +179,78 @@ class _Replay:
         if first is None or (name, at) in self._seen:
             return
         self._seen.add((name, at))
-        if self._literal(name) and self._statements[first][1] == self._statements[places[-1]][1]:
+        if name in self._plain and self._statements[first][1] == self._statements[places[-1]][1]:
             return  # its value is copied
         value = self._live.get(name)
         same = {name, *(n for n in self.assigned if self._live.get(n, self) is value)}
-        # the methods of tables, models and graphs change them only visibly
-        is_known = re.search(r"'(pandas|langchain_core.runnables)\.", str(type(value).__mro__))
         self._copy(first, at)
-        for index in range(first + 1, min(i for i in (*places, len(self._names)) if i >= at)):
-            statement, text = self._statements[index]
-            if self._names[index].definitions:
-                continue
-            if same & self._changes(statement):
-                earlier = (self._statements[i][1] for i in range(first, index))
-                if not (re.match(r"\w+\.add_", text) and text in earlier):  # a cell ran twice
-                    self._copy(index, at)
-            elif same & self._names[index].changes and not (is_known and names_of(text, 0).changes):
-                self._doubtful.add(index)
+        span = range(first + 1, min(i for i in (*places, len(self._names)) if i >= at))
+        self._spans.append((name, span))
+        for index in span:
+            text = self._statements[index][1]
+            earlier = (self._statements[i][1] for i in range(first, index))
+            is_rerun = re.match(r"\w+\.add_", text) and text in earlier
+            if not is_rerun and any(self._changes(index, each) for each in same):
+                self._copy(index, at)
 
     def _copy(self, index: int, at: int) -> None:
         self._copied.add(index)
         statement, reads = self._statements[index][0], self._names[index].reads
         for name in reads & {*_evaluated(statement)}:
             self._need(name, index)
+        for name in self._plain & self._runs(index, r"\(")[1]:
+            if type(self._live[name]).__hash__ is None:  # the statement saw the data as it was then
+                self._spans.append((name, range(index, len(self._names))))
         if any(isinstance(part, ast.arguments) for part in ast.walk(statement)):
             for name in reads:  # a function looks up its names when it is called
                 self._need(name, at)
                 self._need(name, len(self._names))
 
-    def _changes(self, statement: ast.stmt, *, is_deep: bool = True) -> set[str]:
-        """Return the names that a statement visibly changes, also in a function that it calls."""
-        containers = [n for n in self.assigned if type(self._live.get(n)) in (list, dict, set)]
-        names = changed_by(ast.unparse(statement), containers)
-        for part in ast.walk(statement):
-            match part:
-                case ast.Expr(ast.Call(ast.Attribute(attr=verb))) if re.match("add_|set_", verb):
-                    names |= names_of(ast.unparse(part), 0).changes
-                case ast.Call(ast.Name(called)) if is_deep and (body := self._defs.get(called)):
-                    inner = self._changes(body, is_deep=False)
-                    names |= inner & names_of(ast.unparse(body), 0).reads
-                    own = names_of("\n".join(map(ast.unparse, body.body)), 0).writes
-                    if (inner - own) & {a.arg for a in (*body.args.args, *body.args.kwonlyargs)}:
-                        names |= {*_evaluated(part)} - {called}
-        return names
+    def _runs(self, index: int, suffix: str = "") -> tuple[list[str], set[str]]:
+        """Return a statement with the definitions that it may run, and the names that they use.
 
-    def _literal(self, name: str) -> str:
-        """Return the code of a simple value; empty for any other."""
-        value = self._live.get(name, self)
-        if isinstance(value, (str, bytes, int, float, list, tuple, dict, set, type(None))):
-            with suppress(ValueError):
-                return Literals({}).write(value)
-        return ""
+        Only the names that are followed by ``suffix`` are run.
+        """
+        statement, text = self._statements[index]
+        words = re.findall(r"\w+", text.replace("\\n", " ")) if re.search(_OPAQUE, text) else ()
+        names = {*_evaluated(statement), *words}
+        texts = [] if self._names[index].definitions else [text]
+        pending = [name for name in names if re.search(rf"\b{name}{suffix}", text)]
+        for name in pending:
+            if name in self.assigned and not _is_transparent(self._live.get(name)):
+                last = self.assigned[name][-1]
+                if re.search(r"\b(def|lambda)\b", source := self._statements[last][1]):
+                    texts.append(source)
+                    names |= self._names[last].reads | {*re.findall(r"global (\w+)", source)}
+                pending += self._names[last].reads.difference(pending)
+        return texts, names
+
+    def _changes(self, index: int, name: str) -> bool:
+        """Return whether a statement visibly changes an object, also in a function it calls."""
+        texts, names = self._runs(index, r"\(")
+        if name not in names or self._names[index].definitions:
+            return False
+        texts = [re.sub(r"\.(add|set)_(?!index|axis|\w+fix)\w+\(", ".update(", t) for t in texts]
+        return changes(texts, name, self._live.get(name))
+
+    def _may_change(self, index: int, name: str) -> bool:
+        """Return whether a statement uses an object, unless it is known only to read it."""
+        value, text = self._live.get(name), self._statements[index][1]
+        texts, names = self._runs(index)
+        if name not in names or re.fullmatch(r"(print|display|len)\(\w+\)|\w+", text):
+            return False
+        items = value if isinstance(value, list | tuple) else [value]
+        if not all(
+            _is_transparent(x) or isinstance(x, type | FunctionType | Number) for x in items
+        ):
+            return True
+        aliases = set() if text.endswith(")") else self._names[index].writes
+        is_aliased = any(aliases & later.changes for later in self._names[index:])
+        return is_aliased or bool(re.search(_OPAQUE, str(texts))) or changes(texts, name, value)
+
+
+def _is_transparent(value: object) -> bool:
+    return bool(_TRANSPARENT.search(str(type(value).__mro__)))
 
 
 def _evaluated(node: ast.AST) -> Iterator[str]:
