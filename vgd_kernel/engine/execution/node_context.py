@@ -16,6 +16,7 @@ from itertools import count
 from typing import Any, TypeVar, cast
 
 from vgd_kernel.engine.delivery.emit import Emit, make_emit
+from vgd_kernel.engine.delivery.lineage import handling
 from vgd_kernel.engine.delivery.links import Answer, catches_may_return
 from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.execution import diagnosis
@@ -394,8 +395,8 @@ class NodeContext(CooperationMixin):
         plans = self._world.plan.nodes
         return [(id, plans[id].config) for wires in plans[node].wires for id in wires]
 
-    def handled(self) -> Message | None:
-        return self._world.reports.handled()
+    def handled(self, *, is_on_loop: bool) -> Message | None:
+        return self._world.reports.handled() if is_on_loop else (handling.get() or (None, None))[1]
 
     def count(self, amounts: Mapping[str, float]) -> None:
         self._world.reports.count(self._node, amounts)

@@ -187,8 +187,8 @@ class PlatformContext(Context, Protocol):
     def receivers(self, node: str) -> Sequence[tuple[str, Node | None]]:
         """Return id and config of the nodes that a node is wired or linked to now."""
 
-    def handled(self) -> Message | None:
-        """Return the message that a node of the run is handling here; only on the event loop."""
+    def handled(self, *, is_on_loop: bool) -> Message | None:
+        """Return the message that a node of the run is handling in this task or thread."""
 
     def count(self, amounts: Mapping[str, float]) -> None:
         """Increment the node's named counters, such as tokens."""

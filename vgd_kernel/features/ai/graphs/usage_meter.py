@@ -18,7 +18,6 @@ from langchain_core.callbacks import BaseCallbackHandler
 from langchain_core.runnables.config import var_child_runnable_config
 from langchain_core.tracers.context import register_configure_hook
 
-from vgd_kernel.engine.delivery.lineage import handling
 from vgd_kernel.features.ai.chat_models import ChatModels, ModelSettings, Usage
 from vgd_kernel.features.ai.models.spending import (
     TokenCount,
@@ -149,8 +148,7 @@ def _any_meter() -> UsageMeter | None:
         return meter
     for call, meter in reversed(_of_tools.copy().items()):
         is_on_loop = meter.thread_id == threading.get_ident()
-        msg = platform(meter.ctx).handled() if is_on_loop else (handling.get() or (None, {}))[1]
-        if call in calls_of(msg or {}):
+        if call in calls_of(platform(meter.ctx).handled(is_on_loop=is_on_loop) or {}):
             return meter
     return None
 
