@@ -62,6 +62,31 @@ def test_devices_that_were_not_reached_make_it_partial():
     assert "Upgrade its image" in upgrade.devices["p"].reason
 
 
+def test_an_offline_device_is_upgraded_when_it_returns_unless_its_version_has_changed():
+    upgrade = begin(online := cards("a"), offline="xyz")
+    for device in upgrade.devices.values():
+        device.version, device.is_awaited = "1", True
+    finish_wave(upgrade, online)
+    assert upgrade.to_json()["reason"].endswith("They are upgraded when they return")
+    upgrade = Upgrade.model_validate_json(upgrade.model_dump_json())
+    upgrade.release_devices(["z"])
+
+    upgrade.continue_for(online := online | cards("y", version="3"))
+    assert (upgrade.state, upgrade.awaited()) == ("partial", ["x"])
+    upgrade.continue_for(online := online | cards("xz"))
+    upgrade.step(online, 1)
+    assert finish_wave(upgrade, online) == "x"
+    assert (upgrade.state, upgrade.named("upgraded")) == ("partial", ["a", "x"])
+    assert not upgrade.is_open
+
+
+def test_a_failed_upgrade_awaits_no_device():
+    upgrade = begin(online := cards("a"), offline="x")
+    upgrade.devices["x"].is_awaited = True
+    finish_wave(upgrade, online, "rolled-back")
+    assert not upgrade.is_open
+
+
 def test_a_restarted_server_waits_for_the_devices_to_reconnect():
     upgrade = Upgrade.model_validate_json(begin(online := cards("abcde")).model_dump_json())
     finish_wave(upgrade, {})

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import sqlite3
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from vgd_kernel.features.deployments.control.machine_events import Restart
@@ -35,9 +35,15 @@ class Driver:
     """Drives one upgrade to completion. Call all methods on one event loop."""
 
     def __init__(
-        self, upgrade: Upgrade, deployments: Deployments, table: UpgradeTable, cache: Cache
+        self,
+        upgrade: Upgrade,
+        deployments: Deployments,
+        table: UpgradeTable,
+        cache: Cache,
+        is_busy: Callable[[], bool],
     ) -> None:
-        self.upgrade = upgrade
+        """``is_busy`` says whether any upgrade is running or about to start."""
+        self.upgrade, self._is_busy = upgrade, is_busy
         self._controller, self._table, self._cache = deployments.controller, table, cache
         self._saved: object = None
         self._saving, self._resolving = asyncio.Lock(), asyncio.Lock()
@@ -46,7 +52,10 @@ class Driver:
 
     def look(self, passed_s: float = 0.0) -> dict[str, Link]:
         links = {link.card.name: link for link in self._controller.links.values()}
-        self.upgrade.step({name: link.card for name, link in links.items()}, passed_s)
+        cards = {name: link.card for name, link in links.items()}
+        if not self._is_busy():
+            self.upgrade.continue_for(cards)
+        self.upgrade.step(cards, passed_s)
         return links
 
     async def save(self) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any, Literal
 
 from pydantic import BaseModel
@@ -35,6 +35,7 @@ class DeviceProgress(BaseModel):
     flows: list[str] | None = None  # what it ran before its trial
     installs: int = 0
     offline_s: float = 0.0
+    is_awaited: bool = False  # if it is offline, the upgrade continues when it returns
 
     def become(self, state: DeviceState, reason: str = "") -> None:
         self.state, self.reason = state, reason
@@ -71,7 +72,26 @@ class Upgrade(BaseModel):
     @property
     def is_open(self) -> bool:
         """Whether the result of a device is still unknown."""
-        return self.state == "running" or bool(self.named("lost", *UNDER_WAY))
+        return self.state == "running" or bool(self.named("lost", *UNDER_WAY) or self.awaited())
+
+    def awaited(self) -> list[str]:
+        """Return the offline devices for which an upgrade that has ended will continue."""
+        offline = self.named("offline") if self.state == "partial" else ()
+        return [name for name in offline if self.devices[name].is_awaited]
+
+    def continue_for(self, online: Mapping[str, WorkerCard]) -> None:
+        """Run again if an awaited device is back, unless somebody else has changed its version."""
+        for name in online.keys() & self.awaited():
+            device = self.devices[name]
+            if online[name].version in (device.version, self.release.version):
+                self.state = self.waves.verdict = "running"
+            else:
+                device.become("skipped", "Its version was changed while it was offline.")
+
+    def release_devices(self, names: Collection[str]) -> None:
+        """Stop waiting for devices, because a later upgrade has selected them."""
+        for name in set(self.awaited()).intersection(names):
+            self.devices[name].become("canceled", "A later upgrade has selected it.")
 
     def named(self, *states: str) -> list[str]:
         return [name for name, device in self.devices.items() if device.state in states]
@@ -96,7 +116,7 @@ class Upgrade(BaseModel):
         device.offline_s = 0.0 if card else device.offline_s + passed_s
         if device.state in ("waiting", "offline"):
             if card is None:
-                device.become("offline", "Not upgraded. Run the upgrade again when it is online.")
+                device.become("offline", "Not upgraded, because it is offline.")
             elif card.version == self.release.version:
                 device.become("current", "It already runs this version.")
             else:
@@ -135,6 +155,8 @@ class Upgrade(BaseModel):
         clauses = [self.waves.reason]
         if offline := self.named("offline"):
             advice = ". Run the upgrade again when they are online" * (self.state == "partial")
+            if self.awaited() == offline:
+                advice = ". They are upgraded when they return"
             clauses.append(f"offline devices were left out: {listed(offline)}{advice}")
         return "; ".join(filter(None, clauses))
 

@@ -119,6 +119,9 @@ class Upgrades:
                 more = [f"There are {len(causes) - 10} more."] if causes[10:] else []
                 texts = ["None of the devices can be upgraded.", *causes[:10], *more]
                 raise UpgradeStateError(" ".join(texts))
+            for earlier in self._drivers:
+                earlier.upgrade.release_devices(upgrade.devices)
+                await earlier.save()
             await driver.save()
             self._add(driver)
             return upgrade.to_json()
@@ -126,7 +129,10 @@ class Upgrades:
     async def cancel(self, id: str) -> Json:
         """Stop an upgrade. Devices on trial roll back, and upgraded ones stay upgraded."""
         driver = self._find(id)
-        if (upgrade := driver.upgrade).state != "running":
+        upgrade = driver.upgrade
+        if upgrade.awaited():
+            upgrade.state = "canceled"
+        elif upgrade.state != "running":
             raise UpgradeStateError(f"Upgrade {upgrade.id} has already ended ({upgrade.state}).")
         upgrade.is_canceled = True
         driver.look()
@@ -134,7 +140,10 @@ class Upgrades:
         return upgrade.to_json()
 
     def _driver_of(self, upgrade: Upgrade) -> Driver:
-        return Driver(upgrade, self._deployments, self._table, self._cache)
+        return Driver(upgrade, self._deployments, self._table, self._cache, self._is_busy)
+
+    def _is_busy(self) -> bool:
+        return self._starting.locked() or self.is_running()
 
     def _add(self, driver: Driver) -> None:
         self._drivers.append(driver)
@@ -177,4 +186,7 @@ class Upgrades:
                 f"the labels {describe_labels(request.labels)}" if request.labels else "joined"
             )
             raise UnknownWorkerError(f"No device has {condition}. Check `vgd device list`.")
-        return {name: DeviceProgress(version=known[name]["version"]) for name in sorted(names)}
+        return {
+            name: DeviceProgress(version=known[name]["version"], is_awaited=True)
+            for name in sorted(names)
+        }
