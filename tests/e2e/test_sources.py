@@ -11,6 +11,7 @@ from lab_driver import (
     run_cell,
     stand_still,
     tidy,
+    use_tool,
     wait_for_kernel,
     write_json,
     write_notebook,
@@ -87,6 +88,7 @@ def test_files_are_dropped_on_a_tab_and_edits_mark_nodes_as_stale(lab: Lab, page
     editor.get_by_test_id("tool-run").click()
     expect(editor.get_by_test_id("status-sort")).to_have_text("3 rows")
 
+    use_tool(editor, "auto-update")  # without it, stale marks stay
     editor.get_by_test_id("node-read").dblclick()
     editor.get_by_test_id("field-path").fill("other.csv")
     editor.get_by_test_id("form-done").click()
@@ -95,6 +97,7 @@ def test_files_are_dropped_on_a_tab_and_edits_mark_nodes_as_stale(lab: Lab, page
     picture(page, "sources-stale")
     editor.get_by_test_id("tool-undo").click()
     expect(editor.get_by_test_id("stale-sort")).to_have_count(0)
+    use_tool(editor, "auto-update")
 
     drag_from_file_browser(page, "step.ipynb", editor)
     expect(editor.get_by_test_id("field-notebook")).to_have_value("step.ipynb")

@@ -15,10 +15,12 @@ from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.feature import parts
 from vgd_kernel.model import FlowDocument
+from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.document.cases import cases_of
 from vgd_kernel.model.document.partial_runs import nodes_of, starts_of
 from vgd_kernel.model.errors import FlowInvalidError, Problem, VgdError
 from vgd_kernel.model.flow import Change
+from vgd_kernel.model.message import clone
 from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.model.runtime.notebook_variables import Variables
 from vgd_kernel.model.values.preview import preview
@@ -30,6 +32,7 @@ from vgd_kernel.notebook.freshness import Freshness
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.node_values import cell_code, data_of, free_name, path_of
 from vgd_kernel.notebook.pinning import pinned_bytes, why_pins_are_ignored
+from vgd_kernel.notebook.updates import plan_update
 from vgd_kernel.notebook.variables import after_each_cell, notebook_tables
 from vgd_kernel.services.inspection import Ask, Questions, choice_questions, editor_questions
 from vgd_kernel.services.inspection.files import FlowFiles
@@ -95,6 +98,8 @@ class CanvasBackend:
         self.post = post
         self._edited = Modifications(flow)
         self._problems: Sequence[Problem] = ()
+        self._own_run: LiveRun | None = None
+        self._update_run: LiveRun | None = None
         self._tables: list[dict[str, Any]] = []
         self.freshness = Freshness(flow, post)
         self._continuation = Continuation(flow)
@@ -164,7 +169,8 @@ class CanvasBackend:
         message = why_pins_are_ignored(run.document)
         if run.part is not None:
             part, node = run.part
-            label = self.flow.entry(node).get("name") or node
+            entry = self.flow.entry(node)
+            label = reported_name(entry, self.flow.registry.get(entry["type"]))
             message = f'{_PARTS[part]} "{label}"'
         self._state(running=True, message=message)
         run.stream(self.post, self.stopped)
@@ -184,9 +190,9 @@ class CanvasBackend:
         """Run a command from the browser, and show its errors on the canvas.
 
         Args:
-            command: ``command`` is run, stop, press, send, run-part or deploy; with ``node`` and
-                ``msg`` for press, send and run-part, which also has ``part``. A run reuses the
-                results of unchanged nodes, unless ``full`` is true.
+            command: ``command`` is run, stop, press, send, run-part, update or deploy; with
+                ``node`` and ``msg`` for press, send and run-part, which also has ``part``. A run
+                reuses the results of unchanged nodes, unless ``full`` is true.
         """
         actions: dict[str, Callable[[], object]] = {
             "run": lambda: self._continuation.run(is_full=bool(command.get("full"))),
@@ -194,12 +200,15 @@ class CanvasBackend:
             "press": lambda: self._send(command),
             "send": lambda: self._send(command),
             "run-part": lambda: self._run_part(command),
+            "update": self._update,
         }
         action = actions.get(str(command.get("command")))
         try:
             is_taken = self.hosting is not None and self.hosting.take(command)
             if not is_taken and action is not None:
                 action()
+                if command["command"] != "update":
+                    self._own_run = self.flow.live
         except FlowInvalidError as error:
             self._state(running=self.flow.live is not None, error=error)
         except VgdError as error:
@@ -217,9 +226,33 @@ class CanvasBackend:
         asyncio.run_coroutine_threadsafe(answer(), engine_loop().loop)
 
     def _send(self, command: dict[str, Any]) -> None:
-        run = self.flow.live or self.flow.run()
+        run = self.flow.live
+        if run is None or run is self._update_run:
+            run = self.flow.run()
         engine_loop().call(self.flow.inspection.retention.renew)
         run.send(str(command.get("node", "")), command.get("msg"))
+
+    def _update(self) -> None:
+        """Rerun the changed steps that have no side effects, unless the current run is in use."""
+        flow, live = self.flow, self.flow.live
+        if live is not None:
+            is_driven_by_code = live._was_sent_to and live is not self._own_run
+            if is_driven_by_code or live.verdict().state in ("running", "listening"):
+                return
+        self.freshness.edited()  # a draft that the page sent is in the flow by now
+        stale, retention = self.freshness.state()[0], flow.inspection.retention
+        update = stale and engine_loop().call(plan_update, flow, flow.registry, stale, retention)
+        if not update:
+            return
+        try:
+            run = flow._start(update.document, part=("from", update.first), reuses=True)
+        except FlowInvalidError:  # the user is still at work, and the nodes stay stale
+            return
+        self._own_run = self._update_run = run
+        for id, messages in update.relayed.items():
+            self.freshness.note(id, was_reused=True)
+            for msg in messages:
+                run.send(id, clone(msg))
 
     def _run_part(self, command: dict[str, Any]) -> None:
         """Run part of the flow. If all of it is running, only send a message through that part."""

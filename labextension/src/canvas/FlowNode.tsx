@@ -9,7 +9,7 @@ import { useServices } from './context.js';
 import type { CanvasNode, NodeData } from './elements.js';
 import { Icon, iconPicture } from './icons.js';
 import { iconOf } from './nodeIcon.js';
-import { NodeButton } from './NodeButton.js';
+import { NodeButton, RunButton } from './NodeButton.js';
 import { NodeFooter } from './NodeFooter.js';
 import { NodeMarks } from './overlay/NodeMarks.js';
 import { NodeBadges } from './overlay/NodeBadges.js';
@@ -62,6 +62,7 @@ export const FlowNode = memo(function FlowNode({
         </span>
       )}
       <EnterButton entry={entry} />
+      <RunButton id={id} label={label} />
       <Outputs data={data} />
       <NodeBadges id={id} unknown={unknown} typeName={entry.type} />
       <NodeMarks entry={entry} />

@@ -1,8 +1,9 @@
-/** A node's button, which sends a message (inject) or toggles the node (debug). */
+/** A node's button, which sends a message (inject) or toggles it (debug), and its run button. */
 
 import type { JSX } from 'react';
 import type { Entry } from '../model/entry.js';
 import type { NodeType } from '../model/palette.js';
+import { runUpTo } from './commands/run.js';
 import { useServices, useLive } from './context.js';
 import { Icon } from './icons.js';
 
@@ -14,6 +15,28 @@ interface ButtonProps {
 
 export function NodeButton(props: ButtonProps): JSX.Element {
   return props.type.button === 'toggle' ? <Toggle {...props} /> : <Press {...props} />;
+}
+
+/** Appears above a node that is selected or under the pointer. */
+export function RunButton({ id, label }: { id: string; label: string }): JSX.Element | null {
+  const { host, scope } = useServices();
+  if (!host.capabilities.parts) return null;
+  return (
+    <button
+      type="button"
+      className="vgd-run-to nodrag"
+      title="Run up to here"
+      aria-label={`Run up to ${label}`}
+      data-testid={`run-to-${id}`}
+      onClick={event => {
+        event.stopPropagation();
+        runUpTo(scope(), id);
+      }}
+      onDoubleClick={event => {
+        event.stopPropagation();
+      }}
+    />
+  );
 }
 
 function Press({ entry, type, label }: ButtonProps): JSX.Element {

@@ -46,6 +46,7 @@ function Status({ id, status }: { id: string; status: NodeStatus }): JSX.Element
   const line = {
     className: 'vgd-status',
     'data-testid': `status-${id}`,
+    'data-time': status.durationS && durationText(status.durationS * 1e6),
     style: { maxWidth },
     children: (
       <>
@@ -53,9 +54,6 @@ function Status({ id, status }: { id: string; status: NodeStatus }): JSX.Element
           <i className={`vgd-mark vgd-mark-${status.shape}`} data-fill={status.fill} />
         ) : null}
         <span title={status.text}>{status.text}</span>
-        {status.durationS === undefined ? null : (
-          <time>{durationText(status.durationS * 1e6)}</time>
-        )}
       </>
     )
   };

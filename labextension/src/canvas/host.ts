@@ -94,6 +94,8 @@ export interface Host {
   send(node: string, msg: JsonObject): void;
   /** Runs part of the flow. If the flow is running, only sends a message along that path. */
   runPart(node: string, part: Part, msg: JsonObject): void;
+  /** Reruns the changed steps that have no side effects and whose input is cached. */
+  update?(): void;
   deploy(): void;
   /**
    * Sends a request to the run or its owner, and rejects with an `AskError`. The requests are

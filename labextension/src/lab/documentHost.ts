@@ -122,6 +122,10 @@ export class DocumentHost implements Host {
     this.sendCommand({ command: 'run-part', node, part, msg });
   }
 
+  update(): void {
+    if (this.kernel.connected) this.kernel.command({ command: 'update' }).catch(() => undefined);
+  }
+
   stop(): void {
     if (this.running) this.sendCommand({ command: 'stop' });
     else this.deployment.stop();

@@ -63,6 +63,9 @@ export function hostOf(
     runPart: (node, part, msg) => {
       command('run-part', { node, part, msg });
     },
+    update: () => {
+      command('update');
+    },
     deploy: () => {
       command('deploy');
     },

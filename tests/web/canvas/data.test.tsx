@@ -105,7 +105,7 @@ describe('the data panel', () => {
     fireEvent.change(screen.getByTestId('data-search'), { target: { value: 'v0' } });
     await screen.findByText('1 of 1,000,000 rows × 2 columns');
     expect(asked('data.rows').at(-1)).toMatchObject({ sort: 1, descending: true, search: 'v0' });
-    fireEvent.click(screen.getByText('float64'));
+    fireEvent.click(screen.getByTitle('Statistics for n (stored as float64)'));
     await screen.findByText('9007199254740993');
     expect(asked('data.column')).toEqual([{ node: 'a', ref: 'table-1', column: 1 }]);
   });

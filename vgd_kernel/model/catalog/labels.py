@@ -15,6 +15,9 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.model.document.node_names import display_name
+from vgd_kernel.model.security.redaction import redact
+
 if TYPE_CHECKING:
     from vgd_kernel.model.node import Node
 
@@ -69,6 +72,16 @@ def node_label(entry: Mapping[str, Any], cls: type[Node] | None) -> str:
     raw, spec = {**_defaults(cls), **entry}, cls.spec
     label = own or first_of(spec.labels, raw) or spec.label or spec.type
     return f"{label}{first_of(spec.marks, raw)}"
+
+
+def reported_name(entry: Mapping[str, Any], cls: type[Node] | None) -> str:
+    """Return a node's name in errors and logs: its label, unless it has only a chosen ID."""
+    id, label = str(entry["id"]), redact(node_label(entry, cls))
+    stem = re.sub(r"\W+", "-", str(entry["type"]))
+    has_label = cls is not None and label != (cls.spec.label or cls.spec.type)
+    if has_label and re.fullmatch(rf"{stem}(-\d+)?", id):  # as Python code numbers its nodes
+        return str(entry.get("name") or label)
+    return display_name(id, str(entry.get("name") or ""), label)
 
 
 @cache

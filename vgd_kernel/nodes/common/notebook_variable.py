@@ -54,6 +54,9 @@ class NotebookVariable(Node):
     def is_source(self) -> bool:
         return True
 
+    def is_pure(self) -> bool:
+        return True
+
     def fires_on(self) -> FiresOn:
         return "start"
 

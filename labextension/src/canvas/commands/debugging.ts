@@ -7,10 +7,10 @@ import type { DebugPlace } from '../../model/debugger.js';
 import { samePlace } from '../../model/debugger.js';
 import { pinOf, setPin, testsOf } from '../../model/pins.js';
 import { offersPins, pinOutput } from '../data/pinOutput.js';
-import { afterForms } from '../form/openForms.js';
 import { askDebugger, askRecording } from '../watch/requests.js';
 import { runTests, showStep, testOfRecording } from '../watch/testsAndReplay.js';
 import type { EditorCommand, Scope } from './command.js';
+import { runUpTo } from './run.js';
 
 /** The one node that is selected. */
 function one({ graph, snapshot }: Scope): string | null {
@@ -108,12 +108,7 @@ export const DEBUGGING: readonly EditorCommand[] = [
   partCommand('run-from', 'Run from here…', 'run-from', ({ ui }, node) => {
     ui.set({ sendTarget: { node, part: 'from' } });
   }),
-  partCommand('run-to', 'Run up to here', 'run-to', (scope, node) => {
-    afterForms(scope, () => {
-      scope.host.runPart(node, 'to', {});
-      scope.ui.set({ dataPanel: 'open' });
-    });
-  }),
+  partCommand('run-to', 'Run up to here', 'run-to', runUpTo),
   {
     id: 'inject',
     label: 'Send message to this node…',

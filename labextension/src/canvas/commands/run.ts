@@ -1,11 +1,21 @@
 /** Commands that run and stop the flow. */
 
 import { afterForms } from '../form/openForms.js';
+import { toggleAutoUpdate, updatesAutomatically } from '../useAutoUpdate.js';
 import type { EditorCommand, Scope } from './command.js';
 
 export function runAll(scope: Scope): void {
   afterForms(scope, () => {
     scope.host.run({ full: true });
+  });
+}
+
+/** Runs a node and those before it, and shows its data. */
+export function runUpTo(scope: Scope, node: string): void {
+  afterForms(scope, () => {
+    scope.host.runPart(node, 'to', {});
+    scope.graph.select([node]);
+    scope.ui.set({ dataPanel: 'open' });
   });
 }
 
@@ -40,6 +50,19 @@ export const RUN: readonly EditorCommand[] = [
     menus: ['toolbar'],
     offered: ({ host }) => host.capabilities.run,
     run: runAll
+  },
+  {
+    id: 'auto-update',
+    label: 'Update table steps automatically',
+    group: 'Run',
+    icon: 'bolt',
+    menus: ['toolbar'],
+    offered: ({ host }) => host.capabilities.run && host.update !== undefined,
+    toggled: updatesAutomatically,
+    run: ({ host }) => {
+      toggleAutoUpdate();
+      if (updatesAutomatically()) host.update?.();
+    }
   },
   {
     id: 'stop',

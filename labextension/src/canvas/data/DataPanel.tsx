@@ -185,7 +185,12 @@ export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | n
               >
                 {VIEWS[each]}
                 {each === 'both' || (each === 'out' && data.outputs.length === 0) ? null : (
-                  <span className="vgd-count">{grouped(countOf(data, each))}</span>
+                  <span
+                    className="vgd-count"
+                    hidden={each !== 'errors' && countOf(data, each) === 1}
+                  >
+                    {grouped(countOf(data, each))}
+                  </span>
                 )}
               </button>
             ))}

@@ -70,7 +70,7 @@ function Body(props: GridProps & Shape): JSX.Element {
     (_, at) => first + at
   );
 
-  let end = 24 + CHARACTER * String(props.rows).length;
+  let end = 24 + CHARACTER * Math.max(4, String(props.rows).length);
   const labelWidth = end;
   const placed = columns.map((column, at) => {
     const length = Math.max(column.name.length + 4, rows.lengths.get(at) ?? 0);
@@ -148,7 +148,7 @@ function Body(props: GridProps & Shape): JSX.Element {
             <div className="vgd-grid-view" style={{ height }}>
               <div role="row" aria-rowindex={1} className="vgd-grid-head">
                 <div role="columnheader" className="vgd-grid-label" style={{ width: labelWidth }}>
-                  #
+                  index
                 </div>
                 {shown.map(each => {
                   const { at, name, type, kind, style, is_index: isIndex } = each;

@@ -5,6 +5,7 @@ import type { FreshnessFrame } from '../../model/frames.js';
 import { NO_FRESHNESS, type LiveStore } from '../../model/live.js';
 import { runAll } from '../commands/run.js';
 import { useServices, useLive } from '../context.js';
+import { useAutoUpdate } from '../useAutoUpdate.js';
 
 const TITLES = {
   stale: 'This node or an upstream node has changed since the last run. Run the flow to update it.',
@@ -51,8 +52,10 @@ export function FreshnessBadge({ id }: { readonly id: string }): JSX.Element | n
   );
 }
 
+/** Counts the reused and stale results, and has stale steps updated. */
 export function FreshnessNote(): JSX.Element | null {
   const { live, host, scope } = useServices();
+  useAutoUpdate();
   const { stale, reused } = useLive(live, freshnessOf, 'freshness');
   if (!host.capabilities.run || reused.size === 0) return null;
   return (

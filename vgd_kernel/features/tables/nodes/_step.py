@@ -177,6 +177,10 @@ class TableStep(Node):
         frame, warnings = self.apply(arrivals[0].msg.get("payload") if arrivals else None)
         return Preview(table=frame, notes=warnings)
 
+    def is_pure(self) -> bool:
+        """Let the canvas rerun the step after an edit; see `vgd_kernel.notebook.updates`."""
+        return True
+
     def takes_deferred(self, sender: str) -> bool:
         """Accept a table that is not computed yet, unless a subclass handles messages itself."""
         return type(self).start is TableStep.start and type(self).execute is TableStep.execute

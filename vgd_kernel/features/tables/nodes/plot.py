@@ -170,6 +170,10 @@ class Plot(Node):
             raise ExpressionError("it plots a stream or a property other than the payload.")
         return express_code(tables[0], self._chart(tables[0].frame), result)
 
+    def is_pure(self) -> bool:
+        """Return whether it has no window, which collects the rows of earlier messages."""
+        return not self.window
+
     def _table(self, value: Any) -> Any:
         is_number = isinstance(value, (int, float))
         return {[*names(self.yColumns), "value"][0]: value} if is_number else value

@@ -219,6 +219,10 @@ class ReadTable(TableFileNode):
     def listens_or_repeats(self) -> bool:
         return False
 
+    def is_pure(self) -> bool:
+        """Return whether it reads a local file, and so sends no request."""
+        return bool(self.path) and "://" not in self.path and not has_environment(self.path)
+
     def fires_on(self) -> FiresOn:
         """Return whether it has a file to read at the start."""
         return "start" if self.at_start and self.path else "input"

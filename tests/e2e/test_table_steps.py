@@ -1,0 +1,108 @@
+"""Working from the table in the data panel: column menus, defaults and automatic updates."""
+
+from __future__ import annotations
+
+import json
+import re
+
+import pytest
+from axe import prepare, violations
+from lab_driver import Lab, open_canvas, open_lab, picture, source_of, use_tool, write_notebook
+from playwright.sync_api import Locator, Page, expect
+from test_table_report import Builder
+
+pytestmark = [pytest.mark.e2e, pytest.mark.shared]
+
+RENTALS = """# Rental export
+Ride,Station,Status,Fare,Note
+R0,Airport,completed,10.50,"flat tyre,
+swapped bike"
+R1,Harbour,completed,20.25,
+R2,Airport,refunded,99.00,
+R3,Airport,completed,4.50,
+R4,Harbour,completed,1.00,
+"""
+
+
+def choose_step(editor: Locator, column: str, *labels: str) -> None:
+    editor.get_by_role("button", name=f"Steps for {column}").click()
+    for label in labels:
+        editor.get_by_role("menuitem", name=label, exact=True).click()
+
+
+def test_column_menus_build_a_report_that_is_named_after_its_source(lab: Lab, page: Page) -> None:
+    (lab.root / "rentals.csv").write_text(RENTALS)
+    read = {"id": "read", "type": "read table", "path": "rentals.csv", "wires": [[]]}
+    read |= {"z": "t", "x": 120, "y": 60}
+    (lab.root / "steps.flow.json").write_text(json.dumps([{"id": "t", "type": "tab"}, read]))
+    open_lab(page, lab, "steps.flow.json")
+    editor = page.get_by_test_id("flow-editor")
+    size, grid = editor.get_by_test_id("data-size"), editor.get_by_test_id("data-grid")
+    editor.get_by_test_id("tool-run").click()
+    editor.get_by_test_id("node-read").click()
+    expect(size).to_have_text("5 rows × 5 columns")
+    expect(editor.get_by_test_id("status-read")).to_have_attribute(
+        "data-time", re.compile(r"\d m?s")
+    )
+    expect(editor.get_by_test_id("count-read")).to_be_hidden()
+    expect(grid.get_by_role("columnheader", name="Fare")).to_contain_text("number")
+
+    choose_step(editor, "Status", "Filter")
+    expect(editor.get_by_role("menuitem", name="is completed")).to_be_visible()
+    prepare(page)
+    assert violations(page, "column menu", ".vgd-data") == []
+    picture(page, "column-menu")
+    editor.get_by_role("menuitem", name="is completed").click()
+    expect(size).to_have_text("4 rows × 5 columns")
+    choose_step(editor, "Station", "Group", "Sum of Fare")
+    expect(grid.get_by_role("cell")).to_have_text(["Airport", "15.0", "Harbour", "21.25"])
+
+    editor.locator('[data-node-type="group rows"]').dblclick()
+    user = Builder(page)
+    user.add_next("plot")
+    user.add_next("report")
+    expect(user.field("title")).to_have_value("Rentals")
+    user.done()
+    editor.get_by_test_id("tool-run").click()
+    report = editor.frame_locator('[data-testid="data-page"]')
+    expect(report.get_by_role("heading", name="Rentals")).to_be_visible()
+    expect(report.locator(".chart .bars .point")).to_have_count(2)
+    assert (lab.root / "rentals.report.html").exists()
+    picture(page, "data-report")
+
+
+def test_steps_from_the_keyboard_are_written_into_the_cell(lab: Lab, page: Page) -> None:
+    (lab.root / "rides.csv").write_text(RENTALS)
+    cell = """from vgd_kernel import Flow
+flow = Flow("rides")
+flow.read_table("rides.csv", name="read").write_table("rides-out.csv", name="write")
+flow"""
+    editor = open_canvas(page, lab, write_notebook(lab, "steps.ipynb", cell), "read")
+    grid = editor.get_by_test_id("data-grid")
+    editor.get_by_test_id("tool-run").click()
+    editor.get_by_test_id("node-read").click()
+    editor.get_by_role("button", name="Steps for Fare").focus()
+    for key in ("Enter", "s", "ArrowRight", "ArrowDown", "Enter"):
+        page.keyboard.press(key)
+    expect(grid.get_by_role("cell").first).to_have_text("R2")
+    choose_step(editor, "Note", "Remove")
+    expect(editor.get_by_test_id("data-size")).to_have_text("5 rows × 4 columns")
+    choose_step(editor, "Fare", "Change type", "To text")
+    expect(grid.get_by_role("columnheader", name="Fare")).to_contain_text("text")
+    choose_step(editor, "Ride", "Rename…")
+    user = Builder(page)
+    user.field("renames.0.to").fill("Trip")
+    user.done()
+    expect(grid.get_by_role("columnheader", name="Trip")).to_be_visible()
+    code = source_of(page, 0)
+    calls = ["read_table", "sort_rows", "select_columns", "clean_table", "Trip", "write_table"]
+    assert sorted(calls, key=code.index) == calls
+    expect(editor.get_by_test_id("stale-write")).to_be_visible()
+    assert (lab.root / "rides-out.csv").read_text().startswith("Ride,")
+
+    use_tool(editor, "auto-update")
+    choose_step(editor, "Status", "Remove")
+    expect(editor.get_by_test_id("data-panel")).to_contain_text("No data yet")
+    editor.locator(".vgd-selected").get_by_title("Run up to here").click()
+    expect(editor.get_by_test_id("data-size")).to_have_text("5 rows × 3 columns")
+    use_tool(editor, "auto-update")
