@@ -13,6 +13,7 @@ from pathlib import Path
 
 from vgd_kernel.cli.files import read_flow
 from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.model.revisions.overlaps import separated
 from vgd_kernel.model.revisions.three_way import decide, merge
 
 NAME = "merge"
@@ -37,8 +38,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Write the merged flow. Conflicts keep our side, are printed, and return 1."""
     files = (arguments.base, arguments.ours, arguments.theirs)
-    merged = merge(*(read_flow(file) for file in files))
-    entries = merged.entries
+    base, ours, theirs = (read_flow(file) for file in files)
+    merged = merge(base, ours, theirs)
+    entries = separated(merged.entries, ours, theirs)
     for conflict in merged.conflicts if arguments.favor else ():
         entries = decide(entries, conflict, arguments.favor)
     text = FlowDocument(entries).to_json()

@@ -21,6 +21,7 @@ from pycrdt import Awareness
 from vgd_kernel.model.document.file_style import FileStyle, RoomText
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry, FlowDocument, parse_entries
+from vgd_kernel.model.revisions.overlaps import separated
 from vgd_kernel.model.revisions.three_way import Merged, merge
 from vgd_kernel.notebook.ysync import SharedDoc, read_entries, roots, write_entries
 
@@ -90,7 +91,8 @@ class YFlow(YBaseDoc):  # type: ignore[misc]  # the base class comes without typ
         ours = read_entries(self._ydoc)
         if not self._on_disk or FlowDocument(ours).to_json() == self._on_disk:
             return Merged(entries, [])
-        return merge(parse_entries(self._on_disk), ours, entries)
+        merged = merge(parse_entries(self._on_disk), ours, entries)
+        return Merged(separated(merged.entries, ours, entries), merged.conflicts)
 
     def _ask_for_saving(self) -> None:
         """Trigger a save with a delayed change. The server ignores changes while it loads."""

@@ -1,6 +1,6 @@
 /** A searchable quick-pick list of nodes, node types, commands, tabs, icons or wire targets. */
 
-import { useReactFlow } from '@xyflow/react';
+import { useReactFlow, useStore } from '@xyflow/react';
 import {
   useEffect,
   useId,
@@ -10,12 +10,16 @@ import {
   type JSX,
   type KeyboardEvent
 } from 'react';
+import type { Point } from '../model/geometry.js';
+import { overlaps } from '../model/previewSpace.js';
 import { useChooserItems, type ChooserItem } from './chooserItems.js';
+import type { Scope } from './commands/command.js';
 import { commandOf } from './commands/index.js';
 import { hideTab } from './commands/tabs.js';
 import { useEditor } from './context.js';
 import { Icon } from './icons.js';
 import { iconField } from './nodeIcon.js';
+import { boxOfNode } from './stage/previews.js';
 import type { Chooser as Choosing } from './ui.js';
 
 /** The maximum number of items listed. The rest are only counted. */
@@ -33,6 +37,7 @@ const TITLES = {
 export function Chooser({ choosing }: { choosing: Choosing }): JSX.Element {
   const { ui, actions, scope } = useEditor();
   const flow = useReactFlow();
+  useStore(({ transform }) => transform); // it follows its node when the view moves
   const [search, setSearch] = useState('');
   const [at, setAt] = useState(0);
   const list = useId();
@@ -94,7 +99,7 @@ export function Chooser({ choosing }: { choosing: Choosing }): JSX.Element {
       aria-label={title}
       data-testid="chooser"
       data-kind={choosing.kind}
-      style={placeOf(choosing, scope().root, flow.flowToScreenPosition)}
+      style={placeOf(choosing, scope(), flow.flowToScreenPosition)}
       onBlur={event => {
         if (!event.currentTarget.contains(event.relatedTarget)) close();
       }}
@@ -150,22 +155,37 @@ export function Chooser({ choosing }: { choosing: Choosing }): JSX.Element {
   );
 }
 
-const WIDTH = 240;
-const HEIGHT = 300;
+const [WIDTH, HEIGHT, MARGIN] = [240, 300, 8];
 
-/** Positions the list at the wire's end, inside the stage. `chooser.css` centers other kinds. */
+/** Positions the list at the wire's end, but never over its node. `chooser.css` centers other kinds. */
 function placeOf(
   choosing: Choosing,
-  root: HTMLElement | null,
-  toScreen: (point: { x: number; y: number }) => { x: number; y: number }
+  { root, graph }: Scope,
+  toScreen: (point: Point) => Point
 ): CSSProperties {
-  if (choosing.kind !== 'add') return {};
-  const stage = root?.querySelector('.vgd-stage')?.getBoundingClientRect();
-  const point = toScreen(choosing.at);
-  const inside = (value: number, size: number, room: number): number =>
-    Math.max(8, Math.min(value, size - room - 8));
-  return {
-    left: inside(point.x - (stage?.left ?? 0), stage?.width ?? 800, WIDTH),
-    top: inside(point.y - (stage?.top ?? 0), stage?.height ?? 600, HEIGHT)
+  const area = root?.querySelector('.vgd-main')?.getBoundingClientRect();
+  if (choosing.kind !== 'add' || !area) return {};
+  const local = (point: Point): Point => {
+    const { x, y } = toScreen(point);
+    return { x: x - area.left, y: y - area.top };
   };
+  const inside = (value: number, room: number): number =>
+    Math.max(MARGIN, Math.min(value, room - MARGIN));
+  const at = local(choosing.at);
+  const [left, top] = [inside(at.x, area.width - WIDTH), inside(at.y, area.height - HEIGHT)];
+  const id = choosing.from?.node ?? choosing.before ?? choosing.into?.source;
+  const node = graph.nodes.find(each => each.id === id);
+  if (!node) return { left, top };
+  const box = boxOfNode(node);
+  const [start, end] = [local(box), local({ x: box.x + box.w, y: box.y + box.h })];
+  const own = { ...start, w: end.x - start.x, h: end.y - start.y };
+  if (!overlaps(own, { x: left, y: top, w: WIDTH, h: HEIGHT })) return { left, top };
+  if (end.x + WIDTH + 2 * MARGIN <= area.width) return { left: end.x + MARGIN, top };
+  const [above, below] = [start.y - 2 * MARGIN, area.height - end.y - 2 * MARGIN];
+  if (Math.max(above, below) < HEIGHT && start.x >= WIDTH + 2 * MARGIN) {
+    return { left: start.x - WIDTH - MARGIN, top };
+  }
+  return below >= above
+    ? { left, top: end.y + MARGIN, maxHeight: below }
+    : { left, top: 'auto', bottom: area.height - start.y + MARGIN, maxHeight: above };
 }

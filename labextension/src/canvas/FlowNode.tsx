@@ -11,6 +11,7 @@ import { Icon, iconPicture } from './icons.js';
 import { iconOf } from './nodeIcon.js';
 import { NodeButton, RunButton } from './NodeButton.js';
 import { NodeFooter } from './NodeFooter.js';
+import { MissingInput } from './overlay/MissingInput.js';
 import { NodeMarks } from './overlay/NodeMarks.js';
 import { NodeBadges } from './overlay/NodeBadges.js';
 import { nodeHeight, nodeWidth, MAX_WIDTH } from './size.js';
@@ -65,6 +66,7 @@ export const FlowNode = memo(function FlowNode({
       <RunButton id={id} label={label} />
       <Outputs data={data} />
       <NodeBadges id={id} unknown={unknown} typeName={entry.type} />
+      {type && inputs > 0 && !off ? <MissingInput entry={entry} type={type} /> : null}
       <NodeMarks entry={entry} />
       <NodeFooter id={id} />
     </div>

@@ -1,8 +1,10 @@
-/** The palette: searchable node types by category, with favorites and recent types first. */
+/** The palette: searchable node types by category, after the favorite, usual and recent ones. */
 
 import { memo, useMemo, useState, type JSX, type KeyboardEvent } from 'react';
+import { isPlaced } from '../model/entry.js';
 import { categories, type NodeType } from '../model/palette.js';
 import { ranked } from '../model/ranking.js';
+import { byCommonUse, USUAL } from '../model/suggestions.js';
 import { useServices, useSnapshot } from './context.js';
 import { Icon } from './icons.js';
 import { NotebookTables } from './palette/NotebookTables.js';
@@ -14,6 +16,7 @@ import { renderSlot, SLOTS } from './slots.js';
 const CLOSED = 'palette-closed';
 const FAVORITES = 'favorites';
 const RECENT = 'recently used';
+const FIRST = 'usual steps';
 
 /** Estimates the height of a section that has not been in view, and so has no layout. */
 const ROW_HEIGHT = 35;
@@ -33,8 +36,9 @@ export const PalettePanel = memo(function PalettePanel(): JSX.Element {
       [...ids].flatMap(id => palette.get(id) ?? []).filter(type => !type.config);
     return [
       { name: FAVORITES, types: known(favourites) },
+      { name: FIRST, types: entries.some(isPlaced) ? [] : known(USUAL) },
       { name: RECENT, types: known(recent) },
-      ...categories(palette, entries)
+      ...categories(palette, entries).map(each => ({ ...each, types: byCommonUse(each.types) }))
     ].filter(({ types }) => types.length > 0);
   }, [palette, entries, favourites, recent]);
   const toggle = (name: string): void => {
@@ -99,7 +103,7 @@ export const PalettePanel = memo(function PalettePanel(): JSX.Element {
                         <PaletteItem
                           key={type.type}
                           type={type}
-                          place={name === FAVORITES || name === RECENT ? `${name}-` : ''}
+                          place={[FAVORITES, FIRST, RECENT].includes(name) ? `${name}-` : ''}
                           first={false}
                         />
                       ))

@@ -32,7 +32,7 @@ import { pasteOffset, pasteInto, withDependencies } from '../model/clipboard.js'
 import { detachNodes, isChainSection } from '../model/rewire.js';
 import { framesOf, place, regroup, shifted } from '../model/move.js';
 import { isPort } from '../model/ports.js';
-import { insertIntoWire } from '../model/insertIntoWire.js';
+import { clearOf, insertIntoWire, keepClear } from '../model/insertIntoWire.js';
 import { Refusal } from '../model/refusal.js';
 import { definitionOf, containsSubflow, isSubflow } from '../model/subflows.js';
 import { checkWire } from '../model/checkWire.js';
@@ -51,7 +51,7 @@ import { View, type Neighbors } from './view.js';
 import type { EditorState } from './state.js';
 
 /** The offset of a duplicate from its original. */
-const OFFSET: Point = { x: 20, y: 20 };
+const OFFSET: Point = { x: 0, y: 60 };
 
 export type Actions = ReturnType<typeof makeActions>;
 
@@ -122,7 +122,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
 
   const insert = (entries: readonly Entry[]): void => {
     change(writer => {
-      addEntries(writer, entries);
+      addEntries(writer, clearOf(entries, writer.entries(), sizing(now().palette)));
     });
     const ids = entries.filter(entry => isPlaced(entry) || isGroup(entry)).map(entry => entry.id);
     now().graph.select(ids);
@@ -174,6 +174,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
           addWire(writer, { source: from.node, port: from.port, target: id });
         }
         if (before && hasOutputs) addWire(writer, { source: id, port: 0, target: before });
+        keepClear(writer, id, sizing(palette));
         const frames = framesOf(writer.entries(), ui.tab, sizing(palette));
         regroup(writer, new Set([id]), frames, sizing(palette));
       });
@@ -194,6 +195,14 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       const inRow = type && !place.into ? view.inRow(type, place) : undefined;
       const id = actions.add(typeName, inRow ?? place.at, place);
       if (id && inRow) view.include(ui.tab, inRow);
+    },
+
+    /** Opens the chooser for the node after this one. */
+    offerNext: (node: string): void => {
+      const { store, palette, ui } = now();
+      const { x, y, w } = boxOf(store.getSnapshot().byId.get(node) ?? MISSING, sizing(palette));
+      const at = { x: x + w + 30, y };
+      ui.set({ chooser: { kind: 'add', at, unpointed: true, from: { node, port: 0 } } });
     },
 
     wire: (ends: WireEnds): void => {
@@ -266,8 +275,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
           tab = tabFor(writer);
         });
       }
-      const existing = snapshot.entries.filter(entry => tabOf(entry) === tab);
-      const offset = pasteOffset(entries, existing, view.pointed(), view.seen());
+      const offset = pasteOffset(entries, view.pointed(), view.seen());
       const origins: Origins = new Map();
       const pasted = pasteInto(entries, snapshot.byId, tab, offset, origins);
       insert(pasted);
@@ -366,7 +374,10 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       const { snapshot, palette } = now();
       const type = palette.get(snapshot.byId.get(id)?.type ?? '');
       change(writer => {
+        const width = (): number => sizing(palette)(writer.get(id) ?? MISSING).width;
+        const before = width();
         setFields(writer, id, fields, type);
+        if (width() > before) keepClear(writer, id, sizing(palette)); // its label has grown
       });
     },
 

@@ -17,7 +17,7 @@ function clearedNotes(
   size: SizeOf
 ): (readonly [string, Point])[] {
   return nodes.flatMap(({ type, data: { entry } }) => {
-    const down = type === 'note' ? downTo(boxOf(entry, size), boxes) : 0;
+    const down = type === 'note' ? downTo([boxOf(entry, size)], boxes) : 0;
     return down > 0 ? [[entry.id, { x: Number(entry['x']), y: Number(entry['y']) + down }]] : [];
   });
 }

@@ -3,13 +3,14 @@
 import { useMemo } from 'react';
 import { isPlaced, isTab, labelOf, type Entry, type WireEnds } from '../model/entry.js';
 import { nodeLabel } from '../model/labels.js';
-import type { NodeType } from '../model/palette.js';
 import { ranked } from '../model/ranking.js';
 import { isSubflow } from '../model/subflows.js';
+import { suggested, type Slot } from '../model/suggestions.js';
 import { checkWire, fitsAfter } from '../model/checkWire.js';
 import { isEnabled, keyText, labelOf as commandLabel, type Scope } from './commands/command.js';
 import { COMMANDS } from './commands/index.js';
 import { useEditor, useSnapshot } from './context.js';
+import { useNodeData } from './data/useNodeData.js';
 import { PICKABLE } from './nodeIcon.js';
 import { usePreferences } from './palette/preferences.js';
 import type { Chooser, Wiring } from './ui.js';
@@ -27,13 +28,18 @@ export interface ChooserItem {
 
 /** The items that match the search text. */
 export function useChooserItems(choosing: Chooser, search: string): ChooserItem[] {
-  const { store, palette, scope } = useEditor();
+  const { store, live, palette, scope } = useEditor();
   const { entries, byId } = useSnapshot(store);
   const { recent } = usePreferences();
+  const from = useMemo(() => outputOf(choosing), [choosing]);
+  const { data } = useNodeData(from && live.node(from.node).sent[from.port] ? from.node : '');
+  const sent = data?.outputs.find(({ port }) => port === from?.port)?.messages.at(-1);
+  const sentTable = sent?.kind === 'table';
   return useMemo(() => {
     if (choosing.kind === 'add') {
       const types = ranked(palette, search);
-      return (search.trim() ? types : lastUsedFirst(types, recent))
+      const slot = { from, before: choosing.before, sentTable };
+      return (search.trim() ? types : suggested(types, slot, { byId, palette, recent }))
         .filter(type => !choosing.from || fitsAfter(type, choosing.from, byId, palette))
         .filter(type => !(choosing.before ?? choosing.into) || type.outputs !== 0)
         .filter(type => !choosing.into || type.inputs > 0)
@@ -60,12 +66,13 @@ export function useChooserItems(choosing: Chooser, search: string): ChooserItem[
           icon: type?.icon ?? 'unknown'
         };
       });
-  }, [choosing, search, entries, byId, palette, scope, recent]);
+  }, [choosing, from, sentTable, search, entries, byId, palette, scope, recent]);
 }
 
-function lastUsedFirst(types: readonly NodeType[], recent: readonly string[]): NodeType[] {
-  const used = recent.flatMap(id => types.filter(({ type }) => type === id));
-  return [...new Set([...used, ...types])];
+/** The output that a new node follows. */
+function outputOf(choosing: Chooser): Slot['from'] {
+  if (choosing.kind !== 'add') return null;
+  return choosing.into ? { node: choosing.into.source, port: choosing.into.port } : choosing.from;
 }
 
 /** The enabled commands, with their shortcuts. */

@@ -4,6 +4,7 @@ import { useEffect, useRef, type RefObject } from 'react';
 import { useEditor } from './context.js';
 import type { Graph } from './graph.js';
 import { focusedElement } from './shadowDom.js';
+import type { View } from './view.js';
 
 /** The events that count as user interaction. */
 const INTERACTIONS = ['pointerdown', 'keydown', 'click', 'wheel'] as const;
@@ -41,6 +42,7 @@ export function useAutoFit(stage: RefObject<HTMLElement>, graph: Graph, tab: str
     const editor = stage.current?.closest('.vgd-editor');
     if (count === 0 || !tab || !editor || editor.contains(focusedElement())) return;
     const frame = requestAnimationFrame(() => {
+      growCell(editor, view);
       view.open(tab);
     });
     return () => {
@@ -70,6 +72,7 @@ export function useAutoFit(stage: RefObject<HTMLElement>, graph: Graph, tab: str
       const { length } = live.displays();
       if (length > pictures) {
         later(() => {
+          growCell(element, view);
           view.open(tab);
         });
       }
@@ -81,4 +84,19 @@ export function useAutoFit(stage: RefObject<HTMLElement>, graph: Graph, tab: str
       cancelAnimationFrame(frame);
     };
   }, [tab, view, live, stage, scope]);
+}
+
+/** The height of a canvas in a cell unless the user sets one; see `vgd_kernel/notebook/widget.py`. */
+const DEFAULT_HEIGHT = '420px';
+
+/** The part of the window that a notebook needs for its bars and the data panel. */
+const NOTEBOOK_BARS = 160;
+
+/** Makes the canvas of a cell as tall as its flow, up to what the window can show. */
+function growCell(inner: Element, view: View): void {
+  const box = inner.closest<HTMLElement>('.vgd-cell-box');
+  if (!box || ![DEFAULT_HEIGHT, box.dataset['grown']].includes(box.style.height)) return;
+  const height = parseInt(box.style.height);
+  const fitting = Math.min(height + view.missingHeight(), window.innerHeight - NOTEBOOK_BARS);
+  if (fitting > height) box.style.height = box.dataset['grown'] = `${Math.ceil(fitting)}px`;
 }

@@ -111,7 +111,7 @@ export class View {
       });
     const own = { x: at.x - NEW.w / 2, y: at.y - NEW.h / 2, ...NEW };
     const room = type?.displays && !chosen ? withFooter(own, PREVIEW) : own;
-    return { x: at.x, y: at.y + downTo(room, boxes) };
+    return { x: at.x, y: at.y + downTo([room], boxes) };
   };
 
   /**
@@ -174,6 +174,14 @@ export class View {
     const { transform, width, height } = this.stage.getState();
     const [x, y, zoom] = transform;
     return { x: -x / zoom, y: -y / zoom, w: width / zoom, h: height / zoom };
+  };
+
+  /** The height that the stage lacks to show the tab as large as its width allows. */
+  missingHeight = (): number => {
+    const { width, height } = this.stage.getState();
+    const { w, h } = this.box(this.entries());
+    const zoom = Math.min(MAX_ZOOM.all, (width - 2 * parseInt(PADDING.x)) / w);
+    return h * zoom + parseInt(PADDING.top) + parseInt(PADDING.bottom) - height;
   };
 
   /** Fits the view to these nodes, or to all. */

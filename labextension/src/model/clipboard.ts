@@ -73,24 +73,11 @@ export function pasteInto(
   return [...added, ...fresh];
 }
 
-/** The step by which pasted nodes move down and right while they cover other nodes. */
-const STEP = 20;
-
-/** Nodes closer than this hide each other's labels. */
-const HIDES = { x: 100, y: STEP };
-
 /**
  * The offset that centers pasted nodes on `at`. Without a point, they stay where they were copied
- * if that is visible, or else move to the center of the view. They never cover other nodes.
- *
- * @param there The entries already on the tab.
+ * if that is visible, or else move to the center of the view.
  */
-export function pasteOffset(
-  copied: readonly Entry[],
-  existing: readonly Entry[],
-  at: Point | null,
-  visible: Box
-): Point {
+export function pasteOffset(copied: readonly Entry[], at: Point | null, visible: Box): Point {
   const subflows = new Set(copied.filter(isSubflow).map(({ id }) => id));
   const placed = copied.filter(entry => 'x' in entry && !subflows.has(tabOf(entry)));
   if (placed.length === 0 || copied.some(isTab)) return { x: 0, y: 0 };
@@ -107,22 +94,6 @@ export function pasteOffset(
   const goal =
     at ?? (inside ? null : { x: visible.x + visible.w / 2, y: visible.y + visible.h / 2 });
   const snap = (value: number): number => Math.round(value / 10) * 10;
-  let x = goal ? snap(goal.x - (left + right) / 2) : 0;
-  let y = goal ? snap(goal.y - (top + bottom) / 2) : 0;
-  const others = existing.map(pointOf);
-  const hides = (point: Point): boolean =>
-    others.some(
-      other =>
-        Math.abs(point.x + x - other.x) < HIDES.x && Math.abs(point.y + y - other.y) < HIDES.y
-    );
-  const points = placed.map(pointOf);
-  while (points.some(hides)) {
-    x += STEP;
-    y += STEP;
-  }
-  return { x, y };
-}
-
-function pointOf(entry: Entry): Point {
-  return { x: Number(entry['x']), y: Number(entry['y']) };
+  if (!goal) return { x: 0, y: 0 };
+  return { x: snap(goal.x - (left + right) / 2), y: snap(goal.y - (top + bottom) / 2) };
 }

@@ -1,17 +1,18 @@
-/** Routes wires around the chart previews that the usual curve would cross. */
+/** Routes wires around the nodes and chart previews that the usual curve would cross. */
 
 import type { Point } from './geometry.js';
 import type { Box } from './groups.js';
+import { overlaps } from './previewSpace.js';
 
 export interface Ends {
   readonly from: Point;
   readonly to: Point;
 }
 
-/** A preview, and the box around it and its node. Only the preview triggers a detour. */
 export interface Obstacle {
-  readonly picture: Box;
   readonly box: Box;
+  /** It is a node of the wire, which a detour avoids but which causes none. */
+  readonly isEnd?: boolean;
 }
 
 /** A route as SVG path data, and its midpoint. */
@@ -20,13 +21,18 @@ export interface Route {
   readonly middle: Point;
 }
 
-/** Distances from a wire to an obstacle, and from a port to the first bend. */
-const BESIDE = 14;
-const OUT = 20;
+/** The distances that a detour keeps from a box. Badges are above a node, and its status below. */
+const [BESIDE, ABOVE, BELOW] = [12, 16, 28];
 const RADIUS = 12;
 
-/** The number of points at which a curve is tested. */
-const SAMPLES = 16;
+/** How far a detour may lead beyond the ends of its wire. */
+const REACH = 300;
+
+/** The distance between the points at which a curve is tested. */
+const SAMPLE = 8;
+
+/** A bend costs as much as this length. */
+const BEND = 40;
 
 const within = ({ x, y }: Point, box: Box): boolean =>
   x > box.x && x < box.x + box.w && y > box.y && y < box.y + box.h;
@@ -43,36 +49,88 @@ function onCurve({ from, to }: Ends, curvature: number, t: number): Point {
   };
 }
 
-/** The route around the first preview that the wire crosses, or null if it crosses none. */
-export function detour(ends: Ends, curvature: number, pictures: readonly Obstacle[]): Route | null {
-  const curve = Array.from({ length: SAMPLES - 1 }, (_, step) =>
-    onCurve(ends, curvature, (step + 1) / SAMPLES)
-  );
-  const obstacle = pictures.find(({ picture }) => curve.some(point => within(point, picture)));
-  return obstacle ? around(ends, obstacle.box) : null;
+/** The area in which obstacles matter to a wire. */
+export function reachOf({ from, to }: Ends): Box {
+  return boxAround(from, to, REACH);
 }
 
-function around({ from, to }: Ends, box: Box): Route {
-  const [above, below] = [box.y - BESIDE, box.y + box.h + BESIDE];
-  const length = (lane: number): number => Math.abs(from.y - lane) + Math.abs(to.y - lane);
-  const lane = length(above) < length(below) ? above : below;
-  const [left, right] = [box.x - BESIDE, box.x + box.w + BESIDE];
-  const hits = (x: number, y: number): boolean =>
-    x > left && x < right && Math.min(y, lane) < box.y + box.h && Math.max(y, lane) > box.y;
-  const out = from.x + OUT;
-  const into = to.x - OUT;
-  const first = hits(out, from.y) ? (from.x < left ? left : right) : out;
-  const last = hits(into, to.y) ? (to.x > right ? right : left) : into;
-  const points = [
-    from,
-    { x: first, y: from.y },
-    { x: first, y: lane },
-    { x: last, y: lane },
-    { x: last, y: to.y },
-    to
-  ];
-  return { path: rounded(points), middle: { x: (first + last) / 2, y: lane } };
+function boxAround(one: Point, other: Point, margin: number): Box {
+  const [x, y] = [Math.min(one.x, other.x) - margin, Math.min(one.y, other.y) - margin];
+  const [w, h] = [Math.abs(one.x - other.x), Math.abs(one.y - other.y)];
+  return { x, y, w: w + 2 * margin, h: h + 2 * margin };
 }
+
+/** The route around all obstacles. Null if the curve crosses none, or if they enclose a port. */
+export function detour(ends: Ends, curvature: number, all: readonly Obstacle[]): Route | null {
+  const { from, to } = ends;
+  const count = Math.ceil((Math.abs(to.x - from.x) + Math.abs(to.y - from.y)) / SAMPLE);
+  const curve = Array.from({ length: count }, (_, step) => onCurve(ends, curvature, step / count));
+  let hit = all.filter(({ box, isEnd }) => !isEnd && curve.some(point => within(point, box)));
+  const avoided: Box[] = [];
+  // The search knows only the boxes that an earlier attempt hit, which keeps its grid small.
+  while (hit.length > 0) {
+    avoided.push(...hit.map(({ box }) => box));
+    const way = shortest(ends, avoided);
+    if (!way) return null;
+    const lines = way.map((point, at) => boxAround(way[at - 1] ?? point, point, 2));
+    hit = all.filter(({ box }) => lines.some(line => overlaps(line, box)));
+    if (hit.length > 0) continue;
+    const corners = [from, ...way, to].filter((_, at, points) => {
+      const [before, after] = [points[at - 1], points[at + 1]];
+      return !before || !after || (before.x !== after.x && before.y !== after.y);
+    });
+    const half = corners.length >> 1;
+    const [one = from, other = to] = corners.slice(half - 1);
+    return {
+      path: rounded(corners),
+      middle: { x: (one.x + other.x) / 2, y: (one.y + other.y) / 2 }
+    };
+  }
+  return null;
+}
+
+interface Step extends Point {
+  readonly cost: number;
+  /** The cost, plus the distance to the goal. */
+  readonly estimate: number;
+  readonly before?: Step;
+}
+
+/** The A* search for horizontal and vertical lines that run beside the boxes. */
+function shortest({ from, to }: Ends, boxes: readonly Box[]): Point[] | null {
+  const [start, goal] = [
+    { x: from.x + BESIDE / 2, y: from.y },
+    { x: to.x - BESIDE / 2, y: to.y }
+  ];
+  const lanes = (values: number[]): number[] => [...new Set(values)].sort((a, b) => a - b);
+  const xs = lanes([start.x, goal.x, ...boxes.flatMap(({ x, w }) => [x - BESIDE, x + w + BESIDE])]);
+  const ys = lanes([start.y, goal.y, ...boxes.flatMap(({ y, h }) => [y - ABOVE, y + h + BELOW])]);
+  const distance = (a: Point, b: Point): number => Math.abs(a.x - b.x) + Math.abs(a.y - b.y);
+  const open: Step[] = [{ ...start, cost: 0, estimate: 0 }]; // the most promising is last
+  const done = new Set<string>();
+  for (let step = open.pop(); step; step = open.pop()) {
+    const { x, y, before } = step;
+    if (distance(step, goal) === 0) return wayTo(step);
+    const isLevel = !before || before.y === y;
+    if (done.has(`${x} ${y} ${isLevel}`)) continue;
+    done.add(`${x} ${y} ${isLevel}`);
+    const [column, row] = [xs.indexOf(x), ys.indexOf(y)];
+    for (const next of [-1, 1].flatMap(by => [
+      { x: xs[column + by] ?? x, y },
+      { x, y: ys[row + by] ?? y }
+    ])) {
+      const line = boxAround(step, next, 2);
+      if (distance(step, next) === 0 || boxes.some(box => overlaps(line, box))) continue;
+      const cost = step.cost + distance(step, next) + (isLevel === (next.y === y) ? 0 : BEND);
+      const estimate = cost + distance(next, goal);
+      const at = open.findLastIndex(other => other.estimate >= estimate) + 1;
+      open.splice(at, 0, { ...next, cost, estimate, before: step });
+    }
+  }
+  return null;
+}
+
+const wayTo = (step: Step): Point[] => [...(step.before ? wayTo(step.before) : []), step];
 
 /** Straight lines with round corners. */
 function rounded(points: readonly Point[]): string {

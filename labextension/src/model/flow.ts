@@ -13,6 +13,7 @@ import { canonicalText } from './canonical.js';
 import { newId, sameJson, type Entry, type Json } from './entry.js';
 import { FlowSyntaxError, parseEntries } from './parse.js';
 import { decide, merge, type Conflict } from './revisions/merge.js';
+import { separated } from './revisions/overlaps.js';
 
 type Fields = Y.Map<unknown>;
 
@@ -219,7 +220,7 @@ export class FlowDoc implements FlowStore {
     const superseded = new Set(conflicts.map(placeOf));
     const open = this.conflicts().filter(conflict => !superseded.has(placeOf(conflict)));
     this.change(writer => {
-      writer.replace(entries);
+      writer.replace(separated(entries, ours, theirs));
       this.setConflicts([...open, ...conflicts]);
     });
   }

@@ -47,7 +47,7 @@ export class FlowTypes {
   }
 
   /** The types that a property has behind a node or port; none when they are unknown. */
-  private typesOf(id: string, name: string, depth = 0): Types {
+  typesOf(id: string, name: string, depth = 0): Types {
     const key = `${id}\n${name}`;
     const known = this.known.get(key);
     if (known) return known;

@@ -1,11 +1,12 @@
-/** Inserts a node into a wire and moves downstream nodes to make room. */
+/** Makes room for nodes: those that go into a wire, and those that would cover others. */
 
 import { spliceWire } from './commands.js';
 import type { Point } from './geometry.js';
-import { tabOf, type WireEnds } from './entry.js';
+import { isPlaced, tabOf, type Entry, type WireEnds } from './entry.js';
 import type { FlowWriter } from './flow.js';
 import { boxOf, type Box, type SizeOf } from './groups.js';
 import { place } from './move.js';
+import { downTo } from './previewSpace.js';
 import { connected } from './selection.js';
 import { wiresOn } from './wires.js';
 
@@ -21,32 +22,73 @@ export function insertIntoWire(
   sizeOf: SizeOf
 ): void {
   spliceWire(writer, wire, id);
-  makeRoom(writer, id, wire, sizeOf);
+  const [source, target] = [writer.get(wire.source), writer.get(wire.target)];
+  if (!source || !target) return;
+  const [before, after] = [boxOf(source, sizeOf), boxOf(target, sizeOf)];
+  if (after.x < before.x + before.w) return; // the wire runs backward
+  const row = connected([wire.target], wiresOn(writer.entries(), tabOf(target)), 'down');
+  push(writer, wire.source, id, [], sizeOf);
+  push(writer, id, wire.target, row, sizeOf);
 }
 
-/**
- * Moves the node clear of its source and shifts downstream nodes to the right. Nodes in another row
- * or to its left stay. Nothing moves if the wire runs backward.
- */
-function makeRoom(writer: FlowWriter, id: string, wire: WireEnds, sizeOf: SizeOf): void {
-  const [source, node, target] = [writer.get(wire.source), writer.get(id), writer.get(wire.target)];
-  if (!source || !node || !target) return;
-  const [before, own, after] = [boxOf(source, sizeOf), boxOf(node, sizeOf), boxOf(target, sizeOf)];
-  if (after.x < before.x + before.w) return;
+/** Moves a new or widened node, and the rest of its row, until it covers no other node. */
+export function keepClear(writer: FlowWriter, id: string, sizeOf: SizeOf): void {
+  const node = writer.get(id);
+  if (!node || !isStep(node)) return;
+  const wires = wiresOn(writer.entries(), tabOf(node));
+  const x = (each: string): number => Number(writer.get(each)?.['x']);
+  const into = wires.filter(({ target }) => target === id);
+  for (const { source, target } of [...into, ...wires.filter(wire => wire.source === id)]) {
+    if (x(source) >= x(target)) continue;
+    push(writer, source, target, connected([target], wires, 'down'), sizeOf);
+  }
+  const others = writer.entries().filter(entry => entry.id !== id);
+  const [moved] = clearOf([writer.get(id) ?? node], others, sizeOf);
+  place(writer, new Map([[id, { x: x(id), y: Number(moved?.['y']) }]]), sizeOf);
+}
+
+/** Returns new entries, moved down together until their nodes cover no existing node. */
+export function clearOf(
+  entries: readonly Entry[],
+  existing: readonly Entry[],
+  sizeOf: SizeOf
+): readonly Entry[] {
+  const tabs = new Set(existing.map(tabOf));
+  const steps = entries.filter(entry => isStep(entry) && tabs.has(tabOf(entry)));
+  const tab = steps[0] && tabOf(steps[0]);
+  const taken = existing.filter(e => isStep(e) && tabOf(e) === tab).map(e => boxOf(e, sizeOf));
+  const by = downTo(
+    steps.map(entry => boxOf(entry, sizeOf)),
+    taken
+  );
+  return entries.map(entry =>
+    by > 0 && tabOf(entry) === tab && 'y' in entry
+      ? { ...entry, y: Number(entry['y']) + by }
+      : entry
+  );
+}
+
+/** Notes and groups are background. */
+const isStep = (entry: Entry): boolean => isPlaced(entry) && entry.type !== 'comment';
+
+/** Shifts a node to the right of another in its row, with the `following` that are not to its left. */
+function push(
+  writer: FlowWriter,
+  left: string,
+  right: string,
+  following: Iterable<string>,
+  sizeOf: SizeOf
+): void {
+  const [one, other] = [writer.get(left), writer.get(right)];
+  if (!one || !other) return;
+  const [before, after] = [boxOf(one, sizeOf), boxOf(other, sizeOf)];
+  const by = inOneRow(before, after) ? shiftNeeded(before, after) : 0;
+  if (by === 0) return;
   const places = new Map<string, Point>();
-  const move = (moved: string, by: number): void => {
-    const entry = writer.get(moved);
-    if (entry) places.set(moved, { x: Number(entry['x']) + by, y: Number(entry['y']) });
-  };
-  const aside = inOneRow(before, own) ? shiftNeeded(before, own) : 0;
-  if (aside > 0) move(id, aside);
-  const further = inOneRow(own, after) ? shiftNeeded({ ...own, x: own.x + aside }, after) : 0;
-  if (further > 0) {
-    const following = connected([wire.target], wiresOn(writer.entries(), tabOf(node)), 'down');
-    for (const other of following) {
-      const entry = writer.get(other);
-      if (entry && other !== id && boxOf(entry, sizeOf).x >= after.x) move(other, further);
-    }
+  for (const id of [right, ...following]) {
+    const entry = writer.get(id);
+    if (!entry || id === left || boxOf(entry, sizeOf).x < after.x) continue;
+    places.set(id, { x: Number(entry['x']) + by, y: Number(entry['y']) });
   }
   place(writer, places, sizeOf);
 }

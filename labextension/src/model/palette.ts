@@ -189,8 +189,9 @@ export interface Category {
 
 const GENERAL = 'common function network sequence parser storage'.split(' ');
 
-/** Node-RED's categories in its order, then ours; those of packages follow. */
-const ORDER = [...GENERAL, 'data', 'notebook', 'ai', 'documents', 'agents'];
+/** The categories by task, the most common first; those of packages follow. */
+const ORDER =
+  'common function data notebook ai documents agents network storage parser sequence'.split(' ');
 
 function rank({ name }: Category): number {
   return ORDER.includes(name) ? ORDER.indexOf(name) : ORDER.length;

@@ -21,7 +21,7 @@ export interface LayoutBox {
   readonly foot: Size;
 }
 
-const overlaps = (one: Box, other: Box): boolean =>
+export const overlaps = (one: Box, other: Box): boolean =>
   one.x < other.x + other.w &&
   other.x < one.x + one.w &&
   one.y < other.y + other.h &&
@@ -36,10 +36,10 @@ export function isClear(box: Box, others: readonly Box[]): boolean {
   return !others.some(other => overlaps(box, other));
 }
 
-/** The distance that a box must move down to overlap no other box. */
-export function downTo(box: Box, others: readonly Box[]): number {
+/** The distance that boxes must move down together to overlap no other box. */
+export function downTo(boxes: readonly Box[], others: readonly Box[]): number {
   let by = 0;
-  while (!isClear({ ...box, y: box.y + by }, others)) by += STEP;
+  while (!boxes.every(box => isClear({ ...box, y: box.y + by }, others))) by += STEP;
   return by;
 }
 

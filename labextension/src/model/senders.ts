@@ -16,9 +16,14 @@ export function senderAt(byId: ById, id: string, port: number): string {
   return definition ? portId({ subflow: definition, kind: 'out', index: port }) : id;
 }
 
+const sendersOfFlow = new WeakMap<ById, Map<string, Set<string>>>();
+
 /** Id of a node or port to those that send to it. */
 export function sendersOf(byId: ById): ReadonlyMap<string, ReadonlySet<string>> {
+  const cached = sendersOfFlow.get(byId);
+  if (cached) return cached;
   const senders = new Map<string, Set<string>>();
+  sendersOfFlow.set(byId, senders);
   const add = (target: string, source: string): void => {
     const known = senders.get(target);
     if (known) known.add(source);

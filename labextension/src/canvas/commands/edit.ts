@@ -41,6 +41,20 @@ export const EDIT: readonly EditorCommand[] = [
     }
   },
   {
+    id: 'add-next',
+    label: 'Add next…',
+    group: 'Insert',
+    icon: 'plus',
+    keys: ['N'],
+    menus: ['node'],
+    enabled: ({ graph }) =>
+      graph.selected.size === 1 && graph.nodes.some(node => node.selected && node.data.outputs > 0),
+    edits: true,
+    run: ({ actions, graph }) => {
+      for (const id of graph.selected) actions.offerNext(id);
+    }
+  },
+  {
     id: 'duplicate',
     label: 'Duplicate',
     group: 'Edit',

@@ -14,8 +14,6 @@ import { untouchedNodes } from './untouched.js';
 import { reasonOf } from '../../model/reason.js';
 import { renderSlot, SLOTS } from '../slots.js';
 
-const NEXT_NODE_DISTANCE = 140;
-
 interface NodeFormProps {
   readonly entry: Entry;
   /** The entry is new, and Done adds it to the flow. */
@@ -134,10 +132,9 @@ export function NodeForm(props: NodeFormProps): ReactNode {
   };
   const addNext = async (): Promise<void> => {
     if ((await done()) !== '') return;
-    const at = { x: Number(entry['x']) + NEXT_NODE_DISTANCE, y: Number(entry['y']) };
     // the chooser is placed when the canvas has taken the room of the form
     requestAnimationFrame(() => {
-      ui.set({ chooser: { kind: 'add', at, unpointed: true, from: { node: entry.id, port: 0 } } });
+      actions.offerNext(entry.id);
     });
   };
   const endsRow = tabOf(entry) === ui.tab && sameJson(entry['wires'], [[]]);

@@ -13,7 +13,7 @@ export interface PlacedPreview {
   readonly box: Box;
 }
 
-function boxOfNode({ position, width = 0, height = 0 }: CanvasNode): Box {
+export function boxOfNode({ position, width = 0, height = 0 }: CanvasNode): Box {
   return { x: position.x - width / 2, y: position.y - height / 2, w: width, h: height };
 }
 

@@ -1,0 +1,40 @@
+/** Marks a node that lacks a wire which it needs. */
+
+import { useSyncExternalStore, type JSX } from 'react';
+import { isObject, textOf, type Entry } from '../../model/entry.js';
+import type { NodeType } from '../../model/palette.js';
+import { sendersOf } from '../../model/senders.js';
+import { useLive, useServices } from '../context.js';
+
+export function MissingInput(props: { entry: Entry; type: NodeType }): JSX.Element | null {
+  const { entry, type } = props;
+  const { live, store } = useServices();
+  // only the kernel knows which nodes can start a flow
+  const isUnreachable = useLive(
+    live,
+    view => view.problemsOf(entry.id).some(({ code }) => code === 'unreachable'),
+    `node:${entry.id}`
+  );
+  const field = senderField(type);
+  const text = useSyncExternalStore(store.subscribe, () => {
+    if (!isUnreachable && !field) return '';
+    const { byId } = store.getSnapshot();
+    const senders = sendersOf(byId).get(entry.id)?.size ?? 0;
+    if (senders === 0) return 'No input';
+    const second = textOf(entry[field]); // a node, or the topic of messages on the same wire
+    return field && senders === 1 && (!second || byId.has(second)) ? 'Needs 2 inputs' : '';
+  });
+  return text ? (
+    <span className="vgd-missing-input" data-testid={`no-input-${entry.id}`}>
+      {text}
+    </span>
+  ) : null;
+}
+
+/** The field that chooses one of two senders, or an empty string. */
+function senderField({ schema: { properties } }: NodeType): string {
+  const fields = Object.entries(isObject(properties) ? properties : {});
+  const isSender = (field: unknown): boolean =>
+    isObject(field) && isObject(field['x-vgd']) && field['x-vgd']['widget'] === 'sender';
+  return fields.find(([, field]) => isSender(field))?.[0] ?? '';
+}

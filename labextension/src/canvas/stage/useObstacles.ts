@@ -1,0 +1,37 @@
+/** A hook that returns the nodes and chart previews near a wire, which it must not run behind. */
+
+import { useStore, type ReactFlowState } from '@xyflow/react';
+import { useMemo } from 'react';
+import { reachOf, type Ends, type Obstacle } from '../../model/detour.js';
+import { overlaps } from '../../model/previewSpace.js';
+import type { CanvasNode } from '../elements.js';
+import { boxOfNode } from './previews.js';
+import { usePreviews } from './usePreviews.js';
+
+const same = (one: readonly CanvasNode[], other: readonly CanvasNode[]): boolean =>
+  one === other || (one.length === other.length && one.every((node, at) => node === other[at]));
+
+export function useObstacles(ends: Ends, source: string, target: string): readonly Obstacle[] {
+  const pictures = usePreviews();
+  const nearby = useMemo(() => {
+    const reach = reachOf(ends);
+    let [all, near]: [unknown, CanvasNode[]] = [null, []];
+    // it runs on every step of a pan, which leaves the nodes as they are
+    return ({ nodes }: ReactFlowState): CanvasNode[] => {
+      if (nodes === all) return near;
+      all = nodes;
+      near = (nodes as CanvasNode[]).filter(
+        node => node.type !== 'frame' && node.type !== 'note' && overlaps(reach, boxOfNode(node))
+      );
+      return near;
+    };
+  }, [ends]);
+  const nodes = useStore(nearby, same);
+  return useMemo(
+    () => [
+      ...nodes.map(node => ({ box: boxOfNode(node), isEnd: [source, target].includes(node.id) })),
+      ...pictures.flatMap(({ side, picture }) => (side === 'none' ? [] : [{ box: picture }]))
+    ],
+    [nodes, pictures, source, target]
+  );
+}
