@@ -27,6 +27,8 @@ export interface NodeType {
   readonly displays: boolean;
   /** Its form has a preview of tables. */
   readonly previews?: boolean;
+  /** Its nodes never start without a wire, whatever their settings. */
+  readonly needsInput?: boolean;
   readonly config: boolean;
   readonly tags: readonly string[];
   /** Search terms for which it is the first result. */
@@ -123,6 +125,7 @@ function parseType(data: unknown): NodeType | null {
     alignRight: data['alignRight'] === true,
     displays: data['displays'] === true,
     previews: data['previews'] === true,
+    needsInput: data['needsInput'] === true,
     config: data['config'] === true,
     tags: texts(data['tags']),
     bestFor: texts(data['bestFor']),

@@ -122,7 +122,8 @@ describe('the canvas', () => {
     });
     const added = doc.getSnapshot().entries.slice(3);
     expect(added.map(item => item.type)).toEqual(['inject', 'debug']);
-    expect(added[0]).toMatchObject({ wires: [[added[1]?.id]], x: 120 });
+    expect(added[0]).toMatchObject({ wires: [[added[1]?.id]], x: 100 });
+    expect(Number(added[0]?.['y']) - Number(doc.getSnapshot().byId.get('a')?.['y'])).toBe(50);
   });
 
   it('says what the clipboard holds when it is no flow, and asks when it brings secrets', async () => {

@@ -100,19 +100,16 @@ describe('the clipboard', () => {
     expect(own?.id).not.toBe('own');
   });
 
-  it('sets what is pasted around a point, on the grid, and next to what stands there', () => {
+  it('sets what is pasted around a point, on the grid', () => {
     const seen = { x: 0, y: 0, w: 800, h: 600 };
-    expect(pasteOffset(chosen, [], { x: 504, y: 500 }, seen)).toEqual({ x: 300, y: 380 });
-    const there = { id: 'p', type: 'debug', x: 400, y: 480 };
-    expect(pasteOffset(chosen, [there], { x: 504, y: 500 }, seen)).toEqual({ x: 320, y: 400 });
+    expect(pasteOffset(chosen, { x: 504, y: 500 }, seen)).toEqual({ x: 300, y: 380 });
   });
 
   it('leaves what is pasted without the mouse where it was, if that is seen', () => {
     const near = { x: 0, y: 0, w: 800, h: 600 };
-    expect(pasteOffset(chosen, [], null, near)).toEqual({ x: 0, y: 0 });
-    expect(pasteOffset(chosen, chosen, null, near)).toEqual({ x: 20, y: 20 });
+    expect(pasteOffset(chosen, null, near)).toEqual({ x: 0, y: 0 });
     const far = { x: 5000, y: 5000, w: 800, h: 600 };
-    expect(pasteOffset(chosen, chosen, null, far)).toEqual({ x: 5200, y: 5180 });
+    expect(pasteOffset(chosen, null, far)).toEqual({ x: 5200, y: 5180 });
   });
 });
 

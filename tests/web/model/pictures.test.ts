@@ -48,7 +48,7 @@ describe('pictures below nodes', () => {
 
   it('are gone around by wires that would run under them', () => {
     const box = { x: 100, y: 0, w: 220, h: 200 };
-    const obstacle = { box, picture: { ...box, y: 40, h: 160 } };
+    const obstacle = { box: { ...box, y: 40, h: 160 } };
     const below = { from: { x: 0, y: 300 }, to: { x: 500, y: 300 } };
     const ownOutput = { from: { x: 200, y: 20 }, to: { x: 500, y: 20 } };
     expect([below, ownOutput].map(ends => detour(ends, 0.35, [obstacle]))).toEqual([null, null]);
@@ -60,7 +60,31 @@ describe('pictures below nodes', () => {
     for (const ends of crossing) {
       const way = detour(ends, 0.35, [obstacle]);
       expect(way?.path).toMatch(/^M.*L.*$/);
-      expect(isClear({ ...(way?.middle ?? { x: 150, y: 50 }), w: 1, h: 1 }, [box])).toBe(true);
+      expect(isClear({ ...(way?.middle ?? { x: 150, y: 50 }), w: 1, h: 1 }, [obstacle.box])).toBe(
+        true
+      );
     }
   });
+});
+
+it('routes a wire around every node of a crowded tab', () => {
+  const boxes = Array.from({ length: 60 }, (_, at) => ({
+    ...{ x: (at % 10) * 180 + (at % 3) * 10, y: Math.floor(at / 10) * 70 + (at % 4) * 5 },
+    ...{ w: 120, h: 40 }
+  }));
+  for (const [at, source] of boxes.entries()) {
+    const target = boxes[(at + 23) % 60] ?? source;
+    const from = { x: source.x + source.w + 4, y: source.y + 20 };
+    const to = { x: target.x - 4, y: target.y + 20 };
+    const obstacles = boxes.map(box => ({ box, isEnd: box === source || box === target }));
+    const path = detour({ from, to }, 0.35, obstacles)?.path ?? '';
+    const corners = [...path.matchAll(/Q([-\d.]+),([-\d.]+)/g)];
+    const points = [from, ...corners.map(([, x, y]) => ({ x: Number(x), y: Number(y) })), to];
+    for (const [index, { x, y }] of points.slice(1).entries()) {
+      const last = points[index] ?? from;
+      const corner = { x: Math.min(x, last.x), y: Math.min(y, last.y) };
+      const line = { ...corner, w: Math.abs(x - last.x), h: Math.abs(y - last.y) };
+      expect(isClear(line, boxes)).toBe(true);
+    }
+  }
 });

@@ -25,7 +25,7 @@ def describe(cls: type[Node], name: str = "") -> dict[str, Any]:
     Keys: ``type``, ``category``, ``label``, ``labels`` and ``marks`` (see `model.catalog.labels`),
     ``color``, ``icon``, ``inputs``, ``outputs`` (a number or ``{"field", "by"}``),
     ``outputLabels``, ``button``, ``alignRight``, ``displays``, ``config``, ``hears``, ``tags``,
-    ``bestFor``, ``previews`` (for table steps),
+    ``bestFor``, ``previews`` (for table steps), ``needsInput`` (it never starts without a wire),
     ``ports`` (types of what goes in and out, see `port_types`), ``help`` (Markdown), ``defaults``
     (entry keys of a new node), ``schema`` (JSON Schema of the config; hints for the form under
     ``x-vgd``, or there as ``broken`` why the class has no schema), ``credentials`` (names, each
@@ -52,6 +52,7 @@ def describe(cls: type[Node], name: str = "") -> dict[str, Any]:
         "alignRight": spec.align_right,
         "displays": spec.displays,
         "previews": hasattr(cls, "preview"),
+        "needsInput": _needs_input(cls),
         "config": spec.config,
         "hears": spec.hears,
         "tags": [*spec.tags, *spec.aliases],
@@ -67,6 +68,13 @@ def describe(cls: type[Node], name: str = "") -> dict[str, Any]:
         **(_origin(cls) if issubclass(cls, Guest) else {}),
         **({} if builtin_type(cls) else {"qualified": qualified_name(cls)}),
     }
+
+
+def _needs_input(cls: type[Node]) -> bool:
+    may_start = (
+        cls.is_source is not Node.is_source or cls.can_be_first_step is not Node.can_be_first_step
+    )
+    return bool(cls.spec.inputs) and not (may_start or cls.spec.hears or cls.spec.button == "press")
 
 
 def _origin(cls: type[Guest]) -> dict[str, Any]:

@@ -46,7 +46,6 @@ export const EDIT: readonly EditorCommand[] = [
     group: 'Insert',
     icon: 'plus',
     keys: ['N'],
-    menus: ['node'],
     enabled: ({ graph }) =>
       graph.selected.size === 1 && graph.nodes.some(node => node.selected && node.data.outputs > 0),
     edits: true,

@@ -10,6 +10,7 @@ import { keepIfRefused, unappliedEdits, useDraft } from './drafts.js';
 import { FormContext, type Draft, type FormScope } from './form.js';
 import { useOpenForm } from './openForms.js';
 import { partsOf } from './parts/index.js';
+import { NextSteps } from './NextSteps.js';
 import { untouchedNodes } from './untouched.js';
 import { reasonOf } from '../../model/reason.js';
 import { renderSlot, SLOTS } from '../slots.js';
@@ -130,11 +131,12 @@ export function NodeForm(props: NodeFormProps): ReactNode {
     const error = finish();
     return typeof error === 'string' ? closeWhenDone(error) : error.then(closeWhenDone);
   };
-  const addNext = async (): Promise<void> => {
+  const addNext = async (type?: string): Promise<void> => {
     if ((await done()) !== '') return;
-    // the chooser is placed when the canvas has taken the room of the form
+    // the node or the chooser is placed when the canvas has taken the room of the form
     requestAnimationFrame(() => {
-      actions.offerNext(entry.id);
+      if (type) actions.append(type, { from: { node: entry.id, port: 0 } });
+      else actions.offerNext(entry.id);
     });
   };
   const endsRow = tabOf(entry) === ui.tab && sameJson(entry['wires'], [[]]);
@@ -237,7 +239,7 @@ export function NodeForm(props: NodeFormProps): ReactNode {
           values={values}
           fresh={fresh}
           onClose={close}
-          onNext={endsRow ? () => void addNext() : null}
+          onNext={endsRow ? type => void addNext(type) : null}
           onEnable={enabled => {
             setChanges(old => ({ ...old, ...enabledAs(entry, enabled) }));
           }}
@@ -253,7 +255,7 @@ function Footer(props: {
   readonly values: Draft;
   readonly fresh: boolean;
   readonly onClose: () => void;
-  readonly onNext: (() => void) | null;
+  readonly onNext: ((type?: string) => void) | null;
   readonly onEnable: (enabled: boolean) => void;
 }): JSX.Element {
   const { count, entry, values, fresh } = props;
@@ -278,6 +280,9 @@ function Footer(props: {
           Enabled
         </label>
       )}
+      {props.onNext ? (
+        <NextSteps node={entry.id} type={entry.type} disabled={count > 0} onPick={props.onNext} />
+      ) : null}
       <button
         type="button"
         className="vgd-button"
@@ -293,7 +298,7 @@ function Footer(props: {
           title="Apply these settings and add a node after this one"
           data-testid="form-next"
           disabled={count > 0}
-          onClick={props.onNext}
+          onClick={() => props.onNext?.()}
         >
           Add next…
         </button>

@@ -9,7 +9,7 @@ import { useLive, useServices } from '../context.js';
 export function MissingInput(props: { entry: Entry; type: NodeType }): JSX.Element | null {
   const { entry, type } = props;
   const { live, store } = useServices();
-  // only the kernel knows which nodes can start a flow
+  // whether other types can start a flow depends on settings, which only the kernel judges
   const isUnreachable = useLive(
     live,
     view => view.problemsOf(entry.id).some(({ code }) => code === 'unreachable'),
@@ -17,7 +17,7 @@ export function MissingInput(props: { entry: Entry; type: NodeType }): JSX.Eleme
   );
   const field = senderField(type);
   const text = useSyncExternalStore(store.subscribe, () => {
-    if (!isUnreachable && !field) return '';
+    if (!type.needsInput && !isUnreachable) return '';
     const { byId } = store.getSnapshot();
     const senders = sendersOf(byId).get(entry.id)?.size ?? 0;
     if (senders === 0) return 'No input';
