@@ -200,8 +200,8 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
     /** Opens the chooser for the node after this one. */
     offerNext: (node: string): void => {
       const { store, palette, ui } = now();
-      const { x, y, w } = boxOf(store.getSnapshot().byId.get(node) ?? MISSING, sizing(palette));
-      const at = { x: x + w + 30, y };
+      const { x, y, w, h } = boxOf(store.getSnapshot().byId.get(node) ?? MISSING, sizing(palette));
+      const at = { x: x + w + 30, y: y + h / 2 };
       ui.set({ chooser: { kind: 'add', at, unpointed: true, from: { node, port: 0 } } });
     },
 

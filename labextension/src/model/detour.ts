@@ -34,6 +34,9 @@ const SAMPLE = 8;
 /** A bend costs as much as this length. */
 const BEND = 40;
 
+/** The weight of the remaining distance. Above 1, the search is quick, and a route may be longer. */
+const HASTE = 1.5;
+
 const within = ({ x, y }: Point, box: Box): boolean =>
   x > box.x && x < box.x + box.w && y > box.y && y < box.y + box.h;
 
@@ -73,7 +76,9 @@ export function detour(ends: Ends, curvature: number, all: readonly Obstacle[]):
     const way = shortest(ends, avoided);
     if (!way) return null;
     const lines = way.map((point, at) => boxAround(way[at - 1] ?? point, point, 2));
-    hit = all.filter(({ box }) => lines.some(line => overlaps(line, box)));
+    hit = all.filter(
+      ({ box }) => !avoided.includes(box) && lines.some(line => overlaps(line, box))
+    );
     if (hit.length > 0) continue;
     const corners = [from, ...way, to].filter((_, at, points) => {
       const [before, after] = [points[at - 1], points[at + 1]];
@@ -90,10 +95,14 @@ export function detour(ends: Ends, curvature: number, all: readonly Obstacle[]):
 }
 
 interface Step extends Point {
+  readonly column: number;
+  readonly row: number;
+  /** It was reached by a horizontal line. */
+  readonly isLevel: boolean;
   readonly cost: number;
-  /** The cost, plus the distance to the goal. */
+  /** The cost, plus the weighted distance to the goal. */
   readonly estimate: number;
-  readonly before?: Step;
+  readonly before: Step | undefined;
 }
 
 /** The A* search for horizontal and vertical lines that run beside the boxes. */
@@ -106,25 +115,29 @@ function shortest({ from, to }: Ends, boxes: readonly Box[]): Point[] | null {
   const xs = lanes([start.x, goal.x, ...boxes.flatMap(({ x, w }) => [x - BESIDE, x + w + BESIDE])]);
   const ys = lanes([start.y, goal.y, ...boxes.flatMap(({ y, h }) => [y - ABOVE, y + h + BELOW])]);
   const distance = (a: Point, b: Point): number => Math.abs(a.x - b.x) + Math.abs(a.y - b.y);
-  const open: Step[] = [{ ...start, cost: 0, estimate: 0 }]; // the most promising is last
-  const done = new Set<string>();
+  const at = (column: number, row: number, before?: Step): Step => {
+    const point = { x: xs[column] ?? NaN, y: ys[row] ?? NaN };
+    const isLevel = !before || before.row === row;
+    const cost = before
+      ? before.cost + distance(before, point) + (isLevel === before.isLevel ? 0 : BEND)
+      : 0;
+    const estimate = cost + HASTE * distance(point, goal);
+    return { x: point.x, y: point.y, column, row, isLevel, cost, estimate, before };
+  };
+  const open = [at(xs.indexOf(start.x), ys.indexOf(start.y))]; // the most promising is last
+  const done = new Uint8Array(xs.length * ys.length);
   for (let step = open.pop(); step; step = open.pop()) {
-    const { x, y, before } = step;
+    const { column, row, before = step } = step;
+    if (done[row * xs.length + column] !== 0) continue;
+    const line = boxAround(before, step, 2);
+    if (boxes.some(box => overlaps(line, box))) continue;
     if (distance(step, goal) === 0) return wayTo(step);
-    const isLevel = !before || before.y === y;
-    if (done.has(`${x} ${y} ${isLevel}`)) continue;
-    done.add(`${x} ${y} ${isLevel}`);
-    const [column, row] = [xs.indexOf(x), ys.indexOf(y)];
-    for (const next of [-1, 1].flatMap(by => [
-      { x: xs[column + by] ?? x, y },
-      { x, y: ys[row + by] ?? y }
-    ])) {
-      const line = boxAround(step, next, 2);
-      if (distance(step, next) === 0 || boxes.some(box => overlaps(line, box))) continue;
-      const cost = step.cost + distance(step, next) + (isLevel === (next.y === y) ? 0 : BEND);
-      const estimate = cost + distance(next, goal);
-      const at = open.findLastIndex(other => other.estimate >= estimate) + 1;
-      open.splice(at, 0, { ...next, cost, estimate, before: step });
+    done[row * xs.length + column] = 1;
+    for (const by of [-1, 1]) {
+      for (const next of [at(column + by, row, step), at(column, row + by, step)]) {
+        if (Number.isNaN(next.cost) || done[next.row * xs.length + next.column]) continue;
+        open.splice(open.findLastIndex(other => other.estimate >= next.estimate) + 1, 0, next);
+      }
     }
   }
   return null;

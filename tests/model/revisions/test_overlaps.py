@@ -13,7 +13,11 @@ def test_their_row_moves_below_ours_and_lower_rows_follow():
     ours = [*base, node("mine", 300, 100)]
     theirs = [*base, node("one", 300, 100), node("two", 600, 100)]
     entries = separated(merge(base, ours, theirs).entries, ours, theirs)
-    assert {entry["id"]: entry["y"] for entry in entries} == dict(
-        start=100, low=380, mine=100, one=180, two=180
-    )
+    assert {entry["id"]: entry["y"] for entry in entries} == {
+        "start": 100,
+        "low": 380,
+        "mine": 100,
+        "one": 180,
+        "two": 180,
+    }
     assert separated(theirs, base, theirs) == theirs

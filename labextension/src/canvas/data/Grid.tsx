@@ -230,7 +230,7 @@ function Body(props: GridProps & Shape): JSX.Element {
           />
         ) : null}
       </div>
-      <footer data-testid="data-size" role="status">
+      <footer data-testid="data-size" aria-live="polite">
         {rows.reason ||
           `${matching}${counted(props.rows, 'row')} × ${counted(columns.filter(each => !each.is_index).length, 'column')}`}
       </footer>
