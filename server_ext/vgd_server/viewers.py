@@ -21,18 +21,22 @@ from functools import lru_cache
 from typing import Any
 from urllib.parse import unquote
 
+from tornado import web
 from tornado.websocket import WebSocketHandler
 
 from vgd_kernel.app import Platform
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.security.hidden_values import likely_secrets, map_values, masked_value
 from vgd_kernel.model.security.redaction import REDACTED, encoded_forms, without
+from vgd_kernel.services.inspection import describe
 from vgd_server.forwarding import ElsewhereError
 from vgd_server.hooks import hooks
 
 _BASE64 = re.compile(r"[A-Za-z0-9+/\n]{8,}={0,2}\n?")
 _COMPUTED = re.compile(r"\.(?:results|parameters|payload)\b")
 _VERBATIM = re.compile(r"((?:<|&lt;)script\b.*?/script|;base64,[\w+/=\n]+)", re.DOTALL)
+
+_NO_SEARCH = "Only users who can edit may search a table, because that reveals hidden values."
 
 
 class HiddenFileError(FlowError):
@@ -155,11 +159,23 @@ def _asked_place(query: str | bytes) -> tuple[Any, str]:
     return None, ""
 
 
+def _is_search(query: str | bytes) -> bool:
+    """Return whether a query searches data, so that even a count tells what a cell contains."""
+    with contextlib.suppress(ValueError, TypeError, AttributeError):
+        frame = json.loads(query)
+        arguments = frame | dict(frame.get("args") or {})
+        return "ref" in arguments and bool(arguments.get("search"))
+    return False
+
+
 async def answer_viewer(
     handler: Any, method: Callable[[], Awaitable[Any]], *, verbatim: bool
 ) -> None:
     """Run a handler's method, and mask all that it sends; see `vgd_server.access.allowed`."""
     mask, write, finish = await mask_of(handler), handler.write, handler.finish
+    queries = (*handler.get_query_arguments("args"), handler.request.body)
+    if any(map(_is_search, queries)):
+        raise web.HTTPError(403, _NO_SEARCH)
     place = _asked_place(handler.get_query_argument("args", "") or handler.request.body)[1]
 
     def masked(chunk: str | bytes | dict[str, Any], place: str = place) -> bytes:
@@ -201,6 +217,9 @@ def _mask_frames(handler: Any, masked: Callable[[Any, str], bytes]) -> None:
 
     def receive(message: str | bytes) -> Any:
         id, place = _asked_place(message)
+        if _is_search(message):
+            error = describe(FlowError(_NO_SEARCH))
+            return send(json.dumps({"kind": "answer", "id": id, "error": error}))
         if place:
             places[id] = place
         return on_message(message)

@@ -31,6 +31,7 @@ HEADER = {"keyType": "other", "keyValue": "Tenant", "valueType": "other"}
         {"source": ["get(url, headers={\n", "  'Tenant': 'abc'},\n", "  params=dict(a='abc'))"]},
         "Max retries exceeded with url: /b?appid=abc&code=abc (refused)",
         "https://plant.example/feed?abc",
+        '--- cell 9: VENDOR = "abc84viaVariable9"',
         'url = base + "&sid=abc"; msg.headers.Tenant = "abc"; r.setHeader("Tenant", "abc")',
         "curl -H 'Tenant: abc' https://plant.example/hooks/abc",
         "<pre>{&#39;headers&#39;: {&#39;Tenant&#39;: &#39;abc&#39;}} /a?page=1&amp;b=abc</pre>",

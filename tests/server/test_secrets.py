@@ -4,6 +4,7 @@ import pytest
 from vgd_server.viewers import Mask
 from waiting import until_value
 
+from vgd_kernel.features.jobs.run_history.values import encode
 from vgd_kernel.services.secrets.intake import EXACT
 
 
@@ -38,6 +39,12 @@ async def test_a_worker_masks_a_stored_secret_whatever_its_variable_is_called(ca
         return str(await call("GET", "/deployments/{name}/logs", name="a"))
 
     assert "using [secret], 10 long" in await until_value(logs, lambda text: "using" in text)
+
+
+async def test_a_secret_that_is_set_is_not_recorded_in_data(call, keeper):
+    await call("PUT", "/secrets/{id}", id="w", body={"values": {"value": "south9gate"}}, expect=204)
+    (await keeper.get()).secrets.give([{"id": "n", "type": "", "payload": "${secret:w}"}])
+    assert "south9gate" not in encode({"payload": ["south9gate"]}, 1000)[0]
 
 
 async def test_a_value_that_is_set_is_encoded_and_one_that_is_copied_is_not(call, keeper):

@@ -7,10 +7,16 @@ import getpass
 import sys
 
 from vgd_kernel.cli.remote import print_rows, server, take_json
+from vgd_kernel.cli.terminal import say
 
 NAME = "secret"
 HELP = "list, set and remove secrets; values are never shown"
 PERMISSION = {"list": "secrets:read", "set": "secrets:change", "rm": "secrets:change"}
+
+_STILL_RUNNING = (
+    "vgd: note: flows that are running keep the old value until you deploy them again, or stop "
+    "and start them. Jobs use the new value from their next run."
+)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -36,7 +42,10 @@ def run(arguments: argparse.Namespace) -> int:
     with server() as client:
         match arguments.verb:
             case "set":
+                earlier = client.secrets()
                 client.set_secrets(arguments.node, {arguments.name: _ask(arguments.name)})
+                if any(row["node"] == arguments.node for row in earlier):
+                    say(_STILL_RUNNING, error=True)
             case "rm" if arguments.name:
                 client.set_secrets(arguments.node, {arguments.name: ""})
             case "rm":

@@ -39,7 +39,8 @@ _VARIABLE = re.compile(r"\$\{(\w+)\}")
 _PROBE = "probe0value"
 _WORDS = re.compile(r"(?:[A-Za-z][a-z]{0,14}(?![a-z])[\W_]*)*|\d{4}-\d\d-[\d:.TZ+-]+|-?\d+\.\d+")
 _FAILS_CLOSED = re.compile(r"(?:headers|cookies)(?:$|[.\[])|(?:^|\.)query[.\[]", re.IGNORECASE)
-_KEY = re.compile(r"(?=.*[a-z])(?=.*[A-Z])(?=.*\d)[^\W_]{12,}")
+_MIXED = r"(?=\w*[a-z])(?=\w*[A-Z])(?=\w*\d)[^\W_]{12,}"
+_KEY = re.compile(_MIXED)
 _RECEIVER = re.compile(r"notify\.to$|undelivered")
 _ROWS = (
     ("keyValue", "valueValue", "valueType"), ("keyType", "valueValue", "valueType"),
@@ -67,6 +68,7 @@ _IN_TEXT = [
         rf"(?=://[^\s?]{{0,100}}hook){_PATH}",
         rf"(?:headers(?:\.|\[{_QUOTE})|(?:set|add_?)header\({_QUOTE}|(?=\bx-)){_PAIR}",
         rf"(?:-H|--header) {_QUOTE}(?P<name>[\w-]+): ?(?P<value>(?:{_WORD}| )+)",
+        rf"(?<!\w)(?P<name>\w+) ?= ?{_QUOTE}(?P<value>(?-i:{_MIXED}))(?={_QUOTE})",
         rf"(?<![\w-])(?P<name>x-[\w-]+): (?P<value>{_WORD}+)",
     )
 ]
@@ -117,7 +119,7 @@ def masked_value(place: str, value: Any, replace: Replace = lambda *_: REDACTED)
     """
     if value is None or isinstance(value, bool):
         return value
-    name, text = place.rpartition(".")[2].strip("\"']"), str(value)
+    name, text = re.split(r"[.\[]", place)[-1].strip("\"']"), str(value)
     parameter = place.partition("parameters.")[2]
     if (
         _FAILS_CLOSED.search(place)

@@ -219,9 +219,10 @@ class SecretStore:
             stored = {**entry, "env": None, "credentials": values}
             if self._external is not None:
                 (stored,) = self._external.resolve([stored])
-            for name, value in stored["credentials"].items():
-                (conceal if name.startswith(PARAMETERS) else conceal_in_logs)(value)
             exact = [name for name in names if EXACT in secrets_by_place[name]]
+            for name, value in stored["credentials"].items():  # a moved value may be ordinary data
+                is_certain = name in exact or name.startswith(PARAMETERS)
+                (conceal if is_certain else conceal_in_logs)(value)
             kind = self._registry.get(entry["type"])
             return with_values(entry, kind, stored["credentials"].get, exact)
 

@@ -6,6 +6,7 @@ import io
 import json
 import zipfile
 from types import SimpleNamespace
+from urllib.parse import quote
 
 import httpx
 import pytest
@@ -402,10 +403,14 @@ async def test_a_viewer_gets_no_value_of_a_deployment_not_even_of_a_later_revisi
         async def query(question, **args):
             frame = {"kind": "ask", "id": "1", "question": question}
             await socket.send(json.dumps(frame | {"args": {"node": "code", **args}}))
-            return (await next_frame(socket, "answer"))["value"]
+            answer = await next_frame(socket, "answer")
+            return answer.get("value") or answer["error"]
 
         ref = (data := await query("data.node"))["outputs"][0]["messages"][0]["ref"]
         part = await query("data.get", ref=ref, path=["headers", "Gate"], start=1)
+        assert "may search" in str(await query("data.rows", ref=ref, search="a"))
+    search = quote(json.dumps({"ref": ref, "search": "a"}))
+    await ask("ben", f"GET deployments/pumps/logs?args={search}", expect=403)
     assert part["start"] == "[secret]"
     assert "text/csv" in str(data)
     assert "[secret]" in (await poll)["messages"][0]["msg"]["payload"]

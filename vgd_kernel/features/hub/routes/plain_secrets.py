@@ -87,7 +87,11 @@ class PlainSecretsHandler(VGDHandler):
             rows += await asyncio.to_thread(code_in, file)
             text = await asyncio.to_thread(text_of, file)
         in_steps = await asyncio.to_thread(_in_steps, file, text, platform.root) if text else []
-        self.answer({"secrets": await asyncio.to_thread(_listed, rows, path) + in_steps})
+        listed = await asyncio.to_thread(_listed, rows, path)
+        if kind == "job":  # its file is not changed
+            own = _JOB_FIELDS.values()
+            listed = [row if row["place"] in own else row | {"is_movable": False} for row in listed]
+        self.answer({"secrets": listed + in_steps})
 
     async def _move_in_file(self, path: str) -> None:
         """Rewrite a flow file, once both its owner's notebooks and their space have its secrets."""
