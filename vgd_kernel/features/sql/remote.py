@@ -43,6 +43,7 @@ _READ_ONLY = {
 }
 """Elsewhere only the first word of a statement is checked, and the transaction is rolled back."""
 
+_COMMAND_OK = 1  # libpq's status of a result
 _CATALOGS = frozenset({"information_schema", "mysql", "performance_schema", "sys"})
 _REFUSED_AS_READ_ONLY, _CANCELLED = "25006", "57014"  # SQLSTATE
 _UNDEFINED_NAMES = ("42703", "42P01", "3F000")  # a column, a table or a schema
@@ -89,6 +90,7 @@ class ServerDriver:
     def __init__(self, database: Database, is_late: Callable[[], bool]) -> None:
         self._database, self._is_late = database, is_late
         self._connection: sqlalchemy.Connection | None = None
+        self._idle: sqlalchemy.Connection | None = None  # psycopg's, between two transactions
         self._raw: Any = None
         self._settings: list[Statement] = []
         self._mode = ""  # MySQL's sql_mode
@@ -138,21 +140,40 @@ class ServerDriver:
         """See `Driver`; `begin` sets read-only mode for each transaction instead."""
 
     def begin(self, *, only_reads: bool) -> None:
+        limit = f"SET LOCAL statement_timeout = {math.ceil(self._database.timeout_s * 1000)}"
+        if self._idle is not None and self._resume(self._idle, limit):
+            return
         connection, dialect = self._connected(), self._database.dialect
         if self._database.read_only and dialect in _READ_ONLY:
             connection.exec_driver_sql(_READ_ONLY[dialect])
         if dialect == "postgresql":  # holds even when this process is gone
-            limit_ms = math.ceil(self._database.timeout_s * 1000)
-            connection.exec_driver_sql(f"SET LOCAL statement_timeout = {limit_ms}")
+            connection.exec_driver_sql(limit)
         if dialect == "mysql":
             id, self._mode = connection.exec_driver_sql("SELECT connection_id(), @@sql_mode").one()
             self._kill = f"KILL QUERY {id}"
+
+    def _resume(self, idle: sqlalchemy.Connection, limit: str) -> bool:
+        """Begin on the last connection, in one round trip that also shows whether it works."""
+        raw: Any = idle.connection.dbapi_connection
+        with contextlib.suppress(self._engine.dialect.loaded_dbapi.Error):
+            if raw.pgconn.exec_(f"BEGIN; {limit}".encode()).status == _COMMAND_OK:
+                idle.begin()
+                self._connection, self._idle, self._raw, self._verbs = idle, None, raw, []
+                return True
+        idle.invalidate()
+        return False
+
+    def _release(self) -> None:
+        idle, self._idle = self._idle, None
+        if idle is not None:
+            idle.close()
 
     def keep_settings(self, setup: Iterable[Statement]) -> None:
         """Repeat the session settings among the setup's statements after each reconnect."""
         self._settings = [each for each in setup if _SETTING.match(each.text)]
 
     def _connected(self) -> sqlalchemy.Connection:
+        self._release()
         try:
             self._connection = self._engine.connect()
         except exc.DBAPIError as error:
@@ -174,6 +195,10 @@ class ServerDriver:
         self._verbs.append(statement.verb)
         if self._database.dialect == "mssql":
             return self._execute_batch(text, parameters, most)
+        is_change = statement.verb in ("insert", "update", "delete")
+        if is_change and self._engine.driver == "psycopg" and "returning" not in text.lower():
+            sent = connection.exec_driver_sql(_compiled(text, self._engine.dialect), parameters)
+            return Fetched(changed=max(sent.rowcount, 0))
         is_mysql = self._is_mysql
         misread = _misread(statement.text, self._mode) if is_mysql else ()
         options = {"stream_results": statement.is_query}
@@ -266,7 +291,7 @@ class ServerDriver:
         bound, changed = [self._bind(statement, row) for row in self._in_time(rows)], 0
         with self._cursor() as cursor:
             for text, group in groupby(bound, lambda pair: pair[0]):
-                compiled = str(sqlalchemy.text(text).compile(self._engine))
+                compiled = _compiled(text, self._engine.dialect)
                 cursor.executemany(compiled, (row for _, row in self._in_time(group)))
                 changed += max(cursor.rowcount, 0)
         return changed
@@ -372,9 +397,13 @@ class ServerDriver:
         connection, self._connection, self._raw, self._kill = self._connection, None, None, ""
         self._originals.clear()
         if connection is not None:
-            with connection:
+            with contextlib.ExitStack() as closing:
+                closing.enter_context(connection)
                 if commit:
                     connection.commit()
+                    if self._engine.driver == "psycopg" and not connection.get_execution_options():
+                        self._idle = connection
+                        closing.pop_all()
                 elif self._temporary:
                     self._temporary.clear()
                     connection.invalidate()
@@ -452,7 +481,13 @@ class ServerDriver:
 
     def close(self) -> None:
         if hasattr(self, "_engine"):
+            self._release()
             self._engine.dispose()
+
+
+@lru_cache(64)
+def _compiled(text: str, dialect: Any) -> str:
+    return str(sqlalchemy.text(text).compile(dialect=dialect))
 
 
 def _type_name(dialect: str, domains: Mapping[str, str], column: Mapping[str, Any]) -> str:

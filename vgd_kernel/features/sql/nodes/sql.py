@@ -20,6 +20,7 @@ from pydantic import Field
 
 from vgd_kernel.features.ai.chat_models import model_client
 from vgd_kernel.features.documents.model import Embedder, EmbeddingChoice, Vectors
+from vgd_kernel.features.sql.incoming import is_table
 from vgd_kernel.features.sql.model import (
     Arguments,
     AskModel,
@@ -464,7 +465,10 @@ def handler(node: Sql, ctx: Context) -> Receive:
         warnings = mismatches(compared, sql, database, types)
         if has_stored:
             changes = (text for each in values for text in losses(each, sql, database, types))
-            warnings += await asyncio.to_thread(list[str], changes)
+            payload = values[0].payload
+            cells = payload.values() if isinstance(payload, Mapping) else [payload]
+            is_one_row = len(values) == 1 and not any(map(is_table, cells))
+            warnings += changes if is_one_row else await asyncio.to_thread(list[str], changes)
             warnings += dropped_rows(values[0], sql, database, results[0])
         attempts.add_warnings(warnings)
         return [replace(results[0], warnings=[*results[0].warnings, *warnings]), *results[1:]]
