@@ -474,3 +474,25 @@ def test_a_long_query_shows_progress_and_can_be_ended(monkeypatch, end):
             assert run.wait(120)
             assert "Out of memory" in problems(run)[0][2]
     wait_until(lambda: child.poll() is not None, "the end of the query")
+
+
+@pytest.mark.parametrize("how", ["inner", "anti"])
+def test_a_small_table_of_any_objects_leaves_the_large_one_streamed(how):
+    small = pd.DataFrame(
+        {
+            "n": [5, -1, 7, -2],
+            "fee": [Decimal("1.50"), Decimal("2.25"), None, Decimal("0.01")],
+            "extra": [{"a": 1}, [2], "three", None],
+            "is_open": [True, None, False, True],
+        },
+        index=[8, 3, 4, 1],
+    )
+    flow = Flow("shops")
+    join = flow.add("join tables", id="join", right="read", how=how, keys=[{"column": "n"}])
+    flow.add("read table", id="read", path="sales.parquet") >> join >> flow.add("debug")
+    with flow.run() as run:
+        run.send("join", small)
+        assert run.wait(60)
+        expected = small.merge(SALES) if how == "inner" else small[small["n"] < 0]
+        assert_frame_equal(run.values()[-1], expected)
+        assert not [each for each in run.logs() if "in memory" in each.text]

@@ -66,16 +66,27 @@ def with_cell(folder, column, cell):
 
 REGULAR = {
     "n": ["", '""', '"12"', "-123456789012345678"],
-    "price": ["", "3", "1.234", "1.5e-07", "0.30000000000000004", "-0.0"],
-    "city": ["", '""', "NA", "007", '"a, ""b"""', "Zürich’s", "#1"],
+    "price": [
+        "",
+        "3",
+        "1.234",
+        "1.5e-07",
+        "0.30000000000000004",
+        "-0.0",
+        "NaN",
+        "1.0E10",
+        "-inf",
+        "1e+20",
+    ],
+    "city": ["", '""', "NA", "007", '"a, ""b"""', "Zürich’s", "#1", " Oslo ", '"a, "'],
     "day": ["", "2024-02-29"],
     "paid": ["", "FALSE"],
     "zip": ["", "10115"],
 }
 IRREGULAR = {
     "n": ["007", "n/a", "NA", "+1", "1.5", " 1", "9" * 19, '"1,000"'],
-    "price": ["nan", "12E3", "5%", "01.5", "0.1234567890123456789", "12345678901234567.5"],
-    "city": [" Oslo", "Oslo\xa0", "'=1", '"open', 'a"b', '"a\nb"', "a\rb"],
+    "price": ["12E3", "5%", "01.5", "0.1234567890123456789", "12345678901234567.5"],
+    "city": [" ", " '=1", "Oslo\xa0", "'=1", '"open', 'a"b', '"a\nb"', "a\rb"],
     "day": ["2023-02-29", "2024-01-01 10:00", "1/2/2024"],
     "paid": ["yes"],
 }
@@ -132,6 +143,11 @@ def test_a_column_that_is_text_only_at_both_ends_is_left_to_the_reader(tmp_path)
         lambda text: text.replace("\n", ',"a, ""b"""\n').replace('"a, ""b"""', "note", 1),
         lambda text: "Sales\n\n" + text,
         lambda text: text.replace(",true", "T10:30:00,true"),
+        lambda text: text.replace(",true", "T10:30:00.120Z,true"),
+        lambda text: text.replace(",true", "T10:30:00.000000001+0000,true"),
+        lambda text: text.replace(",true", " 10:30:00+00,true").replace(
+            "1 10:30:00", "1 10:30:00.5"
+        ),
     ],
 )
 def test_usual_dialects_are_scanned(tmp_path, style):

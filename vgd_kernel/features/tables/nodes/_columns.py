@@ -38,6 +38,8 @@ def numbers(table: Table, name: str, field: str) -> str:
     code, kind = table.column(name), table.kind(name)
     if table.frame is None or table.frame[name].dtype.kind in "iufbm":
         return code
+    if is_arrow_decimal(table, name):
+        return f"decimal_floats({code})"
     advice = 'Choose another column, or convert this one with "clean table".'
     if kind == "duration":
         return f"pd.to_timedelta({code})"
@@ -59,6 +61,11 @@ def _warn_of_unclear_point(table: Table, name: str, texts: pd.Series[str]) -> No
             f'Column "{name}" is text, and the point in "{marked.iloc[0]}" was read as a decimal '
             'point. If it separates thousands, set the column type to number in "read table".'
         )
+
+
+def is_arrow_decimal(table: Table, name: str) -> bool:
+    """Return whether a column has Arrow's decimal type of up to 38 digits."""
+    return table.frame is not None and table.frame[name].dtype.name.startswith("decimal128")
 
 
 def is_decimal(table: Table, name: str) -> bool:

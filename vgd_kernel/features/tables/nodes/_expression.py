@@ -128,7 +128,7 @@ def _binary(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None) 
             is_certain = any(part.kind == "text" and part.column is None for part in parts)
             return call(scope, "concat", parts if is_certain else [left, right], span)
     if sign in ("+", "-", "*") and (left.is_decimal or right.is_decimal):
-        code = f'decimal_math({scope.exact(left)}, "{sign}", {scope.exact(right)})'
+        code = f'decimal_math({scope.decimals(left)}, "{sign}", {scope.decimals(right)})'
         return Value(code, "number", is_decimal=True)
     return _calculate(scope, sign, operand(scope, left), operand(scope, right), span)
 
@@ -197,7 +197,8 @@ def _calculate(scope: Scope, sign: str, left: Value, right: Value, span: Span | 
             return constant(fixed)
         fixed = work(left.constant, right.constant)
         if isinstance(fixed, float) and sign in (*_DECIMAL_SIGNS, "**"):
-            return constant(float(functions()["float_math"](left.constant, sign, right.constant)))
+            parts = (fixed, "*", 1) if sign == "**" else (left.constant, sign, right.constant)
+            return constant(float(functions()["float_math"](*parts)))
         if isinstance(fixed, float) and sign in ("//", "%"):
             return constant(float(functions()["float_divmod"](left.constant, sign, right.constant)))
         left = replace(left, is_whole=isinstance(fixed, int))  # 2 ^ -1 is not
@@ -297,8 +298,8 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if _needs_all_digits(scope, left, right):
         if sign in ("==", "!="):
             _warn_of_codes(scope, left, right)
-        code = f'compare_exactly({scope.exact(left)}, "{sign}", {scope.exact(right)})'
-        return Value(code, "boolean")
+        exact = scope.decimals if left.is_decimal or right.is_decimal else scope.exact
+        return Value(f'compare_exactly({exact(left)}, "{sign}", {exact(right)})', "boolean")
     is_by_value = _may_compare_by_value(sign, left, right)
     left, right = scope.alike(left, right)
     if is_by_value:
@@ -349,20 +350,22 @@ def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
             advice = 'Use only constants in a list. To compare with columns, use "=" and "or".'
             raise scope.wrong("The list contains a calculated value", advice, item.span)
     filled = [item for item in items if item.constant is not None]
-    if value.kind == "boolean" and value.column is not None:
-        subject, filled = value, [scope.to("boolean", item) for item in filled]
-    elif _needs_all_digits(scope, value, *filled):
+    is_boolean = value.kind == "boolean" and value.column is not None
+    if not is_boolean and _needs_all_digits(scope, value, *filled):
         _warn_of_codes(scope, value)
-        subject = Value(f"as_decimals({scope.exact(value)})", "number")
         numbers = [scope.to("number", item).constant for item in filled]
-        digits = [literal(getattr(number, "digits", number)) for number in numbers]
-        filled = [Value(f"to_decimal({each})", "number") for each in digits]
+        digits = (f"to_decimal({literal(getattr(each, 'digits', each))})" for each in numbers)
+        code = f"is_among({scope.exact(value)}, [{', '.join(digits)}])"
     else:
-        subject, *filled = scope.alike(value, *filled)
-    code = scope.series(subject).within()
-    if filled and all(type(item.constant) is datetime.date for item in filled):
-        code += ".dt.normalize()"
-    among = Value(f"{code}.isin([{', '.join(item.code for item in filled)}])", "boolean")
+        if is_boolean:
+            subject, filled = value, [scope.to("boolean", item) for item in filled]
+        else:
+            subject, *filled = scope.alike(value, *filled)
+        code = scope.series(subject).within()
+        if filled and all(type(item.constant) is datetime.date for item in filled):
+            code += ".dt.normalize()"
+        code += f".isin([{', '.join(item.code for item in filled)}])"
+    among = Value(code, "boolean")
     if len(filled) == len(items):
         return among
     return operate(scope, "or", [among, is_empty(scope, [value])])

@@ -109,8 +109,8 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
         if first.kind == "duration" and name in (*_OF_DURATIONS, "rank"):
             first, kind = scope.to("duration", first), kind if name == "rank" else "duration"
         elif first.is_decimal and name in _GROWING:
-            first, is_decimal = Value(f"as_decimals({scope.exact(first)})", "number"), True
-            template = "{0}.fillna(np.nan).abs()" if name == "abs" else template
+            first, is_decimal = Value(f"as_decimals({scope.decimals(first)})", "number"), True
+            template = "decimal_abs({0})" if name == "abs" else template
         elif name in _GROWING:
             first = operand(scope, first, keeps_arrow=True)
         elif parameters[0] in _KINDS:
@@ -233,7 +233,7 @@ def _mixable(scope: Scope, *values: Value) -> list[Value]:
         is_date = any(value.kind in ("date", "duration") for value in values)
         values = values if is_date else tuple(scope.to("text", value) for value in values)
     if any(value.is_decimal for value in values):
-        return [Value(f"as_decimals({scope.exact(v)})", "number", is_decimal=True) for v in values]
+        return _common_decimals(scope, values)
     same = scope.alike(*values)
     if same[0].kind == "number" and scope.table.frame is not None:
         frames = {scope.table.name: scope.table.frame}
@@ -244,6 +244,15 @@ def _mixable(scope: Scope, *values: Value) -> list[Value]:
         dtype = "Int64" if are_whole else "Float64"  # the first takes no 0.5, the second no long id
         same[0] = Value(f"{scope.series(same[0]).within()}.astype({literal(dtype)})", "number")
     return same
+
+
+def _common_decimals(scope: Scope, values: Sequence[Value]) -> list[Value]:
+    codes, frames = list(map(scope.decimals, values)), {scope.table.name: scope.table.frame}
+    columns = [evaluate(code, frames) for code in codes]
+    digits = functions()["common_digits"](*columns)
+    fits = digits and all(functions()["as_decimals"](x, digits).dtype != object for x in columns)
+    template = f"as_decimals({{}}, {digits})" if fits else "decimal_objects({})"
+    return [Value(template.format(code), "number", is_decimal=True) for code in codes]
 
 
 def _coalesce(scope: Scope, arguments: Sequence[Value]) -> Value:
@@ -313,7 +322,7 @@ def _extreme(name: str) -> Write:
         kinds = {value.kind for value in arguments}
         kind: Kind = "date" if "date" in kinds else "duration" if "duration" in kinds else "number"
         if any(value.is_decimal for value in arguments):
-            code = f'decimal_extreme("{name}", {", ".join(map(scope.exact, arguments))})'
+            code = f'decimal_extreme("{name}", {", ".join(map(scope.decimals, arguments))})'
             return Value(code, "number", is_decimal=True)
         same = scope.alike(*(scope.to(kind, value) for value in arguments))
         frame, column = scope.table.frame, arguments[0].column

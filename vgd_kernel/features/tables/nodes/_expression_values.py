@@ -163,6 +163,15 @@ class Scope:
             return f"plain_numbers({value.code})"
         return self.series(number).code
 
+    def decimals(self, value: Value) -> str:
+        """Return what `exact` does for a value that is combined with decimals."""
+        if value.is_single and value.is_decimal:
+            return f"repeat_decimal({value.code}, {self.table}.index, 38)"
+        if value.constant is UNDEFINED or value.constant is None:
+            return self.exact(value)
+        number = self.to("number", value).constant
+        return f"repeat_decimal({literal(getattr(number, 'digits', number))}, {self.table}.index)"
+
     def series(self, value: Value) -> Value:
         """Broadcast a scalar value to a Series."""
         if not value.is_single:
@@ -221,7 +230,7 @@ class Scope:
         if value.is_numeral and kind == "number":
             return Value(f"parse_numbers({self.series(value).code})", kind, span=value.span)
         if value.is_decimal and kind == "number":
-            return Value(f'{self.series(value).within()}.astype("float64")', kind, span=value.span)
+            return Value(f"decimal_floats({self.decimals(value)})", kind, span=value.span)
         if value.has_gaps and kind != "text":
             method = '.astype("Int64")' if kind == "number" else ".fillna(False)"
             value = Value(

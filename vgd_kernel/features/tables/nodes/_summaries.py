@@ -9,6 +9,7 @@ from typing import Literal
 from vgd_kernel.features.tables.nodes._columns import (
     comparable,
     exact_numbers,
+    is_arrow_decimal,
     is_category,
     is_free_text,
     looks_like_durations,
@@ -107,6 +108,8 @@ def _operand_code(table: Table, name: str, function: str, field: str) -> str:
         return time_values(table, name, "duration", field)
     if function == "join":
         return texts(table, name)
+    if function in ("sum", "mean") and is_arrow_decimal(table, name):
+        return table.column(name)
     if function == "sum":
         return exact_numbers(table, name, field)
     is_average = function in ("mean", "median", "quantile")

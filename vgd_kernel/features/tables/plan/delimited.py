@@ -9,7 +9,6 @@ in constant memory, and also gives the number of rows and the columns that have 
 from __future__ import annotations
 
 import re
-import unicodedata
 import zlib
 from bisect import bisect_right
 from collections.abc import Callable, Iterator, Sequence
@@ -25,29 +24,32 @@ import pyarrow as pa
 
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Column
 from vgd_kernel.features.tables.nodes._formats.columns import (
-    FALSE,
-    TRUE,
+    TRIM,
+    likely_kind,
     type_column,
 )
-from vgd_kernel.features.tables.nodes._formats.dates import looks_like_date
-from vgd_kernel.features.tables.nodes._formats.delimited import SAMPLE_BYTES, TAIL_BYTES
+from vgd_kernel.features.tables.nodes._formats.dates import UTC
+from vgd_kernel.features.tables.nodes._formats.delimited import (
+    NOT_A_NUMBER,
+    SAMPLE_BYTES,
+    TAIL_BYTES,
+)
 from vgd_kernel.features.tables.nodes._formats.files import read_file
-from vgd_kernel.features.tables.nodes._formats.numbers import count, looks_like_number, matches
+from vgd_kernel.features.tables.nodes._formats.numbers import count, matches
 from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, Rule, quoted
 from vgd_kernel.features.tables.nodes._formats.reader import joined
 from vgd_kernel.features.tables.nodes._formats.script_reading import (
-    ERROR_MARKERS,
     MEAN,
-    NULL_MARKERS,
     TOTAL,
 )
 from vgd_kernel.features.tables.nodes._formats.sources import Source
 from vgd_kernel.features.tables.nodes._table import is_code_name
 from vgd_kernel.features.tables.plan.files import SAMPLE_ROWS, File, NotScannedError, Scan
+from vgd_kernel.features.tables.plan.lowering.query import visible
 from vgd_kernel.features.tables.plan.work import Work
 
-BLOCK_BYTES = 2**20
-"""A block stays in the processor's cache while it is checked."""
+BLOCK_BYTES = 4 * 2**20
+"""The matcher has to warm up for each block."""
 
 _MAX_ROW_BYTES = 4 * 2**20
 
@@ -55,12 +57,19 @@ _SUBTOTAL_ROWS = 200_000
 """The reader warns of subtotals in files up to this length."""
 
 _INTEGER = "0|-?[1-9][0-9]{0,17}"
-_FLOAT = (
-    "-?(?:0(?:[.]0*[0-9]{{1,17}})?|[1-9](?:[.][0-9]{{1,16}})?[eE](?:-[0-9]?|[+]0)[0-9]|{})".format(
-        "|".join(f"[1-9][0-9]{{{more}}}(?:[.][0-9]{{1,{16 - more}}})?" for more in range(12))
+_FLOAT = "-?(?:{})".format(
+    "|".join(
+        (
+            "0(?:[.]0*[0-9]{1,17})?",
+            *(f"[1-9][0-9]{{{more}}}(?:[.][0-9]{{1,{16 - more}}})?" for more in range(13)),
+            "[1-9][0-9]{13,14}(?:[.]0)?",
+            "[1-9](?:[.][0-9]{1,16})?[eE](?:-[0-9]{1,2}|[+]?0?[0-9]|[+]?1[0-2])",
+            "[1-9](?:[.][0-9]{1,14})?[eE][+]?[0-9]{2}",
+            "inf|Infinity",
+        )
     )
 )
-"""At most 17 digits, 12 before the point: the reader checks whether longer ones fit a float."""
+"""At most 17 digits, and 15 from 1e13 on: the reader checks whether longer ones fit a float."""
 
 _BOOLEAN = "true|false|True|False|TRUE|FALSE"
 _DAY = (
@@ -68,12 +77,7 @@ _DAY = (
     "|(?:0[13-9]|1[0-2])-(?:29|30)|(?:0[13578]|1[02])-31)"
     "|(?:2000|(?:19|20)(?:0[48]|[2468][048]|[13579][26]))-02-29)"
 )
-_DATES = {"%Y-%m-%d": _DAY} | {
-    f"%Y-%m-%d{gap}%H:%M{format}": f"{_DAY}{gap}(?:[01][0-9]|2[0-3]):[0-5][0-9]{seconds}"
-    for gap in " T"
-    for format, seconds in (("", ""), (":%S", ":[0-5][0-9]"))
-}
-_NOT_TEXT = NULL_MARKERS | ERROR_MARKERS | {*TRUE, *FALSE}
+_ISO = re.compile(r"%Y-%m-%d(?:([ T])%H:%M(:%S)?(?:\.%f)?(%z)?)?")
 
 
 @dataclass(slots=True)
@@ -82,7 +86,7 @@ class _Layout:
 
     Attributes:
         cells: The pattern of a filled cell, by column.
-        dates: Converts the columns of dates, which are scanned as text.
+        conversions: Trim text, and parse the dates, which are scanned as text.
         gaps: The columns in which an empty cell was found.
     """
 
@@ -91,7 +95,8 @@ class _Layout:
     header_lines: int
     schema: dict[str, Any] = field(default_factory=dict)
     cells: dict[str, str] = field(default_factory=dict)
-    dates: list[pl.Expr] = field(default_factory=list)
+    conversions: list[pl.Expr] = field(default_factory=list)
+    has_dates: bool = False
     gaps: set[str] = field(default_factory=set)
 
     def row(self, *, allows_gaps: bool = False) -> str:
@@ -108,7 +113,7 @@ class _Layout:
             skip_lines=self.header_lines if isinstance(source, Path) else 0,
             decimal_comma=self.decimal == ",", null_values=[""] if self.gaps else None,
         )  # fmt: skip
-        return frame.with_columns(self.dates)
+        return frame.with_columns(self.conversions)
 
 
 def scan_delimited(files: Sequence[File], options: Options, scratch: Path, work: Work) -> Scan:
@@ -156,7 +161,7 @@ def _scan_file(
         raise NotScannedError("the last row may be a total")
     index, checksum = _check_rows(file, ends[: len(ends) - len(body)], layout, options)
     expected = pl.from_pandas(reading.frame)
-    if not layout.scan(excerpt.path).collect().equals(expected):
+    if not visible(layout.scan(excerpt.path)).collect().equals(expected):
         raise NotScannedError("some cells need to be converted")
     texts = [name for name, rule in reading.rules.items() if rule.kind == "text"]
     _check_texts(file, texts, layout, index, options, work)
@@ -197,37 +202,58 @@ def _layout(reading: Reading) -> _Layout:
 
 
 def _add_column(layout: _Layout, name: str, rule: Rule, dtype: Any) -> None:
-    if rule.steps or rule.blanks or rule.thousands or rule.is_percent or rule.is_mixed:
-        raise NotScannedError(f"the cells of {quoted(name)} need to be converted")
+    column, cell = pl.nth(len(layout.cells)), None
     layout.schema[name] = {"i": pl.Int64, "f": pl.Float64, "b": pl.Boolean}.get(
         dtype.kind, pl.String
     )
-    if rule.kind == "text":
+    if rule.kind == "text" and rule.steps in ([], [TRIM]):
         bare, enclosed = _text(layout.separator, ""), _text("", '|""')
         layout.cells[name] = f'{bare}|"{enclosed}"'
+        layout.conversions.append(column.str.strip_chars(" "))
         return
-    cell = {"i": _INTEGER, "f": _FLOAT.replace(".", layout.decimal), "b": _BOOLEAN}.get(dtype.kind)
-    if rule.kind == "date" and len(rule.formats) == 1 and (cell := _DATES.get(rule.formats[0])):
-        unit: Any = np.datetime_data(dtype)[0]
-        layout.dates.append(
-            pl.nth(len(layout.cells)).str.to_datetime(rule.formats[0], time_unit=unit)
+    if rule.kind == "date" and (notation := _date_notation(rule.formats, dtype)):
+        cell, format = notation
+        texts = column.str.replace(f"(?:{UTC})$", "") if hasattr(dtype, "tz") else column
+        unit: Any = "ns" if "[ns" in str(dtype) else "us"
+        dates = texts.str.to_datetime(format, time_unit=unit, cache="%H" not in format)
+        layout.conversions.append(
+            dates.dt.replace_time_zone("UTC") if hasattr(dtype, "tz") else dates
         )
-    if (
-        cell is None
-        or (dtype.kind == "f" and is_code_name(name))
-        or layout.decimal == layout.separator
-    ):
+        layout.has_dates = True
+    elif dtype.kind == "f" and not is_code_name(name):
+        cell = "|".join((_FLOAT.replace(".", layout.decimal), *NOT_A_NUMBER))
+    elif dtype.kind in "ib":
+        cell = _INTEGER if dtype.kind == "i" else _BOOLEAN
+    blanks = set(rule.blanks).difference(NOT_A_NUMBER if dtype.kind == "f" else ())
+    is_converted = rule.steps or blanks or rule.thousands or rule.is_percent or rule.is_mixed
+    if cell is None or is_converted or layout.decimal == layout.separator:
         raise NotScannedError(f"the cells of {quoted(name)} need to be converted")
     layout.cells[name] = f'{cell}|"(?:{cell})"'
 
 
+def _date_notation(formats: Sequence[str], dtype: Any) -> tuple[str, str] | None:
+    """Return the pattern of ISO dates, local or in UTC, and their format without the zone."""
+    notations = {match and match.groups() for match in map(_ISO.fullmatch, formats)}
+    if len(notations) > 1 or not (notation := notations.pop()):
+        return None
+    gap, seconds, zone = notation
+    if not gap:
+        return _DAY, "%Y-%m-%d"
+    if zone and str(dtype.tz) != "UTC":
+        return None
+    fraction = "[0-9]{1,9}" if "[ns" in str(dtype) else "[0-9]{1,6}0{0,3}"
+    cell = f"{_DAY}{gap}(?:[01][0-9]|2[0-3]):[0-5][0-9]"
+    cell += f":[0-5][0-9](?:[.]{fraction})?" * bool(seconds) + f"(?:{UTC})" * bool(zone)
+    return cell, f"%Y-%m-%d{gap}%H:%M" + ":%S%.f" * bool(seconds)
+
+
 def _text(separator: str, alternative: str) -> str:
-    """Return the pattern of text on one line that is not padded, nor guarded by an apostrophe."""
+    """Return the pattern of text on one line, padded only by spaces, with no leading apostrophe."""
     first, inner, last = (
         rf'(?:[^"\x00-\x1f\x{{feff}}{separator}{more}]{alternative})'
         for more in (r"\s'", "", r"\s")
     )
-    return f"{first}(?:{inner}*{last})?"
+    return f" *{first}(?:{inner}*{last})? *"
 
 
 def _has(data: bytes, pattern: str) -> bool:
@@ -253,7 +279,7 @@ def _check_rows(
         The rows and bytes before each block's end, and the file's checksum.
     """
     index, size, checksum = [(0, len(header))], file.size_bytes, zlib.crc32(header)
-    uses_shapes = not layout.dates  # in other cells, no digit matters except a leading zero
+    uses_shapes = not layout.has_dates  # in other cells, no digit matters except a leading zero
     regular_shapes = RegularShapes(layout.separator.encode())
     for block in _blocks(file.path, len(header)):
         file.check()
@@ -301,7 +327,7 @@ def _check_texts(
     sample = layout.scan(b"".join(lines)).collect()
     for name in names:
         cells = sample[name].drop_nulls().to_list()
-        is_clear = len(cells) > 50 and 20 * sum(map(_may_be_value, cells)) < len(cells)
+        is_clear = len(cells) > 50 and likely_kind(cells) == "text"
         is_clear |= options.types.get(name) == "text"
         if is_clear and rows > _SUBTOTAL_ROWS:
             continue
@@ -318,12 +344,6 @@ def _check_texts(
             typed = type_column(Column(name, texts), options)
             if typed.rule != Rule() or typed.remark or typed.misfit_count:
                 raise NotScannedError(f"{quoted(name)} has both text and other values")
-
-
-def _may_be_value(cell: str) -> bool:
-    cell = unicodedata.normalize("NFKC", cell)
-    is_time = bool(re.search(r"\d:\d\d|^-?P-?\d", cell))
-    return is_time or cell.lower() in _NOT_TEXT or looks_like_number(cell) or looks_like_date(cell)
 
 
 _SLICE_BYTES = 2**18

@@ -29,7 +29,7 @@ _WIDE_COLUMNS = 20
 """A row of a wider table counts as several."""
 
 _GRACE_S = 0.5
-"""A second table that arrives within this time of the last scan costs no extra pass."""
+"""A second table that arrives within this time of the last scan or query costs no extra pass."""
 
 _MIN_POLARS = (2, 2)
 
@@ -43,7 +43,7 @@ class LazyPlanner:
     def __init__(self, settings: TableSettings) -> None:
         self._settings = settings
         self._has_scanned = False
-        self._scanning: list[str] = []
+        self._busy: list[str] = []
 
     def scan(self, ctx: Context, name: str, options: Options) -> Reading | str:
         from vgd_kernel.features.tables.nodes._formats.sources import local_files
@@ -67,7 +67,7 @@ class LazyPlanner:
             return reason
         from vgd_kernel.features.tables.plan import chain, sources
 
-        self._scanning.append(run_id := platform(ctx).run_id)
+        self._busy.append(run_id := platform(ctx).run_id)
         try:
             table: Any = sources.plan_source(name, paths, format, options, work)
         except NotScannedError as reason:
@@ -77,7 +77,7 @@ class LazyPlanner:
         except MemoryError:
             raise OutOfMemoryError("the files cannot be scanned", "Raise the limit.") from None
         finally:
-            self._scanning.remove(run_id)
+            self._busy.remove(run_id)
         chain.begin(ctx, table)
         self._has_scanned = True
         reading: Reading = replace(table.scan.reading, files=[path.name for path in paths])
@@ -90,7 +90,11 @@ class LazyPlanner:
         from vgd_kernel.features.tables.plan.chain import Link
 
         link = Link(ctx, step, self._settings)
-        return await link.handle(msg, link.step(step, msg, values))
+        self._busy.append(run_id := platform(ctx).run_id)
+        try:
+            return await link.handle(msg, link.step(step, msg, values))
+        finally:
+            self._busy.remove(run_id)
 
     async def write(self, ctx: Context, node: Any, msg: Message, write: Write) -> Message | None:
         from vgd_kernel.features.tables.plan.chain import Link
@@ -103,7 +107,7 @@ class LazyPlanner:
 
         since_s = time.monotonic()
         while waiting.holds(msg):
-            if platform(ctx).run_id in self._scanning:
+            if platform(ctx).run_id in self._busy:
                 since_s = time.monotonic()
             elif time.monotonic() - since_s > _GRACE_S:
                 link = Link(ctx, step, self._settings)

@@ -14,7 +14,7 @@ import zlib
 from abc import abstractmethod
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any
 
@@ -26,18 +26,22 @@ from vgd_kernel.features.tables.nodes._formats.files import read_file
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.reader import joined, read_table
 from vgd_kernel.features.tables.nodes._formats.sources import Source, local_files
-from vgd_kernel.features.tables.nodes._frames import to_table
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows
+from vgd_kernel.features.tables.nodes.select_columns import SelectColumns
 from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.features.tables.plan.files import ChangedError, File, Scan, options_key
 from vgd_kernel.features.tables.plan.lowering import NotLowered, Query
-from vgd_kernel.features.tables.plan.lowering.dtypes import copy_of_arrow, is_arrow_text
+from vgd_kernel.features.tables.plan.lowering.dtypes import (
+    copy_of_arrow,
+    from_pandas,
+    is_arrow_text,
+)
 from vgd_kernel.features.tables.plan.lowering.loaded_groups import (
     in_group_order,
     without_group_order,
 )
-from vgd_kernel.features.tables.plan.lowering.query import LABEL
+from vgd_kernel.features.tables.plan.lowering.query import LABEL, copies_of, needed_columns
 from vgd_kernel.features.tables.plan.process import QueryError, spool
 from vgd_kernel.features.tables.plan.work import OutOfMemoryError, Work, scratch_folder
 from vgd_kernel.features.tables.settings import TableSettings
@@ -198,18 +202,22 @@ class LazyTable(Deferred):
             yield result
 
     def _execute(self, view: View | None, scratch: Path, work: Work) -> tuple[Spooled, Any]:
-        query = self._distributed(scratch, work)
+        query = _with_stored_tables(self._distributed(scratch, work), scratch)
         query, keys = without_group_order(query) if view is None else (query, ())
-        output = query.build(has_labels=True)
-        output, outputs = output if view is None else view(output), list[Path]()
+        outputs, paths = list[pl.LazyFrame](), list[Path]()
+
+        def output(frame: pl.LazyFrame) -> pl.LazyFrame:
+            outputs.append(view(frame) if view else frame)
+            return outputs[0]
 
         def run(frames: Sequence[pl.LazyFrame]) -> list[pl.DataFrame]:
-            results = list(zip(frames, spool(frames, scratch, work), strict=True))
-            outputs.extend(path for frame, path in results if frame is output)
-            return [pl.DataFrame() if path in outputs else _load(path, work) for _, path in results]
+            results = spool(frames, scratch, work)
+            if outputs and frames[-1] is outputs[0]:  # which may not fit in memory
+                paths.append(results.pop())
+            return [*(_load(path, work) for path in results), pl.DataFrame()][: len(frames)]
 
-        _, verdict = lowering.execute(query, [output], run)
-        return Spooled(outputs[-1], verdict.dtypes, keys), verdict.warnings
+        _, verdict = lowering.execute(query, output, run)
+        return Spooled(paths[0], verdict.dtypes, keys), verdict.warnings
 
     def _distributed(self, scratch: Path, work: Work) -> Query:
         """Return the query, after the cluster has computed its share if it is to be used."""
@@ -403,9 +411,12 @@ class StepTable(LazyTable):
         self.step = step.model_copy()  # warnings find their table by its identity
         self.outcome: Outcome | None = None
         self.why_local: str | None = None
-        inputs = [each if isinstance(each, LazyTable) else to_table(each) for each in values]
+        inputs = [each if isinstance(each, LazyTable) else _in_memory(each) for each in values]
+        is_filter = getattr(step, "how", "") in ("semi", "anti")  # other joins renumber the rows
         queries = [
-            each.query if isinstance(each, LazyTable) else _query_of(each, is_first=not at)
+            each.query
+            if isinstance(each, LazyTable)
+            else _query_of(each, keeps_labels=is_filter and not at)
             for at, each in enumerate(inputs)
         ]
         super().__init__(lowering.lower(self.step, queries), settings, inputs)
@@ -451,21 +462,49 @@ class StepTable(LazyTable):
         return frame
 
 
+def _with_stored_tables(query: Query, scratch: Path) -> Query:
+    """Put the used columns of tables in memory into files; in a plan they would cost far more."""
+    needed = needed_columns(query)
+
+    def changes(part: Query) -> dict[str, Any]:
+        if not part.is_in_memory:
+            return {}
+        used, path = needed[part], scratch / f"{id(part)}.arrow"
+        columns = part.frame.collect_schema().names()
+        names = [name for name in columns if used is None or name in used] or columns[:1]
+        part.build().select(names).collect().write_ipc(path)
+        return {"operation": partial(pl.scan_ipc, path, glob=False, hive_partitioning=False)}
+
+    return copies_of(query, changes)[query]
+
+
 def _size_bytes(frame: pd.DataFrame) -> int:
     return int(frame.memory_usage(deep=True, index=False).sum())
 
 
-def _query_of(frame: pd.DataFrame, *, is_first: bool) -> Query:
-    """Return the query for a table in memory that is joined with a deferred one."""
-    if is_first and not frame.index.equals(pd.RangeIndex(len(frame))):
-        raise NotLowered("The first table is in memory and has its own row labels.")
+def _in_memory(value: Any) -> pd.DataFrame:
+    """Return a table as a step first makes it, and with Arrow's type for Decimals that fit it."""
+    frame = SelectColumns().apply(value)[0]
     for name, column in frame.items():
-        if column.dtype == object and pd.api.types.infer_dtype(column) not in ("string", "date"):
-            raise NotLowered(f'Column "{name}" contains Python objects.')
-    try:
-        return lowering.scan(pl.from_pandas(frame).lazy(), frame)
-    except (ValueError, TypeError, pa.ArrowException, pl.exceptions.PolarsError):
-        raise NotLowered("One of its tables has columns that only pandas supports.") from None
+        if column.dtype == object and pd.api.types.infer_dtype(column) == "decimal":
+            with contextlib.suppress(ValueError, TypeError):
+                array = pa.array(column)
+                frame[name] = pd.arrays.ArrowExtensionArray(
+                    array.cast(pa.decimal128(38, array.type.scale))
+                )
+    return frame
+
+
+def _query_of(frame: pd.DataFrame, *, keeps_labels: bool) -> Query:
+    """Return the query for a table in memory that is joined with a deferred one."""
+    index, labels = frame.index, None
+    if keeps_labels and not index.equals(pd.RangeIndex(len(frame))):
+        if not (index.dtype == "int64" and index.is_unique and (index >= 0).all()):
+            raise NotLowered("The first table is in memory and has its own row labels.")
+        labels = pl.Series(index.to_numpy())
+    return replace(
+        lowering.scan(from_pandas(frame).lazy(), frame), is_in_memory=True, labels=labels
+    )
 
 
 _BLOCK_BYTES = 4 * 2**20

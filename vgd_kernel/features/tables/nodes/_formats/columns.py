@@ -225,7 +225,7 @@ def type_column(column: Column, options: Options) -> TypedColumn:
     if column.texts is None or (own_kind and column.texts.null_count == len(column.texts)):
         return TypedColumn(column.values, Rule("native"))
     sample = _sample(column.texts)
-    kind = forced or own_kind or _likely_kind(sample)
+    kind = forced or own_kind or likely_kind(sample)
     if kind == "duration" and not (forced or own_kind or count(matches(column.texts, DURATION))):
         kind = "text"  # times of day
     if kind == "text":
@@ -345,7 +345,7 @@ def _sample(texts: Any) -> list[str]:
     return sample if len(sample) > 50 or not texts.null_count else _sample(texts.drop_null())
 
 
-def _likely_kind(sample: list[str]) -> str:
+def likely_kind(sample: list[str]) -> str:
     if not "".join(sample).isascii():
         sample = [unicodedata.normalize("NFKC", cell) for cell in sample]
     blanks = NULL_MARKERS | ERROR_MARKERS

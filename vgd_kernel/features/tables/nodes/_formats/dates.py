@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
 from typing import Any
 
@@ -15,6 +16,8 @@ from vgd_kernel.features.tables.nodes._helpers.times import zone_of
 
 MAX_FORMATS = 8
 """Most date formats in one column."""
+
+UTC = "Z|[+]00(?::?00)?"
 
 _MONTH_NAMES = (
     "january januar jänner janvier enero gennaio januari janeiro",
@@ -76,8 +79,8 @@ def read_dates(texts: Any, order: DateOrder, *, is_forced: bool) -> tuple[Any, R
     Raises:
         MixedDatesError: No order fits all cells, or only some have a time zone.
     """
-    if (days := _plain_days(texts)) is not None:
-        return days, Rule("date", formats=["%Y-%m-%d"])
+    if plain := _plain_dates(texts):
+        return plain
     distinct = pc.unique(texts).drop_null()
     cells = pd.Series(distinct.to_pylist(), dtype=object)
     steps = _to_english(cells)
@@ -119,14 +122,24 @@ def _is_closer(dates: pd.Series[Any], others: list[pd.Series[Any]]) -> bool:
     return bool(dates.max() - dates.min() < best.max() - best.min())
 
 
-def _plain_days(texts: Any) -> Any:
-    """Fast path: parse a column of only ISO dates such as ``2024-01-31``, else None."""
-    if not pc.all(pc.match_substring_regex(texts, r"^[1-9]\d{3}-\d\d-\d\d$")).as_py():
+def _plain_dates(texts: Any) -> tuple[Any, Rule] | None:
+    """Fast path: parse a column of only ISO dates, or of ISO times that are local or in UTC."""
+    first = str(texts.drop_null()[:1].to_pylist())[2:-2]
+    pattern, zone = r"^[1-9]\d{3}-\d\d-\d\d", "UTC" if re.search(f":.*({UTC})$", first) else None
+    if first[10:11] in ("T", " "):
+        pattern += first[10] + r"\d\d:\d\d:[0-5]\d(\.\d{1,9})?" + f"({UTC})" * bool(zone)
+    if not pc.all(pc.match_substring_regex(texts, pattern + "$")).as_py():
         return None
-    try:
-        return texts.cast(pa.timestamp("us"))
-    except pa.ArrowInvalid:
-        return None
+    others = texts.filter(pc.not_equal(pc.binary_length(texts), len(first)))
+    others = others.filter(pc.not_equal(pc.match_substring(others, "."), "." in first))
+    formats = [_format_of(each, "dmy") for each in (first, *others[:1].to_pylist())]
+    for unit in ("us", "ns"):
+        with contextlib.suppress(pa.ArrowInvalid):
+            dates = texts.cast(pa.timestamp(unit, zone))
+            with contextlib.suppress(pa.ArrowInvalid):  # unless it has nanoseconds
+                dates = dates.cast(pa.timestamp("us", zone))
+            return dates, Rule("date", formats=formats)
+    return None
 
 
 def _choose(cells: pd.Series[Any], tries: dict[Any, pd.Series[Any]], formats: str) -> Any:

@@ -61,6 +61,8 @@ CHUNK_BYTES = 4 * 2**20
 MAX_COLUMNS = 16_384
 """As in Excel."""
 
+NOT_A_NUMBER = ("NaN", "nan")
+
 _DIGITS = pa.large_binary()
 """Numeric columns are read as binary, which skips UTF-8 validation."""
 
@@ -178,8 +180,10 @@ def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> 
     text = decoded(head, "utf-8", is_whole=False)
     _refuse_binary(text[:8192])
     dialect = dialect_of(text, options)
+    if '\\"' in text and not (dialect := split(text[: text.rfind("\n")], dialect)[1]).escape:
+        return None
     rows, lines = first_rows(text, dialect, (options.header_row or 0) + 3 * END_ROWS)
-    if dialect.is_padded or not dialect.separator.isascii() or '\\"' in text or len(rows) < 5:
+    if dialect.is_padded or not dialect.separator.isascii() or len(rows) < 5:
         return None
     header = _header(rows[:-1], dialect, encoding, options, reading)
     body = rows[header.end : -1]
@@ -242,6 +246,7 @@ def _parse(
     parsing = csv.ParseOptions(
         delimiter=dialect.separator,
         quote_char=dialect.quote or False,
+        escape_char=dialect.escape or False,
         newlines_in_values=has_lines,  # Arrow reads a later one correctly or raises
         ignore_empty_lines=False,  # so that rows keep their numbers
     )
@@ -304,7 +309,8 @@ def _columns(
 
 def _is_plain(rule: Rule) -> bool:
     """Return whether Arrow either parses such cells as we do or raises."""
-    if rule.steps or rule.blanks or rule.thousands or rule.is_mixed or rule.caveat:
+    blanks = set(rule.blanks).difference(NOT_A_NUMBER if rule.decimal else ())
+    if rule.steps or blanks or rule.thousands or rule.is_mixed or rule.caveat:
         return False
     return rule.kind == "number" or bool(rule.formats and all(map(_ISO.fullmatch, rule.formats)))
 

@@ -53,7 +53,10 @@ def dialect_of(text: str, options: Options) -> Dialect:
         quote = "'"
     declared = _DECLARATION.match(text)
     separator = options.separator or (declared[1] if declared else _separator(sample, quote))
-    is_padded = separator == " " or (bool(quote) and f"{separator} {quote}" in sample)
+    is_padded = separator == " "
+    if quote and f"{separator} {quote}" in sample:  # unless that is the end of a quoted cell
+        cell = rf"(?m)(^|{re.escape(separator)})(?:{quote}[^{quote}]*{quote})+"
+        is_padded |= f"{separator} {quote}" in re.sub(cell, r"\1x", sample)
     return Dialect(separator, quote, is_padded=is_padded)
 
 

@@ -9,6 +9,16 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
+from vgd_kernel.features.tables.nodes._helpers.decimals import (
+    arrow_math,
+    cast_decimals,
+    common_digits,
+    decimal_digits,
+    decimal_floats,
+    is_arrow_decimal,
+)
+from vgd_kernel.features.tables.nodes._helpers.noise import float_formula
+
 _OVERFLOW = "An integer result exceeds 9.2e18. Calculate with floats instead."
 
 
@@ -21,13 +31,36 @@ def to_decimal(value: Any) -> Any:
     return None if number.is_nan() or "_" in str(value) else number
 
 
-def as_decimals(values: Any) -> Any:
+def decimal_objects(values: Any) -> Any:
     """Return a column as Decimal objects."""
     return pd.Series([to_decimal(value) for value in values], index=values.index, dtype=object)
 
 
+def as_decimals(values: Any, digits: Any = None) -> Any:
+    """Return a column as decimals: Arrow's if it has those, or fits a precision and scale."""
+    if not digits and is_arrow_decimal(values):
+        return values
+    cast = cast_decimals(values, digits, values.index) if digits else None
+    return decimal_objects(values) if cast is None else cast
+
+
+def repeat_decimal(value: Any, index: Any, precision: int = 0) -> Any:
+    """Return a column of one number, with the digits that it shows."""
+    if (number := to_decimal(value)) is not None and number.is_finite():
+        whole, _, fraction = f"{number:f}".lstrip("-0").partition(".")
+        if (count := len(whole + fraction)) <= 38:
+            import pyarrow as pa
+
+            cell = pa.scalar(number, pa.decimal128(max(1, count, precision), len(fraction)))
+            chunk = pa.repeat(cell, min(len(index), 2**16))  # all chunks share its memory
+            cells = pa.chunked_array([chunk] * (len(index) // 2**16 + 1))[: len(index)]
+            return pd.Series(pd.arrays.ArrowExtensionArray(cells), index)
+    return pd.Series(number, index=index, dtype=object)
+
+
 def as_floats(values: Any) -> Any:
     """Return a column of numbers as an array, with NaN for empty cells."""
+    values = decimal_floats(values) if is_arrow_decimal(values) else values
     return values.to_numpy(dtype="float64", na_value=np.nan)
 
 
@@ -57,10 +90,12 @@ def expect_negatable(values: Any) -> Any:
 def float_math(left: Any, sign: str, right: Any, *more: Any) -> Any:
     """Calculate without binary noise, from left to right: 3 * 1.1 is 3.3."""
     result = apply_operator(left, sign, right)
-    if (cells := pd.Series(result)).dtype in ("float64", "Float64"):
-        size = abs(left * 1.0) + abs(right * 1.0) if sign in "+-" else abs(result)
-        clean = drop_noise(as_floats(cells), as_floats(pd.Series(size)))
-        result = pd.Series(clean, cells.index, cells.dtype) if np.ndim(result) else clean[0]
+    if (cells := pd.Series(result, copy=False)).dtype in ("float64", "Float64"):
+        sides = [as_floats(pd.Series(side)) for side in (left, right)]
+        clean = float_formula((0, sign, 1), sides)
+        result = (
+            pd.Series(clean, cells.index, cells.dtype, copy=False) if np.ndim(result) else clean[0]
+        )
     return float_math(result, *more) if more else result
 
 
@@ -79,16 +114,6 @@ def float_divmod(left: Any, sign: str, right: Any) -> Any:
     return pd.Series(clean, cells.index, cells.dtype) if np.ndim(result) else clean[0]
 
 
-def drop_noise(numbers: Any, sizes: Any) -> Any:
-    """Round an array to 8 decimal places (large sizes to fewer) where only binary noise is lost."""
-    scale: Any = 1e8
-    if (sizes >= 1e6).any():
-        scale = np.select([sizes < 1e6, sizes < 1e10, sizes < 1e13], [1e8, 1e4, 1e2], np.nan)
-    with np.errstate(all="ignore"):
-        rounded = np.rint(numbers * scale) / scale + 0.0
-        return np.where(abs(rounded - numbers) <= sizes * 2.0**-51, rounded, numbers)
-
-
 def integer_divisor(values: Any) -> Any:
     """Return integers as floats if one is 0, because pandas' nullable 1 // 0 is 0."""
     return values * 1.0 if pd.Series(values == 0).any() else values
@@ -96,29 +121,67 @@ def integer_divisor(values: Any) -> Any:
 
 def decimal_math(left: Any, sign: str, right: Any) -> Any:
     """Calculate with two columns, or compare them, without rounding."""
-    pairs = zip(as_decimals(left), as_decimals(right), strict=True)
+    if (result := arrow_math(left, sign, right)) is not None:
+        return result
+    pairs = zip(decimal_objects(left), decimal_objects(right), strict=True)
     with decimal.localcontext(prec=100):
         cells = [None if a is None or b is None else apply_operator(a, sign, b) for a, b in pairs]
     return pd.Series(cells, index=left.index, dtype=object)
 
 
+def decimal_abs(values: Any) -> Any:
+    """Return the absolute values of decimals; Python's own would be rounded to 28 digits."""
+    with decimal.localcontext(prec=100):
+        return values.abs() if is_arrow_decimal(values) else values.fillna(np.nan).abs()
+
+
 def decimal_extreme(function: str, *columns: Any) -> Any:
     """Return the exact min or max of one column, or of each row of several."""
-    pick, cells = min if function == "min" else max, [as_decimals(each) for each in columns]
+    digits, index = common_digits(*columns), columns[0].index
+    cells = [as_decimals(each, digits) for each in columns]
+    if all(map(is_arrow_decimal, cells)):
+        import pyarrow as pa
+        from pyarrow import compute
+
+        arrays, name = [pa.array(each) for each in cells], f"{function}_element_wise"
+        result = compute.call_function(name if len(cells) > 1 else function, arrays)
+        return cast_decimals(
+            result if len(cells) > 1 else pa.repeat(result, len(index)), digits, index
+        )
+    pick, cells = min if function == "min" else max, [decimal_objects(each) for each in columns]
     rows: Any = cells if len(cells) == 1 else zip(*cells, strict=True)
     picks = [pick((cell for cell in row if cell is not None), default=None) for row in rows]
-    return pd.Series(picks[0] if len(cells) == 1 else picks, index=cells[0].index, dtype=object)
+    return pd.Series(picks[0] if len(cells) == 1 else picks, index=index, dtype=object)
 
 
 def compare_exactly(left: Any, sign: str, right: Any) -> Any:
     """Compare two columns as numbers, including the digits that a float cannot hold."""
-    first, second = (as_floats(pd.to_numeric(side, errors="coerce")) for side in (left, right))
+    has_arrow = is_arrow_decimal(left) or is_arrow_decimal(right)
+    if has_arrow and (result := arrow_math(left, sign, right)) is not None:
+        return result
+    first, second = (
+        as_floats(side if is_arrow_decimal(side) else pd.to_numeric(side, errors="coerce"))
+        for side in (left, right)
+    )
     result = apply_operator(first, sign, second)
     is_close = np.isclose(first, second, rtol=1e-14, atol=0)
     if "O" not in (left.dtype.kind, right.dtype.kind):
         is_close &= abs(first) >= 2**53
-    result[is_close] = decimal_math(left[is_close], sign, right[is_close]).to_numpy(bool)
+    ties = decimal_objects(left[is_close]), sign, right[is_close]
+    result[is_close] = decimal_math(*ties).to_numpy(bool)
     return pd.Series(result, index=left.index)
+
+
+def is_among(values: Any, numbers: Any) -> Any:
+    """Return for each cell whether it is exactly one of some numbers."""
+    if not is_arrow_decimal(values):
+        return decimal_objects(values).isin(numbers)
+    import pyarrow as pa
+    from pyarrow import compute
+
+    casts = (cast_decimals([each], decimal_digits(values), None) for each in numbers)
+    items = pa.array([each[0] for each in casts if each is not None], values.dtype.pyarrow_dtype)
+    return pd.Series(np.array(compute.is_in(pa.array(values), items)), values.index)
 
 
 def round_decimal(values: Any, digits: int = 0, half_even: bool = False) -> Any:
@@ -135,6 +198,18 @@ def round_decimal(values: Any, digits: int = 0, half_even: bool = False) -> Any:
             return values
         cells = [None if pd.isna(value) else int(exact(value)) for value in values]
         return pd.Series(cells, index=values.index, dtype=values.dtype)
+    if is_arrow_decimal(values):
+        import pyarrow as pa
+        from pyarrow import compute
+
+        (precision, scale), places = decimal_digits(values), max(digits, 0)
+        wide = pa.array(values).cast(pa.decimal256(76, scale))
+        rounded = compute.round(
+            wide, digits, "half_to_even" if half_even else "half_towards_infinity"
+        )
+        size = min(38, precision - scale + places + 1), places
+        if (cast := cast_decimals(rounded, size, values.index)) is not None:
+            return cast
     if values.dtype.kind != "f":
         return pd.Series([exact(value) for value in values], index=values.index, dtype=object)
     numbers, is_short = as_floats(values), values.dtype.itemsize < 8
@@ -176,14 +251,17 @@ __all__ = (
     "as_floats",
     "clean_sum",
     "compare_exactly",
+    "decimal_abs",
     "decimal_extreme",
     "decimal_math",
-    "drop_noise",
+    "decimal_objects",
     "expect_negatable",
     "float_divmod",
     "float_math",
     "integer_divisor",
     "integer_math",
+    "is_among",
+    "repeat_decimal",
     "round_decimal",
     "round_down",
     "round_up",

@@ -8,6 +8,8 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
+from vgd_kernel.features.tables.nodes._helpers.decimals import decimal_floats, is_arrow_decimal
+
 
 def allow_gaps(data: Any) -> Any:
     """Return a column or table in types that can hold empty cells."""
@@ -107,6 +109,8 @@ def parse_numbers(values: Any) -> Any:
     """Convert to numbers; an invalid cell becomes empty, and integers stay integers."""
     if values.dtype.name == "null[pyarrow]":
         return values.astype("float64")
+    if is_arrow_decimal(values):
+        return decimal_floats(values)
     numbers = pd.to_numeric(values, errors="coerce")
     is_read = numbers.notna().to_numpy()
     if numbers.dtype.kind != "f" or is_read.all() or not is_read.any():

@@ -9,10 +9,17 @@ import numpy as np
 import pandas as pd
 
 from vgd_kernel.features.tables.nodes._helpers.arithmetic import (
-    as_decimals,
     as_floats,
     clean_sum,
+    decimal_objects,
     float_math,
+)
+from vgd_kernel.features.tables.nodes._helpers.decimals import (
+    arrow_sums,
+    cast_decimals,
+    decimal_digits,
+    decimal_floats,
+    is_arrow_decimal,
 )
 from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps
 
@@ -37,12 +44,18 @@ def add_up(values: Any, groups: Any, running: bool = False) -> Any:
                 return rough
     if kind != "O":
         return add(values)
+    if is_arrow_decimal(values) and (sums := arrow_sums(values, add, running)) is not None:
+        return sums
     with decimal.localcontext(prec=100):
-        exact = as_decimals(values).fillna(decimal.Decimal(0))
+        exact = decimal_objects(values).fillna(decimal.Decimal(0))
         if running:
             sums = exact.groupby(groups, observed=True).transform(pd.Series.cumsum)
-            return sums.mask(values.isna())
-        return as_decimals(add(exact))
+            sums = sums.mask(values.isna())
+        else:
+            sums = decimal_objects(add(exact))
+    digits = decimal_digits(values)
+    cast = cast_decimals(sums, (38, digits[1]), sums.index) if digits else None
+    return sums if cast is None else cast
 
 
 def column_sum(values: Any, running: bool = False) -> Any:
@@ -54,6 +67,9 @@ def column_sum(values: Any, running: bool = False) -> Any:
 def group_means(values: Any, groups: Any) -> Any:
     """Return the mean of each group without binary noise: that of 0.1 and 0.2 is 0.15."""
     grouped = values.groupby(groups, observed=False)
+    if is_arrow_decimal(values):
+        counts = grouped.count().astype("int64")
+        return float_math(decimal_floats(add_up(values, groups)), "/", counts)
     if values.dtype not in ("float64", "Float64"):
         return grouped.mean()
     return float_math(add_up(values, groups), "/", grouped.count())

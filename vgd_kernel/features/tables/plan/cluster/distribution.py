@@ -17,7 +17,7 @@ from vgd_kernel.features.tables.plan.cluster import tasks
 from vgd_kernel.features.tables.plan.cluster.graph import Graph, Partition
 from vgd_kernel.features.tables.plan.cluster.partitions import Partitioner, Sources
 from vgd_kernel.features.tables.plan.lowering.dtypes import to_pandas
-from vgd_kernel.features.tables.plan.lowering.query import Check, Query, Transform
+from vgd_kernel.features.tables.plan.lowering.query import Check, Query, Transform, copies_of
 from vgd_kernel.features.tables.plan.lowering.results import judge
 from vgd_kernel.features.tables.plan.work import Work
 
@@ -74,16 +74,11 @@ def distribute(query: Query, sources: Sources, client: Any, scratch: Path, work:
             run([], [(part, check)])
     frames = run(results, [(part, check) for part, check in checks if not check.is_guard])
     computed = dict(zip(results, frames, strict=True))
-    copies: dict[Query, Query] = {}
-    for part in query.walk():
-        copies[part] = replace(
-            part,
-            inputs=[copies[each] for each in part.inputs],
-            arguments=[copies[each] for each in part.arguments],
-            checks=[settled.get(check, check) for check in part.checks],
-            computed=computed.get(part),
-        )
-    return copies[query]
+
+    def changes(part: Query) -> dict[str, Any]:
+        return {"checks": [settled.get(x, x) for x in part.checks], "computed": computed.get(part)}
+
+    return copies_of(query, changes)[query]
 
 
 def _download(

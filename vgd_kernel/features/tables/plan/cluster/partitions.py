@@ -16,7 +16,13 @@ from dask.task_spec import Task
 from vgd_kernel.features.tables.plan.cluster import tasks
 from vgd_kernel.features.tables.plan.cluster.graph import Graph, Partition, remote
 from vgd_kernel.features.tables.plan.files import File
-from vgd_kernel.features.tables.plan.lowering.query import HIDDEN, LABEL, Query, Transform
+from vgd_kernel.features.tables.plan.lowering.query import (
+    HIDDEN,
+    LABEL,
+    Query,
+    Transform,
+    needed_columns,
+)
 
 PARTITION_ROWS = 2_000_000
 _MAX_BUCKETS = 32
@@ -33,20 +39,6 @@ class _Stage:
 
     partitions: Sequence[Partition]
     views: Sequence[Sequence[Partition]] = ()
-
-
-def needed_columns(query: Query) -> dict[Query, frozenset[str] | None]:
-    """Return which columns of each result are used (None: all), so that only those are moved."""
-    needed: dict[Query, frozenset[str] | None] = {query: None}
-    for part in reversed(list(query.walk())):
-        passed = needed[part] if part.passes else frozenset()
-        for each in part.inputs:
-            known = needed.get(each, frozenset())
-            if passed is None or known is None or part.reads is None:
-                needed[each] = None
-            else:
-                needed[each] = known | passed | part.reads
-    return needed
 
 
 class Partitioner:

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import pickle
 from collections.abc import Collection, Mapping, Sequence
+from decimal import Decimal
+from functools import lru_cache
 from typing import Any
 
 import numpy as np
@@ -25,17 +28,21 @@ _NAMED: Mapping[str, pl.DataType] = {
         pl.Boolean, pl.String,
     )
 } | {"bool": pl.Boolean(), "bool[pyarrow]": pl.Boolean(), "str": pl.String()}  # fmt: skip
+_DAYS = "date32[day][pyarrow]"
 
 
+@lru_cache(256, typed=True)
 def polars_type(dtype: Any) -> pl.DataType | None:
     """Return the type in which polars calculates as pandas does; None if there is none."""
+    if isinstance(dtype, pd.ArrowDtype) and pa.types.is_decimal128(arrow := dtype.pyarrow_dtype):
+        return pl.Decimal(arrow.precision, arrow.scale) if arrow.scale >= 0 else None
     if dtype.kind in "Mm" and not isinstance(dtype, pd.ArrowDtype):
         unit: Any = getattr(dtype, "unit", None) or np.datetime_data(dtype)[0]
         unit, zone = "ms" if unit == "s" else unit, getattr(dtype, "tz", None)
         if zone is not None and zone_name(zone).startswith(("UTC+", "UTC-")):
             return None
         return pl.Duration(unit) if dtype.kind == "m" else pl.Datetime(unit, zone and str(zone))
-    return _NAMED.get(dtype.name.lower())
+    return pl.Date() if dtype.name == _DAYS else _NAMED.get(dtype.name.lower())
 
 
 def column_type(column: pd.Series[Any]) -> pl.DataType | None:
@@ -65,8 +72,7 @@ def cells(probe: pd.DataFrame, name: str) -> pl.Expr:
     column = probe[name]
     if column.dtype.kind == "f":
         return pl.col(name).fill_nan(None)
-    is_held = column.dtype == object or str(column.dtype).startswith(("decimal", "date32"))
-    is_plain = is_held and kind_of(column) in ("date", "number")
+    is_plain = column.dtype == object and kind_of(column) in ("date", "number")
     if is_plain or is_text(column) or polars_type(column.dtype) is not None:
         return pl.col(name)
     raise unsupported(name, column.dtype)
@@ -91,45 +97,70 @@ def make_probe(
         origins: Supply Python objects, such as dates, of which ``like`` has none left.
     """
     columns = {}
-    cache: dict[tuple[str, bool], pd.Series[Any]] = {}
-    for name, column in like.items():
-        is_generic = column.dtype.kind in "iufb" or isinstance(column.dtype, pd.StringDtype)
-        key = repr(column.dtype), name in gaps
-        if is_generic and key in cache:
-            columns[name] = cache[key]
+    for name, dtype in like.dtypes.items():
+        has_gap = name in gaps and not (isinstance(dtype, np.dtype) and dtype.kind in "iub")
+        if dtype.kind in "iufbMm" or polars_type(dtype) is not None:
+            columns[name] = _made_up(dtype, has_gap)
             continue
-        if column.dtype.kind == "O" and not column.count():
+        if not (column := like[name]).count():
             own = (each[name] for each in origins if name in each)
-            column = next((each for each in own if column.dtype in (object, each.dtype)), column)
-            column = column.astype(like[name].dtype)
-        values = _values(column)
-        if name in gaps and not (isinstance(column.dtype, np.dtype) and column.dtype.kind in "iub"):
-            values.iloc[-1] = None
-        columns[name] = cache[key] = values
-    return pd.DataFrame(columns)
+            column = next((each for each in own if dtype in (object, each.dtype)), column).astype(
+                dtype
+            )
+        known = dtype.categories if isinstance(dtype, pd.CategoricalDtype) else column.dropna()
+        values = WORDS if is_strings(column) else ((list(known[:_ROWS]) or [None]) * _ROWS)[:_ROWS]
+        columns[name] = _column(list(values), dtype, has_gap)
+    return pd.DataFrame(columns, index=pd.RangeIndex(_ROWS), copy=False)
 
 
-def _values(column: pd.Series[Any]) -> pd.Series[Any]:
-    dtype, numbers = column.dtype, np.arange(1, _ROWS + 1)
-    values: Any
-    if is_strings(column):
-        values = list(WORDS)
-    elif dtype.kind in "iufb":
+@lru_cache(256, typed=True)
+def _made_up(dtype: Any, has_gap: bool) -> pd.Series[Any]:
+    numbers = np.arange(1, _ROWS + 1)
+    values: Any = list(WORDS)
+    if dtype.kind in "iufb":
         values = {"f": numbers + 0.25, "b": numbers % 2 == 1}.get(dtype.kind, numbers)
+    elif isinstance(kind := polars_type(dtype), pl.Decimal):
+        values = [Decimal(int(each)).scaleb(-kind.scale) for each in numbers]
     elif dtype.kind in "Mm":
         values = pd.to_timedelta(numbers * 90_061, unit="s")
         if dtype.kind == "M":
             values += pd.Timestamp("2024-01-01", tz=getattr(dtype, "tz", None))
-    else:
-        known = dtype.categories if isinstance(dtype, pd.CategoricalDtype) else column.dropna()
-        values = ((list(known[:_ROWS]) or [None]) * _ROWS)[:_ROWS]
-    return pd.Series(values, dtype=dtype)
+    return _column(values, dtype, has_gap)
+
+
+def _column(values: Any, dtype: Any, has_gap: bool) -> pd.Series[Any]:
+    column = pd.Series(values, dtype=dtype)
+    if has_gap:
+        column.iloc[-1] = None
+    return column
 
 
 def nullable(dtype: Any) -> Any:
     """Return the dtype of a column once it has an empty cell."""
     is_strict = isinstance(dtype, np.dtype) and dtype.kind in "iub"
     return allow_gaps(pd.Series([], dtype=dtype)).dtype if is_strict else dtype
+
+
+def from_pandas(frame: pd.DataFrame) -> pl.DataFrame:
+    """Return a table for a query; objects such as lists and dicts pass through it as bytes.
+
+    Raises:
+        NotLowered: A column cannot be restored afterward.
+    """
+    columns = []
+    for name, column in frame.items():
+        kind = pd.api.types.infer_dtype(column) if column.dtype == object else ""
+        try:
+            if kind in ("", "string", "date", "boolean", "integer", "floating"):
+                columns.append(pl.from_pandas(column.to_frame()).to_series())
+            elif kind_of(column) in ("number", "date"):
+                raise TypeError(kind)
+            else:
+                dumps = [None if each is None else pickle.dumps(each) for each in column]
+                columns.append(pl.Series(str(name), dumps, pl.Binary))
+        except Exception:  # noqa: BLE001 - an object may raise anything when it is pickled
+            raise NotLowered(f'Column "{name}" has values that only pandas supports.') from None
+    return pl.DataFrame(columns)
 
 
 def to_pandas(table: pl.DataFrame, dtypes: Mapping[Any, Any]) -> pd.DataFrame:
@@ -153,9 +184,12 @@ def to_pandas(table: pl.DataFrame, dtypes: Mapping[Any, Any]) -> pd.DataFrame:
 
 def copy_of_arrow(name: str, column: Any, dtype: Any) -> pd.Series[Any]:
     """Convert a chunked array like `to_pandas`, to a column that shares no memory with it."""
+    values: Any
     kind, chunks = column.type, column.chunks or [pa.array([], column.type)]
+    if isinstance(dtype, pd.ArrowDtype) and dtype.pyarrow_dtype == kind:
+        return pd.Series(pd.arrays.ArrowExtensionArray(pa.concat_arrays(chunks)))
     if dtype.kind == "f" and pa.types.is_floating(kind):
-        values: Any = np.concatenate([each.to_numpy(zero_copy_only=False) for each in chunks])
+        values = np.concatenate([each.to_numpy(zero_copy_only=False) for each in chunks])
     elif dtype.kind in "iu" and pa.types.is_integer(kind):
         filled = (each.fill_null(0) if each.null_count else each for each in chunks)
         values = np.concatenate([each.to_numpy() for each in filled])
@@ -173,6 +207,8 @@ def _converted(column: pl.Series, dtype: Any) -> pd.Series[Any]:
     if isinstance(dtype, pd.ArrowDtype):
         return pd.Series(pd.arrays.ArrowExtensionArray(column.to_arrow().cast(dtype.pyarrow_dtype)))
     if dtype is not None and dtype == np.dtype(object):
+        if column.dtype == pl.Binary:  # see `from_pandas`
+            return pd.Series([each and pickle.loads(each) for each in column], dtype=object)  # noqa: S301
         objects = column.to_arrow().to_pandas(integer_object_nulls=True)
         return pd.Series(objects, dtype=object)
     if isinstance(dtype, pd.CategoricalDtype):

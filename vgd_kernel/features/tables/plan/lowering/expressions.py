@@ -10,6 +10,7 @@ import ast
 import copy
 import inspect
 from collections.abc import Mapping
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -17,11 +18,13 @@ import numpy as np
 import pandas as pd
 import polars as pl
 
+from vgd_kernel.features.tables.nodes._helpers.decimals import decimal_digits, is_arrow_decimal
+from vgd_kernel.features.tables.nodes._helpers.noise import float_formula
 from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._table import kind_of
+from vgd_kernel.features.tables.plan.lowering.decimals import decimal_math
 from vgd_kernel.features.tables.plan.lowering.dtypes import column_type, to_pandas, unsupported
-from vgd_kernel.features.tables.plan.lowering.floats import float_math
 from vgd_kernel.features.tables.plan.lowering.methods import COLUMN_WISE, IN_BATCHES, ROW_WISE
 from vgd_kernel.features.tables.plan.lowering.ordering import holds_words
 from vgd_kernel.features.tables.plan.lowering.query import (
@@ -62,10 +65,13 @@ class Translator:
         self.checks: list[Check] = []
         self.is_row_wise = True
         self._terms: dict[str, Term] = {}
+        self._values: dict[str, Any] = {}
 
     def value(self, node: ast.expr) -> Any:
         """Evaluate code on the probe with pandas."""
-        return evaluate(ast.unparse(node), {TABLE: self._probe})
+        if (code := ast.unparse(node)) not in self._values:
+            self._values[code] = evaluate(code, {TABLE: self._probe})
+        return self._values[code]
 
     def query(self, operation: Transform, source: Query) -> Query:
         return Query(
@@ -112,6 +118,29 @@ class Translator:
                 return self._calculate(
                     operator_of(symbol), self.term(left), self.term(right), value
                 )
+            case ast.Call(ast.Name("decimal_math"), [left, ast.Constant(str(symbol)), right]) if (
+                value.dtype != object
+            ):
+                kind = Term(value).type
+                return Term(value, decimal_math(self.term(left), symbol, self.term(right), kind))
+            case ast.Call(
+                ast.Name("compare_exactly"), [left, ast.Constant(str(symbol)), right]
+            ) if _are_comparable(self.value(left), self.value(right)):
+                return compare(operator_of(symbol), self.term(left), self.term(right), value)
+            case ast.Call(ast.Name("repeat_decimal"), [content, *_]):
+                return self._repeated(self.term(content), value)
+            case ast.Call(ast.Name("decimal_extreme"), [ast.Constant(str(name)), *items]) if (
+                value.dtype != object
+            ):
+                columns = [self.term(each).raw.cast(Term(value).type) for each in items]
+                if len(columns) > 1:
+                    return Term(value, getattr(pl, f"{name}_horizontal")(columns))
+                self.is_row_wise = False
+                return Term(value, getattr(columns[0], name)())
+            case ast.Call(ast.Attribute(column, "astype")) if (
+                value.dtype.kind == "M" and (days := self.term(column)).type == pl.Date
+            ):
+                return Term(value, days.raw.cast(Term(value).type), days=days.raw)
             case ast.Call(ast.Name("compare_text"), [left, ast.Constant(str(symbol)), right]):
                 self.checks.append(holds_words(self.value(left).name))
                 self.is_row_wise = False
@@ -171,6 +200,12 @@ class Translator:
         )
         return result
 
+    def _repeated(self, number: Term, value: Any) -> Term:
+        kind = Term(value).type
+        if number.source is None:
+            return Term(value, pl.lit(value.iloc[0], kind))
+        return Term(value, number.raw.cast(kind))
+
     def _series(self, content: Term, value: Any) -> Term:
         source = content.exact.cast(Term(value).type)
         if np.ndim(content.value) == 0:  # unlike `repeat`, this is row-wise
@@ -194,8 +229,23 @@ class Translator:
         result = self._calculate(operator_of(symbol), left, right, value)
         if result is None or result.type != pl.Float64:
             return result
-        first, second = (each.raw.cast(pl.Float64) for each in (left, right))
-        return Term(value, float_math(first, symbol, second))
+        columns: list[pl.Expr] = []
+
+        def nested(term: Term) -> Any:
+            """Return the whole formula, which one call calculates faster than several would."""
+            if term.formula:
+                return nested(term.formula[0]), term.formula[1], nested(term.formula[2])
+            if term.source is None and pd.notna(term.value):
+                return float(term.value)
+            columns.append(term.raw.cast(pl.Float64))
+            return len(columns) - 1
+
+        formula = nested(term := Term(value, formula=(left, symbol, right)))
+
+        def call(batch: Any) -> pl.Series:
+            return pl.Series(float_formula(formula, batch), nan_to_null=True)
+
+        return replace(term, source=pl.map_batches(columns, call, pl.Float64, is_elementwise=True))
 
     def _limit(self, rough: pl.Expr) -> None:
         self.checks.append(refuse_if((rough.abs() > LARGEST).sum(), OVERFLOW))
@@ -307,6 +357,14 @@ class Translator:
 def refuse_infinite(floats: pl.Expr) -> Check:
     """Return the check for running sums and averages, where pandas treats infinity its own way."""
     return refuse_if(floats.is_infinite().sum(), "It adds up infinite values.")
+
+
+def _are_comparable(*columns: Any) -> bool:
+    """Return whether polars compares decimals exactly; a float keeps up to 15 of their digits."""
+    digits = [decimal_digits(each) for each in columns]
+    if any(each.dtype in ("float64", "Float64") for each in columns):
+        return any(each and each[0] <= 15 for each in digits)
+    return all(digits) and any(map(is_arrow_decimal, columns))
 
 
 def _uses_table(node: ast.expr) -> bool:

@@ -53,24 +53,13 @@ def _unsigned_zero(numbers: pl.Expr) -> pl.Expr:
     return pl.when(numbers == 0).then(0.0).otherwise(numbers)
 
 
-def float_math(left: pl.Expr, sign: str, right: pl.Expr) -> pl.Expr:
-    """Calculate like the reference's helper. Fields keep nested formulas from repeating parts."""
-    a, b, result, size, rounded = map(pl.field, ("a", "b", "result", "size", "rounded"))
-    scale = pl.when(size < 1e6).then(1e8).when(size < 1e10).then(1e4).when(size < 1e13).then(1e2)
-    is_noise = (rounded - result).abs() <= size * 2.0**-51
-    return (
-        pl.struct(a=left, b=right)
-        .struct.with_fields(result={"+": a + b, "-": a - b, "*": a * b, "/": divide(a, b)}[sign])
-        .struct.with_fields(size=a.abs() + b.abs() if sign in "+-" else result.abs())
-        .struct.with_fields(scale=scale)
-        .struct.with_fields(rounded=divide((result * pl.field("scale")).round(), pl.field("scale")))
-        .struct.with_fields(
-            result=pl.when(is_noise).then(_unsigned_zero(rounded)).otherwise(result)
-        )
-        .struct.field("result")
-    )
-
-
 def drop_noise(numbers: pl.Expr) -> pl.Expr:
-    """Remove the binary noise of the last operation."""
-    return float_math(numbers, "*", pl.lit(1.0))
+    """Round a product or quotient like the reference's helper; fields avoid repeating parts."""
+    result, scale, rounded = map(pl.field, ("result", "scale", "rounded"))
+    size = result.abs()
+    choice = pl.when(size < 1e6).then(1e8).when(size < 1e10).then(1e4).when(size < 1e13).then(1e2)
+    is_noise = (rounded - result).abs() <= size * 2.0**-51
+    clean = pl.when(is_noise).then(_unsigned_zero(rounded)).otherwise(result)
+    fields = pl.struct(result=numbers).struct.with_fields(scale=choice)
+    fields = fields.struct.with_fields(rounded=divide((result * scale).round(), scale))
+    return fields.struct.with_fields(result=clean).struct.field("result")

@@ -11,10 +11,12 @@ import pandas as pd
 import polars as pl
 
 from vgd_kernel.features.tables.nodes._columns import exact_numbers, numbers
+from vgd_kernel.features.tables.nodes._helpers.decimals import is_arrow_decimal
 from vgd_kernel.features.tables.nodes._helpers.ordering import base_letters
 from vgd_kernel.features.tables.nodes._summaries import Aggregation
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows, aggregations_of
+from vgd_kernel.features.tables.plan.lowering.decimals import sum_parts
 from vgd_kernel.features.tables.plan.lowering.dtypes import (
     cells,
     is_text,
@@ -100,20 +102,27 @@ def _sum(values: Term) -> _Aggregate:
     column, kind = values.exact, values.type
     if kind.is_float():
         return _Aggregate([x.sum() for x in (*split(column), column.abs())], pl.Expr.sum, clean_sum)
-    wide = kind if kind.is_decimal() else pl.Int128() if kind == pl.Int64 else pl.Int64()
+    if kind.is_decimal():
+        parts, finish = sum_parts(values)
+        return _Aggregate(parts, pl.Expr.sum, finish)
+    wide = pl.Int128() if kind == pl.Int64 else pl.Int64()
     return _Aggregate([column.cast(wide).sum()], pl.Expr.sum)
 
 
 def _statistic(probe: pd.DataFrame, aggregation: Aggregation) -> _Aggregate:
-    values = _numbers(probe, aggregation.column)
+    name = aggregation.column
+    is_exact = aggregation.function == "mean" and is_arrow_decimal(probe[name])
+    values = _numbers(probe, name, exact_numbers if is_exact else numbers)
     column, is_float = values.exact.cast(pl.Float64), values.type.is_float()
     match aggregation.function:
-        case "mean" if is_float:
+        case "mean" if is_float or is_exact:
             total = _sum(values)
             return _Aggregate(
-                [column.count().cast(pl.Float64), *total.parts],
+                [values.exact.count().cast(pl.Float64), *total.parts],
                 pl.Expr.sum,
-                lambda count, *sums: drop_noise(divide(total.finish(*sums), count)),
+                lambda count, *sums: drop_noise(
+                    divide(total.finish(*sums).cast(pl.Float64), count)
+                ),
             )
         case "mean":
             return _Aggregate([column.sum(), column.count().cast(pl.Float64)], pl.Expr.sum, divide)
@@ -199,6 +208,7 @@ def lower_group(step: GroupRows, source: Query, *, result: pd.DataFrame) -> Quer
         [keys],
         reads=frozenset(name for each in (*keys, *parts) for name in each.meta.root_names()),
         passes=False,
+        needs_rows=(0,) if keys else (),
         renumbers=True,
         checks=checks,
         partial=(grouped(parts), grouped(merges)) if can_merge else None,

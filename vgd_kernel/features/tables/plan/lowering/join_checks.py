@@ -62,7 +62,8 @@ class JoinChecks:
         checks = []
         if self._how not in ("semi", "anti"):
             checks.append(Check(self._of_inputs(self._repeats), self._judge_growth, is_guard=True))
-            checks.append(Check(self._count_matches, self._judge_matches))
+            is_inner = self._how == "inner"
+            checks.append(Check(self._count_matches, self._judge_matches, is_of_emptiness=is_inner))
         if self._has_text:
             checks.append(
                 Check(self._of_inputs(self._unmatched), self._judge_near_misses, is_guard=True)

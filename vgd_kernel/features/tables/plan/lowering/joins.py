@@ -13,7 +13,7 @@ import polars as pl
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes._table import Table, kind_of
 from vgd_kernel.features.tables.nodes.join_tables import MAX_ROWS, JoinTables
-from vgd_kernel.features.tables.plan.lowering.dtypes import cells, is_text, nullable
+from vgd_kernel.features.tables.plan.lowering.dtypes import cells, is_text, nullable, polars_type
 from vgd_kernel.features.tables.plan.lowering.expressions import Translator
 from vgd_kernel.features.tables.plan.lowering.join_checks import MATCHED, JoinChecks
 from vgd_kernel.features.tables.plan.lowering.ordering import sort
@@ -31,6 +31,7 @@ from vgd_kernel.features.tables.plan.lowering.row_steps import translate
 from vgd_kernel.model.python.syntax import parse_python
 
 _KEYLESS = f"{HIDDEN}keyless"
+_LOCAL_TIMES = pl.Date(), pl.Datetime("ms"), pl.Datetime("us")
 _ROWS = [f"{HIDDEN}first row", f"{HIDDEN}second row"]
 
 SORTED_JOIN_ROWS = 1_000_000
@@ -69,7 +70,11 @@ def lower_append(step: TableStep, *tables: Query) -> Query:
 
 def _appended(tables: Sequence[Query]) -> Query:
     return Query(
-        lambda *frames: pl.concat(frames, how="diagonal_relaxed"), tables, "append", renumbers=True
+        lambda *frames: pl.concat(frames, how="diagonal_relaxed"),
+        tables,
+        "append",
+        renumbers=True,
+        needs_rows=(),
     )
 
 
@@ -179,6 +184,8 @@ def _key_pair(
             return [Translator(probe).parse(code).exact for probe in probes]
         if is_same and (first.dtype != object or kind_of(first) == "date"):
             return [cells(probe, name) for probe in probes]
+        if all(polars_type(each.dtype) in _LOCAL_TIMES for each in (first, second)):
+            return [pl.col(name).cast(pl.Datetime("us"))] * 2
         if first.dtype.kind == second.dtype.kind == "i":
             return [pl.col(name).cast(pl.Int64)] * 2
     raise NotLowered(
@@ -222,7 +229,12 @@ def _matched(left: Query, right: Query, checks: JoinChecks, how: Any) -> Query:
         return first.join(second, keys, how, maintain_order="left_right", build_side="force_right")
 
     return Query(
-        operation, [left, right], "keys", [[*map(pl.col, keys)]] * 2, renumbers=not is_filter
+        operation,
+        [left, right],
+        "keys",
+        [[*map(pl.col, keys)]] * 2,
+        renumbers=not is_filter,
+        needs_rows=(0, 1) if how in ("inner", "semi") else (0,),
     )
 
 

@@ -101,7 +101,7 @@ def _encoded(column: pd.Series[Any]) -> tuple[Any, pd.Series[Any]]:
     if column.dtype == np.int64:
         numbers = column.to_numpy()
         low, high = int(numbers.min()), int(numbers.max())
-        if high - low < len(numbers):
+        if high - low < 8 * len(numbers):
             codes: Any = np.empty(len(numbers), np.min_scalar_type(high - low))
             np.subtract(numbers, low, out=codes, casting="unsafe")
             return codes, pd.Series(np.arange(high - low + 1, dtype=np.int64) + low)

@@ -6,6 +6,7 @@ signature, or for which it returns None, is not translated.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 
 import pandas as pd
@@ -24,7 +25,9 @@ from vgd_kernel.features.tables.plan.lowering.terms import Term, compare, operat
 Method = Callable[..., pl.Expr | None]
 
 _SPACES = "".join(filter(str.isspace, map(chr, range(0x3001))))
-_EMPTY = Term(None)
+_EMPTY, _TRUE = Term(None), Term(True)
+_PLAIN_PATTERN = re.compile(r"(\(\?[is]+\))?([^\\\[{(]|\\[ -/?\[-^{-~])*")
+"""Without classes, counts and groups, a regular expression means the same to Arrow and polars."""
 _PERIODS = {"h": "1h", "D": "1d", "W": "1w", "M": "1mo", "Q": "1q", "Y": "1y"}
 
 
@@ -72,10 +75,13 @@ def _slice(text: Term, start: Term, stop: Term = _EMPTY) -> pl.Expr | None:
     return None if stop is _EMPTY else text.raw.str.slice(start.value, stop.value - start.value)
 
 
-def _contains(text: Term, part: Term, *, case: Term, regex: Term, na: Term) -> pl.Expr | None:
-    if regex.value or case.value or not _is_arrow(text.dtype):
+def _contains(
+    text: Term, part: Term, *, na: Term, case: Term = _TRUE, regex: Term = _TRUE
+) -> pl.Expr | None:
+    if not _is_arrow(text.dtype) or (regex.value and not _PLAIN_PATTERN.fullmatch(part.value)):
         return None
-    return text.raw.str.contains(f"(?i){pl.escape_regex(part.value)}").fill_null(na.raw)
+    pattern = part.value if regex.value else pl.escape_regex(part.value)
+    return text.raw.str.contains(pattern if case.value else f"(?i){pattern}").fill_null(na.raw)
 
 
 def _replace(text: Term, old: Term, new: Term, *, regex: Term) -> pl.Expr | None:
@@ -105,6 +111,9 @@ def _floats(column: Term) -> pl.Expr:
 
 
 def _round(column: Term, digits: Term) -> pl.Expr | None:
+    if digits.value >= 0 and isinstance(column.dtype, pd.ArrowDtype) and column.type.is_decimal():
+        wide = column.raw.cast(pl.Decimal(38, column.type.scale))
+        return wide.round(digits.value, "half_away_from_zero")
     if digits.value < 0 or column.dtype.kind not in "if":
         return None
     return round_half_up(column.raw, digits.value) if column.type.is_float() else column.raw
@@ -143,7 +152,10 @@ ROW_WISE: dict[str, Method] = {
     "keep_integers": lambda x: x.exact,
     "nan_as_empty": lambda x: x.raw,
     "allow_gaps": lambda x: x.exact,
-    "as_decimals": lambda x: x.raw if x.type.is_decimal() else None,
+    "as_decimals": lambda x, digits=None: x.raw if digits or x.type.is_decimal() else None,
+    "decimal_objects": lambda x: x.raw if x.type.is_decimal() else None,
+    "decimal_abs": lambda x: x.raw.abs(),
+    "decimal_floats": lambda x: x.raw,
     "round_decimal": _round,
     "compare_exactly": _compare_exactly,
     "parse_numbers": _from_objects("number", lambda decimals: decimals.cast(pl.String)),
@@ -177,7 +189,7 @@ COLUMN_WISE: dict[str, Method] = {
     "std": lambda x: _floats(x).std() if x.type.is_numeric() else None,
     "min": lambda x: x.exact.min(),
     "max": lambda x: x.exact.max(),
-    "cumsum": lambda x: _column_sum(x, Term(True)),
+    "cumsum": lambda x: _column_sum(x, _TRUE),
     "shift": lambda x, count: x.exact.shift(count.value),
     "column_rank": lambda x: x.exact.rank("min", descending=True),
     "ffill": lambda x: x.exact.forward_fill(),
@@ -190,7 +202,7 @@ IN_BATCHES = frozenset(
     exp log log10 isin to_timedelta str upper title casefold contains count extract get split
     replace zfill dt strftime normalize tz_localize total_seconds
     add_days add_months compare_exactly decimal_math float_divmod key_text number_text round_decimal
-    make_dates
+    is_among make_dates
     """.split()  # noqa: SIM905 - a list would take a line for each
 )
 """Row-wise methods and helpers that polars lacks or does differently: pandas runs each batch."""

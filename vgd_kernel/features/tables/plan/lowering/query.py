@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal
 
 import pandas as pd
@@ -66,6 +66,7 @@ class Check:
             returns a small table, usually one row of counts.
         judge: Returns the warnings, or raises `NotLowered`.
         is_guard: It measures the inputs of a join, and runs before that, which might never finish.
+        is_of_emptiness: It has nothing to report if the output has rows, and counts those.
         rank: Lower ranks come first among the warnings of a step.
         finding: Set if the cluster has run it.
     """
@@ -73,6 +74,7 @@ class Check:
     measure: Transform
     judge: Callable[[Evidence], Sequence[str]]
     is_guard: bool = False
+    is_of_emptiness: bool = False
     rank: int = 0
     finding: Evidence | None = None
 
@@ -124,6 +126,9 @@ class Query:
         arguments: On the last operation of a step, the step's inputs.
         computed: Its rows with labels, if the cluster has computed them.
         rows: On a source, the number of rows.
+        is_in_memory: It is a source without files.
+        labels: On such a source, its index, unless that is the default one.
+        needs_rows: The positions of the inputs without whose rows the output has none.
     """
 
     operation: Transform
@@ -143,6 +148,9 @@ class Query:
     arguments: Sequence[Query] = ()
     computed: pl.LazyFrame | None = None
     rows: int = 0
+    is_in_memory: bool = False
+    labels: pl.Series | None = None
+    needs_rows: Sequence[int] = (0,)
     _built: dict[bool, Sequence[pl.LazyFrame]] = field(default_factory=dict, init=False, repr=False)
 
     @property
@@ -156,11 +164,18 @@ class Query:
         assert self.probes is not None, "only a source or a whole step has probes"
         return self.probes.wide
 
+    @property
+    def is_join(self) -> bool:
+        """Whether it pairs the rows of two tables; then only its guards measure these."""
+        return self.reach != "append" and len(self.inputs) > 1
+
     def build(self, *, has_labels: bool = False) -> pl.LazyFrame:
         """Return the frame; labels are optional because they can hinder predicate pushdown."""
         if self.computed is not None:
             return self.computed if has_labels else self.computed.drop(LABEL)
         frame = self.frames(has_labels=has_labels)[0]
+        if has_labels and self.labels is not None:
+            return frame.with_columns(self.labels.alias(LABEL))
         return frame.with_row_index(LABEL) if has_labels and self.renumbers else frame
 
     def frames(self, *, has_labels: bool) -> Sequence[pl.LazyFrame]:
@@ -171,7 +186,7 @@ class Query:
         inherits = has_labels and not self.renumbers
         if inherits not in self._built:
             inputs = [x.build(has_labels=inherits and not at) for at, x in enumerate(self.inputs)]
-            if self.checks:
+            if any(each.is_guard or not self.is_join for each in self.checks):
                 inputs = [each.cache() for each in inputs]
             output = self.operation(*inputs)
             self._built[inherits] = output.cache() if self.checks else output, *inputs
@@ -185,6 +200,29 @@ class Query:
             for each in self.inputs:
                 yield from each.walk(seen)
             yield self
+
+
+def copies_of(query: Query, changes: Callable[[Query], dict[str, Any]]) -> dict[Query, Query]:
+    """Return a copy of each operation of a query, with changes to its fields."""
+    copies: dict[Query, Query] = {}
+    for part in query.walk():
+        inputs, arguments = ([copies[x] for x in each] for each in (part.inputs, part.arguments))
+        copies[part] = replace(part, inputs=inputs, arguments=arguments, **changes(part))
+    return copies
+
+
+def needed_columns(query: Query) -> dict[Query, frozenset[str] | None]:
+    """Return which columns of each result are used (None: all), so that only those are moved."""
+    needed: dict[Query, frozenset[str] | None] = {query: None}
+    for part in reversed(list(query.walk())):
+        passed = needed[part] if part.passes else frozenset()
+        for each in part.inputs:
+            known = needed.get(each, frozenset())
+            if passed is None or known is None or part.reads is None:
+                needed[each] = None
+            else:
+                needed[each] = known | passed | part.reads
+    return needed
 
 
 def hidden() -> pl.Expr:

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
@@ -23,11 +22,14 @@ from vgd_kernel.features.tables.plan.lowering.query import (
     NotLowered,
     Query,
     Transform,
+    copies_of,
 )
 from vgd_kernel.features.tables.plan.lowering.reference import next_probe
 
 Run = Callable[[Sequence[pl.LazyFrame]], list[pl.DataFrame]]
 """Computes frames in one pass."""
+
+Checks = list[tuple[Query, Check]]
 
 Warnings = list[tuple[TableStep, list[str]]]
 """The steps that warn, in the order of the chain."""
@@ -54,54 +56,70 @@ class Verdict:
     dtypes: dict[Any, Any] = field(default_factory=dict)
 
 
-def view(query: Query, transform: Transform, *, has_labels: bool = False) -> pl.LazyFrame:
-    """Apply a check's transform to the output and the inputs of its operation."""
-    return transform(*query.frames(has_labels=has_labels))
-
-
-def execute(
-    query: Query, outputs: Sequence[pl.LazyFrame], run: Run
-) -> tuple[list[pl.DataFrame], Verdict]:
-    """Compute frames that derive from ``query.build(has_labels=True)`` together with its checks.
+def execute(query: Query, view: Transform, run: Run) -> tuple[pl.DataFrame, Verdict]:
+    """Compute a view of a query's labeled result, in the same pass as its last checks.
 
     Raises:
-        NotLowered: The data needs pandas from the error's ``step`` on; the outputs are invalid.
+        NotLowered: The data needs pandas from the error's ``step`` on; the result is invalid.
     """
-
-    def fetch(part: Query, transform: Transform) -> pd.DataFrame:
-        return to_pandas(run([view(part, transform, has_labels=True)])[0], {})
-
     checks = [(part, check) for part in query.walk() for check in part.checks]
     findings = {check: check.finding for _, check in checks if check.finding}
-    for stage in _early_passes(query):
-        if due := [(part, check) for part, check in stage if check not in findings]:
-            results = run([view(part, check.measure) for part, check in due])
-            for (part, check), rows in zip(due, results, strict=True):
-                findings[check] = judge(part, check, rows, partial(fetch, part))
-    others = [(part, check) for part, check in checks if check not in findings]
-    labeled = [query]
-    while not labeled[-1].renumbers:
-        labeled.append(labeled[-1].inputs[0])
-    measures = (view(part, check.measure, has_labels=part in labeled) for part, check in others)
-    results = run([*outputs, *measures])
-    for (part, check), rows in zip(others, results[len(outputs) :], strict=True):
-        findings[check] = judge(part, check, rows, partial(fetch, part))
-    return results[: len(outputs)], _settle(query, findings)
+
+    def sharing(checks: Collection[Check]) -> dict[Query, Query]:
+        """Leave out other checks, for which polars would not filter or join as early."""
+        return copies_of(query, lambda x: {"checks": [each for each in x.checks if each in checks]})
+
+    def fetch(part: Query, transform: Transform) -> pd.DataFrame:
+        return to_pandas(run([transform(*sharing(())[part].frames(has_labels=True))])[0], {})
+
+    def run_pass(checks: Checks, *views: Transform) -> list[pl.DataFrame]:
+        checks = [(part, check) for part, check in checks if check not in findings]
+        if not (checks or views):
+            return []
+        copies, labeled = sharing({check for _, check in checks}), [query] * len(views)
+        while labeled and not labeled[-1].renumbers:
+            labeled.append(labeled[-1].inputs[0])
+        measures = [
+            check.measure(*copies[x].frames(has_labels=x in labeled)) for x, check in checks
+        ]
+        results = run([*measures, *(each(copies[query].build(has_labels=True)) for each in views)])
+        for (part, check), rows in zip(checks, results, strict=False):
+            findings[check] = judge(part, check, rows, partial(fetch, part))
+        return results[len(checks) :]
+
+    counts = [(part, check) for part, check in checks if check.is_of_emptiness]
+    covered = {each for part, _ in counts for each in _prerequisites(part)}
+    postponed = [(part, check) for part, check in counts if part in covered]
+    *early, last = _passes(query, [each for each in checks if each not in postponed])
+    for stage in early:
+        run_pass(stage)
+    (result,) = run_pass(last, view)
+    for part, check in reversed(counts):
+        run_pass([(part, check)])
+        if findings[check].counts["rows"]:
+            filled = _prerequisites(part)
+            findings |= {each: findings[check] for own, each in postponed if own in filled}
+    return result, _settle(query, findings)
 
 
-def _early_passes(query: Query) -> list[list[tuple[Query, Check]]]:
-    """Return the checks of rows that have yet to be joined, with one pass for each level of joins.
+def _prerequisites(query: Query) -> set[Query]:
+    """Return the earlier operations that must have given rows if this one does."""
+    inputs = [each for at, each in enumerate(query.inputs) if at in query.needs_rows]
+    return {*inputs, *(earlier for each in inputs for earlier in _prerequisites(each))}
 
-    In the join's own pass they would make polars hold the first table while it reads the second.
+
+def _passes(query: Query, checks: Checks) -> list[Checks]:
+    """Return the checks for each level of joins.
+
+    In a join's own pass, earlier ones would make polars hold one table while it reads the other.
     """
     joins: dict[Query, int] = {}
-    passes: defaultdict[int, list[tuple[Query, Check]]] = defaultdict(list)
     for part in query.walk():
-        is_join = part.reach == "keys" and len(part.inputs) > 1
-        joins[part] = max((joins[each] for each in part.inputs), default=0) + is_join
-        for check in part.checks:
-            passes[joins[part] - check.is_guard].append((part, check))
-    return [passes[level] for level in range(joins[query])]
+        joins[part] = max((joins[each] for each in part.inputs), default=0) + part.is_join
+    return [
+        [(x, check) for x, check in checks if joins[x] - check.is_guard == level]
+        for level in range(joins[query] + 1)
+    ]
 
 
 def judge(
@@ -155,5 +173,5 @@ def collect(query: Query, run: Run) -> Collected:
         NotLowered: The data needs pandas from the error's ``step`` on.
     """
     query, keys = without_group_order(query)
-    (table,), verdict = execute(query, [query.build(has_labels=True)], run)
+    table, verdict = execute(query, lambda frame: frame, run)
     return Collected(in_group_order(to_pandas(table, verdict.dtypes), keys), verdict.warnings)

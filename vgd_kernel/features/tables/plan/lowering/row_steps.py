@@ -40,10 +40,11 @@ def lower_code(step: TableStep, source: Query) -> Query:
     lines = code_of(step, probe)
     if any(".assign(" in line for line in lines):
         query = _finding_gaps(step, source, "".join(lines))
-    for line in lines:
+    for at, line in enumerate(lines):
+        if at:
+            result = evaluate(lines[at - 1], {TABLE: probe})
+            probe = parsable(step, make_probe(result, result.columns, origins=[probe]))
         query = translate(line, query, probe)
-        result = evaluate(line, {TABLE: probe})
-        probe = parsable(step, make_probe(result, result.columns, origins=[probe]))
     return query
 
 

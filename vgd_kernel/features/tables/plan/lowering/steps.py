@@ -110,11 +110,14 @@ def _lower(step: TableStep, inputs: Sequence[Query]) -> Query:
     if names != list(wide.columns):
         raise NotLowered("The columns of its result depend on the rows.")
     query = _attributed(query, step, {each: each for each in inputs})
-    own = list(query.walk(set(inputs)))
-    retyped = {name: change for each in own for name, change in each.may_retype.items()}
-    narrow = next_probe(step, [each.probes.narrow for each in inputs if each.probes], {})
-    wide = wide.astype({name: change(wide[name].dtype) for name, change in retyped.items()})
-    probes = Probes(narrow, make_probe(wide, names, origins=samples))
+    probes = inputs[0].probes
+    if not isinstance(step, FilterRows | SortRows):  # which change no column
+        own = list(query.walk(set(inputs)))
+        retyped = {name: change for each in own for name, change in each.may_retype.items()}
+        narrow = next_probe(step, [each.probes.narrow for each in inputs if each.probes], {})
+        dtypes = {name: change(wide[name].dtype) for name, change in retyped.items()}
+        wide = wide.astype(dtypes) if dtypes else wide
+        probes = Probes(narrow, make_probe(wide, set(names), origins=samples))
     return Query(lambda table: table, [query], step=step, probes=probes, arguments=inputs)
 
 

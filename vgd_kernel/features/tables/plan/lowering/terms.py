@@ -6,7 +6,7 @@ import ast
 import datetime
 import operator
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from decimal import Decimal
 from typing import Any
 
@@ -35,12 +35,16 @@ class Term:
     Attributes:
         value: What pandas makes of it on the probe.
         source: Its expression; None for a constant, which is ``value``.
+        days: The column of days, if it was converted from one; that is compared faster.
+        formula: Its operands and sign, if it is a calculation with floats, which gives no NaN.
         null_is_false: It is a condition that is false where ``source`` is null.
     """
 
     value: Any
     source: pl.Expr | None = None
     null_is_false: bool = False
+    days: pl.Expr | None = None
+    formula: tuple[Term, str, Term] | None = None
 
     @property
     def dtype(self) -> Any:
@@ -48,14 +52,15 @@ class Term:
         return self._column().dtype
 
     def _column(self) -> pd.Series[Any]:
-        is_column = isinstance(self.value, pd.Series | np.ndarray)
-        return pd.Series(self.value if is_column else [self.value])
+        if isinstance(self.value, pd.Series):
+            return self.value
+        return pd.Series(self.value if isinstance(self.value, np.ndarray) else [self.value])
 
     @property
     def type(self) -> pl.DataType:
         """Its polars type; `NotLowered` is raised if it has none."""
-        if self.dtype.kind == "O" and isinstance(self.value, pd.Series) and self.value.count():
-            first = self.value.dropna().iloc[0]
+        if self.dtype == object and (column := self._column()).count():
+            first = column.dropna().iloc[0]
             if isinstance(first, Decimal) and first.is_finite():
                 return pl.Decimal(38, max(0, -int(first.as_tuple().exponent)))
         if (kind := column_type(self._column())) is None:
@@ -79,7 +84,7 @@ class Term:
         """The expression, null exactly where pandas has an empty cell."""
         if self.null_is_false:
             return self.raw.fill_null(value=False)
-        is_float = self.source is not None and self.dtype.kind == "f"
+        is_float = self.source is not None and self.dtype.kind == "f" and not self.formula
         return self.raw.fill_nan(None) if is_float else self.raw
 
 
@@ -95,7 +100,12 @@ def compare(sign: ast.cmpop, left: Term, right: Term, value: Any) -> Term:
         moment = pd.Timestamp(right.value)
         zone = getattr(left.dtype, "tz", None)
         right = Term(moment.tz_convert(zone) if moment.tzinfo else moment.tz_localize(zone))
-    sides = [_comparable(each, other) for each, other in ((left, right), (right, left))]
+        if moment == moment.normalize() and zone is None and moment.tzinfo is None:
+            right = replace(right, days=pl.lit(moment.date()))
+    if left.days is not None and right.days is not None:
+        sides = [left.days, right.days]
+    else:
+        sides = [_comparable(each, other) for each, other in ((left, right), (right, left))]
     is_strict = Term(value).dtype == bool
     if not is_strict and "f" in (left.dtype.kind, right.dtype.kind):
         sides = [side.fill_nan(None) for side in sides]
@@ -103,7 +113,7 @@ def compare(sign: ast.cmpop, left: Term, right: Term, value: Any) -> Term:
         return Term(value, OPERATORS[type(sign)](*sides))
     claim = OPERATORS[ast.Eq if isinstance(sign, ast.NotEq) else type(sign)](*sides)
     for each in (left, right):
-        if each.source is not None and each.dtype.kind == "f":
+        if each.source is not None and each.dtype.kind == "f" and not each.formula:
             claim &= each.source.is_not_nan()
     if isinstance(sign, ast.NotEq):
         return Term(value, ~claim.fill_null(value=False))
@@ -127,6 +137,8 @@ def calculate(sign: ast.operator, left: Term, right: Term, value: Any) -> Term |
         is_loose = all(each.null_is_false or each.dtype == bool for each in (left, right))
         sides = [each.raw if is_loose else each.exact for each in (left, right)]
         return Term(value, work(*sides), is_loose)
+    if kind.is_decimal():
+        return None
     if left.type.is_temporal() or right.type.is_temporal():
         is_fixed = right.source is not None or isinstance(right.value, datetime.timedelta)
         units = {getattr(each, "time_unit", None) for each in (left.type, right.type, kind)}

@@ -12,7 +12,7 @@ import polars as pl
 from vgd_kernel.features.tables.nodes.window import Window
 from vgd_kernel.features.tables.plan.lowering.dtypes import cells, is_text, unsupported
 from vgd_kernel.features.tables.plan.lowering.expressions import Translator, refuse_infinite
-from vgd_kernel.features.tables.plan.lowering.floats import divide, float_math, float_sum
+from vgd_kernel.features.tables.plan.lowering.floats import divide, drop_noise, float_sum
 from vgd_kernel.features.tables.plan.lowering.grouping import fitted_sums
 from vgd_kernel.features.tables.plan.lowering.ordering import holds_words, sort_key, with_text_ranks
 from vgd_kernel.features.tables.plan.lowering.query import HIDDEN, NotLowered, Query
@@ -133,7 +133,7 @@ def _function(step: Window, values: Term, by: Sequence[pl.Expr], order: Sequence
                 return _over(each.rolling_sum(step.size, min_samples=1), by, order)
 
             counts = moving(floats.is_not_null().cast(pl.Float64))
-            return float_math(float_sum(floats, moving), "/", counts)
+            return drop_noise(divide(float_sum(floats, moving), counts))
         case "share":
             totals = sums(lambda each: _over(each.sum(), by)).cast(pl.Float64)
             return divide(floats, totals.replace(0, None))
