@@ -19,13 +19,12 @@ BESIDE_NODE_RED = {
     "start": "start to the first message",
 }
 
-_GROUPS = "five group-by questions on 10 million rows in {}, CPU time"
+_TPCH = "TPC-H at scale 1, CPU time of an average query"
 PAIRS = (
     ("memory of a server", "Node-RED", "mesh", "resident memory, ", "1 process", "Node-RED"),
     *(
-        (_GROUPS.format(format), peer, "tables", f"{format}, group 1-5, CPU: ", "flow", peer)
-        for format in ("Parquet", "CSV")
-        for peer in ("pandas", "polars", "DuckDB")
+        (_TPCH, peer, "tables", "TPC-H, geometric mean: ", "flow", peer)
+        for peer in ("polars", "DuckDB")
     ),
     (
         "one row from PostgreSQL",

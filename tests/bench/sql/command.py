@@ -74,7 +74,8 @@ def _pair(name: str, unit: str, scale: float, bare: list[float], node: list[floa
     """Return the library's row, and the node's, which may take 1.5 times that and a little more."""
     library = middle_of(f"{name}, library", unit, NO_GOAL, [each * scale for each in bare])
     allowance = {"us": 300, "us a row": 100, "ms": 5}[unit]
-    goal = round(1.5 * library.value + allowance)
+    is_one_write = name.endswith("insert one row")
+    goal = round(3 * library.value if is_one_write else 1.5 * library.value + allowance)
     return [library, middle_of(f"{name}, node", unit, goal, [each * scale for each in node])]
 
 
@@ -111,6 +112,9 @@ async def _engine_rows(name: str, config: dict[str, Any], bare: Any, laps: int) 
         arrow = {"query": EVERYTHING, "output": "arrow"}
         table = lambda: bare.sql(EVERYTHING).to_arrow_table()  # noqa: E731 - as its neighbours
         cases.append(("100,000 rows as Arrow", "ms", 1e3, table, arrow, [0], laps))
+    if config["engine"] == "server":
+        one = partial(bare.execute, insert, [0.5])
+        cases.append(("insert one row", "us", 1e6, one, {"query": INSERT}, [0.5], 100 * laps))
     rows = []
     for case, unit, scale, library, node, payloads, count in cases:
         seconds = await _timed(library, count)

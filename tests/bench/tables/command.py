@@ -1,70 +1,145 @@
-"""Flows of table nodes beside hand-written pandas, polars and DuckDB, on H2O's questions."""
+"""Flows of table nodes beside DuckDB, polars and pandas: TPC-H, decimals, floats and CSV files."""
 
 from __future__ import annotations
 
 import math
 import tempfile
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any, cast
 from unittest.mock import patch
 
 from goals import NO_GOAL, Measure, Row, middle_of
 
-from tables.measuring import PRUNED, measure
+from tables import tpch
+from tables.measuring import cpu_s
 
-SETS = {
-    "group 1-5": [f"group {n}" for n in range(1, 6)],
-    "group 6-10": [f"group {n}" for n in range(6, 11)],
-    "join 1-5": [f"join {n}" for n in range(1, 6)],
-}
-GAINS = {"Parquet": 4.0, "CSV": 2.5}
-"""The goals: so many times less CPU and memory than pandas."""
+FORMULA = "l_extendedprice * (1 - l_discount) * (1 + l_tax)"
 
 
-def set_rows(folder: Path, format: str, title: str, questions: Sequence[str]) -> Iterator[Row]:
-    """Yield the total CPU time and the highest peak of some questions; all answers must agree."""
-    paths = [str(folder / size / f"{{}}.{format.lower()}") for size in ("full", "tiny")]
-    ways = ["flow", "pandas", *[PRUNED] * (title == "group 1-5"), "polars", "DuckDB"]
-    cpu_s, peak_mb = dict.fromkeys(ways, 0.0), dict.fromkeys(ways, 0.0)
-    answer_mb = 0.0
-    for question in questions:
-        costs = {way: measure(way, question, *paths) for way in ways}
-        expected = costs["pandas"].answer
-        answer_mb = max(answer_mb, min(cost.answer_mb for cost in costs.values()))
-        for way, cost in costs.items():
-            assert cost.answer.keys() == expected.keys(), (question, way)
-            assert all(math.isclose(cost.answer[n], expected[n]) for n in expected), (question, way)
-            cpu_s[way] += cost.cpu_s
-            peak_mb[way] = max(peak_mb[way], round(cost.peak_mb))
-        shown = (f"{way} {cost.cpu_s:.2f} s {cost.peak_mb:.0f} MB" for way, cost in costs.items())
-        print(f"  {format}, {question}:", "; ".join(shown), flush=True)
-    for what, unit, values in (("CPU", "s", cpu_s), ("memory", "MB", peak_mb)):
-        name = f"{format}, {title}, {what}"
-        yield from (middle_of(f"{name}: {way}", unit, NO_GOAL, [values[way]]) for way in ways)
-        for peer, goal in (("pandas", 1 / GAINS[format]), ("polars", 1.3)):
-            yield middle_of(
-                f"{name}: flow to {peer}", "times", goal, [values["flow"] / values[peer]]
+def compared(name: str, goal: float, laps: int, **ways: Callable[[], Any]) -> Iterator[Row]:
+    """Yield the best CPU times of two ways to the same number, and their ratio."""
+    costs, answers = dict.fromkeys(ways, math.inf), []
+    for way in [*ways] * (laps + 1):
+        before_s = cpu_s()
+        answers.append(float(ways[way]()))
+        costs[way] = min(costs[way], cpu_s() - before_s)
+    assert all(math.isclose(each, answers[0]) for each in answers), (name, answers)
+    yield from (middle_of(f"{name}: {way}", "s", NO_GOAL, [cost]) for way, cost in costs.items())
+    ours, theirs = costs.values()
+    yield middle_of(f"{name}: {' to '.join(ways)}", "times", goal, [ours / theirs])
+
+
+def total(path: Path, formula: str = FORMULA, *, is_streamed: bool = True) -> Any:
+    """Return the sum of a formula from a flow; a junction makes it load the table."""
+    from vgd_kernel import Flow, col
+
+    flow = Flow("total")
+    table = flow.read_table(str(path))
+    if not is_streamed:
+        table >> (table := flow.add("junction"))
+    last = table.add_column("x", formula).group_rows(x=col("x").sum())
+    return tpch.result_of(flow, last)["x"].item()
+
+
+def arithmetic_rows(folder: Path, laps: int) -> Iterator[Row]:
+    """Calculate with the same prices as decimals and as floats."""
+    import polars as pl
+
+    from vgd_kernel.features.tables.nodes.add_column import AddColumn
+    from vgd_kernel.features.tables.nodes.group_rows import GroupRows
+
+    prices = pl.read_parquet(folder / "lineitem.parquet", columns=[5, 6, 7])
+    tables = {"DECIMAL": prices, "DOUBLE": prices.cast(pl.Float64)}
+    for name, table in tables.items():
+        table.write_parquet(folder / name / "prices.parquet", compression="snappy", mkdir=True)
+    flows = {name: partial(total, folder / name / "prices.parquet") for name in tables}
+
+    def in_memory(table: Any) -> Any:
+        column = AddColumn(column="x", mode="expression", expression=FORMULA).apply(table)[0]
+        return GroupRows(summaries=[{"column": "x", "name": "x"}]).apply(column)[0]["x"].item()
+
+    def plain() -> Any:
+        price, discount, tax = map(pl.col, prices.columns)
+        query = pl.scan_parquet(folder / "DOUBLE/prices.parquet")
+        return query.select((price * (1 - discount) * (1 + tax)).sum()).collect().item()
+
+    yield from compared("a formula in a query", 2, laps, **flows)
+    steps = {name: partial(in_memory, table.to_arrow()) for name, table in tables.items()}
+    yield from compared("a formula in memory", 2, laps, **steps)
+    yield from compared("a formula on floats", 3, laps, flow=flows["DOUBLE"], polars=plain)
+
+
+def write_csv_files(folder: Path, scale: float) -> dict[str, Path]:
+    """Write the order items as several programs do, with times and long floats where they can."""
+    import duckdb
+    import polars as pl
+
+    tpch.generate(folder, scale, "csv", "--tables", "lineitem")
+    paths = {name: folder / f"{name}.csv" for name in ("polars", "DuckDB", "Spark's defaults")}
+    key = pl.col("l_orderkey")
+    moment = pl.col("l_shipdate").str.to_datetime("%F") + pl.duration(milliseconds=key * 125)
+    items = pl.read_csv(folder / "lineitem.csv").with_columns(
+        packed=moment,
+        sent=moment.dt.replace_time_zone("UTC"),
+        weight=pl.when(key % 1000 > 1).then(key / 7e5).when(key % 1000 > 0).then(float("nan")),
+    )
+    items.write_csv(paths["polars"])
+    with duckdb.connect() as database:
+        database.execute("SET TimeZone = 'UTC'; SET enable_progress_bar = false")
+        database.from_arrow(items.to_arrow()).write_csv(str(paths["DuckDB"]))
+    items.with_columns(
+        pl.col("packed").dt.strftime("%FT%T%.3f"),
+        pl.col("sent").dt.strftime("%FT%T%.3fZ"),
+        pl.col("weight").cast(pl.String).str.replace("e", "E"),
+    ).write_csv(paths["Spark's defaults"])
+    return {"tpchgen-cli": folder / "lineitem.csv", **paths}
+
+
+def csv_rows(folder: Path, scale: float, laps: int) -> Iterator[Row]:
+    """Sum a column of files that are new to the flow, streamed and loaded."""
+    import pandas as pd
+
+    from vgd_kernel.features.tables.plan import sources
+
+    def by_flow(path: Path, *, is_streamed: bool) -> Any:
+        sources._recent.clear()  # so that every lap checks all rows
+        answer = total(path, "l_quantity", is_streamed=is_streamed)
+        assert bool(sources._recent) == is_streamed, f"{path.name} was not streamed"
+        return answer
+
+    def by_pandas(path: Path) -> Any:
+        names = pd.read_csv(path, nrows=0).filter(regex="date|packed|sent").columns
+        table = pd.read_csv(path, parse_dates=list(names), date_format="ISO8601")
+        return table["l_quantity"].sum()
+
+    for name, path in write_csv_files(folder, scale).items():
+        for how in ("streamed", "loaded"):
+            flow, peer = (
+                partial(by_flow, path, is_streamed=how == "streamed"),
+                partial(by_pandas, path),
             )
-        ratio = values["polars"] / values["pandas"]
-        yield middle_of(f"{name}: polars itself to pandas", "times", 1 / GAINS[format], [ratio])
-    floor = answer_mb / peak_mb["pandas"]
-    yield middle_of(f"{name}: the result alone to pandas", "times", NO_GOAL, [floor])
+            yield from compared(f"CSV of {name}, {how}", 1, laps, flow=flow, pandas=peer)
 
 
 def small_rows(folder: Path, laps: int) -> Iterator[Row]:
     """Compare a flow over 1,000 rows with the same flow in a run without a planner, in turns."""
+    import polars as pl
+
     from vgd_kernel import Flow
     from vgd_kernel.equipment import runtime_services
     from vgd_kernel.features.tables.nodes._planning import Planner
 
+    pl.DataFrame({"id1": [*"abcd"] * 250, "v1": range(1000), "v3": 0.5}).write_parquet(
+        folder / "small.parquet"
+    )
+
     def start() -> Any:
         flow = Flow("small")
         (
-            flow.add(
-                "read table", id="read", path=str(folder / "tiny/groups.parquet"), atStart=False
-            )
+            flow.add("read table", id="read", path=str(folder / "small.parquet"), atStart=False)
             >> flow.add("filter rows", rules=[{"column": "v1", "test": ">", "value": 1}])
             >> flow.add("group rows", by="id1", summaries=[{"column": "v3"}])
             >> flow.add("debug")
@@ -86,38 +161,23 @@ def small_rows(folder: Path, laps: int) -> Iterator[Row]:
     yield middle_of("1,000 rows, CPU: with to without the planner", "times", 1.05, ratios)
 
 
-def cap_rows(folder: Path, rows: int) -> Iterator[Row]:
-    """Sum 200 files under a limit of 1 GB; here the start of both processes counts too."""
-    from tables.questions import make_data
-
-    make_data(part := folder / "part", rows // 200)
-    for number in range(200):
-        (part / f"groups-{number}.parquet").hardlink_to(part / "groups.parquet")
-    cost = measure("flow", "group 1", str(part / "{}-*.parquet"), VGD_TABLE_MEMORY_MB="1000")
-    one = measure("pandas", "group 1", str(part / "{}.parquet"))
-    assert cost.answer["sum_v1"] == 200 * one.answer["sum_v1"]
-    name = f"{rows:,} rows in 200 files"
-    yield middle_of(f"{name}, CPU with startup", "s", NO_GOAL, [cost.cpu_s])
-    yield middle_of(f"{name}, memory", "MB", 1000, [round(cost.peak_mb)])
+def tpch_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Yield the rows for scale 1, or quickly for 0.1."""
+    with tempfile.TemporaryDirectory(prefix="vgd-bench-") as name:
+        tpch.generate(folder := Path(name), 0.1 if quick else 1)
+        yield from tpch.speed_rows(folder, repetitions)
 
 
 def table_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Yield the rows for 10 million rows; quickly, one question of each set for 600,000."""
-    from tables.questions import make_data
-
-    rows = 600_000 if quick else 10_000_000
+    """Yield the rows of the other goals."""
     with tempfile.TemporaryDirectory(prefix="vgd-bench-") as name:
-        folder = Path(name)
-        make_data(folder / "tiny", 1000)
-        make_data(folder / "full", rows)
+        tpch.generate(folder := Path(name), 0.1 if quick else 1, "parquet", "--tables", "lineitem")
         yield from small_rows(folder, 20 * repetitions)
-        yield from cap_rows(folder, 5 * rows)
-        for format in GAINS:
-            for title, questions in SETS.items():
-                yield from set_rows(folder, format, title, questions[:1] if quick else questions)
+        yield from arithmetic_rows(folder, repetitions)
+        yield from csv_rows(folder, 0.1, repetitions)
 
 
-PARTS: dict[str, Measure] = {"tables": table_rows}
+PARTS: dict[str, Measure] = {"tpch": tpch_rows, "tables": table_rows}
 """Part to what measures it."""
 
-ABOUT = "One run of each question on {machine[cpu]}, {machine[cores]} cores."
+ABOUT = "CPU times on {machine[cpu]}, {machine[cores]} cores."
