@@ -1,6 +1,6 @@
 /** Marks a node that lacks a wire which it needs. */
 
-import { useSyncExternalStore, type JSX } from 'react';
+import { useCallback, useSyncExternalStore, type JSX } from 'react';
 import { isObject, textOf, type Entry } from '../../model/entry.js';
 import type { NodeType } from '../../model/palette.js';
 import { sendersOf } from '../../model/senders.js';
@@ -16,7 +16,8 @@ export function MissingInput(props: { entry: Entry; type: NodeType }): JSX.Eleme
     `node:${entry.id}`
   );
   const field = senderField(type);
-  const text = useSyncExternalStore(store.subscribe, () => {
+  const subscribe = useCallback((listener: () => void) => store.subscribe(listener), [store]);
+  const text = useSyncExternalStore(subscribe, () => {
     if (!type.needsInput && !isUnreachable) return '';
     const { byId } = store.getSnapshot();
     const senders = sendersOf(byId).get(entry.id)?.size ?? 0;
