@@ -33,7 +33,8 @@ NEXT_DAY = SALES + "Wien;16.03.2025;3;5,00\n" * 40 + "Graz;16.03.2025;2;12,5O\n"
 
 COUNT_PRESSES = """() => {
   window.mouseActions = 0;
-  addEventListener('pointerdown', () => { window.mouseActions += 1; }, true);
+  window.countPress ??= () => { window.mouseActions += 1; };  // once, on a shared page
+  addEventListener('pointerdown', window.countPress, true);
 }"""
 
 
