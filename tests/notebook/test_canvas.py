@@ -275,3 +275,59 @@ def test_test_cases_of_the_flow_are_played_with_their_differences(flow, browser)
     assert (good["passed"], bad["passed"]) == (True, False)
     assert bad["arrived"]["out"][0]["payload"] == 1
     assert len(browser.ask("tests.run", names=["bad"])) == 1
+
+
+LOAD = """import pandas as pd
+open({log!r}, "a").write("x")
+return {{"payload": pd.DataFrame({{"n": [2, 3, 1]}})}}"""
+
+
+def run_command(flow, browser, name, **fields):
+    browser.command(name, **fields)
+    assert flow.live.wait(60)
+
+
+@pytest.mark.integration
+def test_changed_steps_run_again_on_cached_input_and_nothing_else_does(tmp_path):
+    flow, log, out = Flow("updates"), tmp_path / "log", tmp_path / "out.csv"
+    (tmp_path / "in.csv").write_text("n,word\n1,one\n2,two\n3,three\n")
+    flow.add("inject", id="start") >> flow.add("python", id="load", code=LOAD.format(log=str(log)))
+    joined = (
+        flow["load"]
+        .sort_rows("n", id="sort")
+        .join_tables(flow.read_table(str(tmp_path / "in.csv")), on="n", id="join")
+    )
+    joined.write_table(str(out), id="write").sort_rows("word", id="last")
+    browser = Browser(flow)
+    run_command(flow, browser, "run")
+    run_command(flow, browser, "press", node="start")
+    written = out.read_text()
+
+    for limit, words in ((2, ["one", "two"]), (1, ["one"])):
+        flow["sort"].set(limit=limit)
+        run_command(flow, browser, "update")
+        assert flow["join"].output()["word"].tolist() == words
+        assert (log.read_text(), out.read_text()) == ("x", written)
+        assert flow.canvas.freshness.state()[0] == ["last", "write"]
+
+    update = flow.live
+    flow["load"].set(code=LOAD.format(log=str(log)) + " # changed")
+    run_command(flow, browser, "update")
+    assert flow.live is update  # the input of the steps is stale itself
+
+    run_command(flow, browser, "press", node="start")
+    assert (log.read_text(), out.read_text().split()) == ("xx", ["n,word", "1,one"])
+    flow.stop()
+
+
+@pytest.mark.integration
+def test_a_run_that_code_sends_messages_to_is_not_replaced():
+    flow = Flow("driven")
+    flow.add("inject", id="start").sort_rows("n", id="sort")
+    browser = Browser(flow)
+    with flow.run() as run:
+        run.send("start", [{"n": 2}, {"n": 1}])
+        run.wait(60)
+        flow["sort"].set(limit=1)
+        browser.command("update")
+        assert flow.live is run

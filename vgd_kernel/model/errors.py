@@ -23,6 +23,7 @@ VgdError
 
 from __future__ import annotations
 
+import dataclasses
 import re
 import traceback
 from collections.abc import Mapping
@@ -263,6 +264,7 @@ class Problem:
         code: A machine-readable problem code.
         name: The node name, if it has one.
         tab: The tab's label or else its ID. Empty for nodes outside tabs.
+        label: How messages name the node, if that is known. In JSON it is only part of ``text``.
     """
 
     severity: Severity
@@ -275,13 +277,14 @@ class Problem:
     code: ProblemCode = "config"
     name: str = ""
     tab: str = ""
+    label: str = dataclasses.field(default="", compare=False, repr=False)
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "seen", redact_code(self.seen))
         object.__setattr__(self, "expected", redact_code(self.expected))
 
     def __str__(self) -> str:
-        name = display_name(self.node, self.name, self.type)
+        name = self.label or display_name(self.node, self.name, self.type)
         where = f"node {name_and_type(name, self.type)}" if self.node else "flow"
         if self.field:
             where += f', field "{self.field}"'
@@ -295,7 +298,8 @@ class Problem:
 
     def to_json(self) -> dict[str, Any]:
         """Return the problem as a JSON object, with the one-line text under ``text``."""
-        return {**asdict(self), "text": str(self)}
+        fields = {key: value for key, value in asdict(self).items() if key != "label"}
+        return {**fields, "text": str(self)}
 
 
 def field_problem(node: str, type_name: str, field: str, error: Exception) -> Problem:

@@ -1,47 +1,66 @@
-/** Formats timestamps (milliseconds since the epoch) and durations for display. */
+/**
+ * Formats timestamps (milliseconds since the epoch) and durations for display. Times are in the
+ * browser's zone, unless another is passed.
+ */
 
 const MINUTE = 60_000;
 const DAY = 24 * 60 * MINUTE;
 
 /** "5 min ago", later the time on the same day, else the date with it. */
-export function momentText(created: number): string {
+export function momentText(created: number, timeZone?: string): string {
   const age = Date.now() - created;
   if (age < MINUTE) return 'just now';
   if (age < 60 * MINUTE) return `${Math.floor(age / MINUTE)} min ago`;
-  return dayText(created);
+  return isThis('day', created, timeZone)
+    ? timeText(created, timeZone)
+    : dayText(created, timeZone);
 }
 
 /** "in 5 min", later the time on the same day, "Fri 06:00" in the next days, else the date. */
-export function comingText(due: number): string {
+export function comingText(due: number, timeZone?: string): string {
   const left = due - Date.now();
   if (left < MINUTE) return 'in a moment';
   if (left < 60 * MINUTE) return `in ${Math.floor(left / MINUTE)} min`;
-  if (left > 6 * DAY || isToday(new Date(due))) return dayText(due);
-  return `${new Date(due).toLocaleDateString([], { weekday: 'short' })} ${timeText(due)}`;
+  if (left > 6 * DAY) return dayText(due, timeZone);
+  if (isThis('day', due, timeZone)) return timeText(due, timeZone);
+  return `${new Date(due).toLocaleDateString([], { weekday: 'short', timeZone })} ${timeText(due, timeZone)}`;
 }
 
-function dayText(moment: number): string {
-  const date = new Date(moment);
-  const time = timeText(moment);
-  if (isToday(date)) return time;
-  const year = date.getFullYear() === new Date().getFullYear() ? {} : { year: 'numeric' as const };
-  return `${date.toLocaleDateString([], { day: 'numeric', month: 'short', ...year })} ${time}`;
+/** "24 Dec 06:00", with the year unless it is this one. */
+export function dayText(moment: number, timeZone?: string): string {
+  const year = isThis('year', moment, timeZone) ? undefined : 'numeric';
+  const day = new Date(moment).toLocaleDateString([], {
+    day: 'numeric',
+    month: 'short',
+    year,
+    timeZone
+  });
+  return `${day} ${timeText(moment, timeZone)}`;
 }
 
-function isToday(date: Date): boolean {
-  return date.toDateString() === new Date().toDateString();
+function isThis(period: 'day' | 'year', moment: number, timeZone?: string): boolean {
+  const format = new Intl.DateTimeFormat('en', {
+    timeZone,
+    ...(period === 'year' && { year: 'numeric' })
+  });
+  return format.format(moment) === format.format(Date.now());
 }
 
 /** "Thu, 24 Dec, 06:00". */
-export function momentOfDay(moment: number): string {
+export function momentOfDay(moment: number, timeZone?: string): string {
   const date = new Date(moment);
-  const day = date.toLocaleDateString([], { weekday: 'short', day: 'numeric', month: 'short' });
-  return `${day}, ${timeText(moment)}`;
+  const day = date.toLocaleDateString([], {
+    weekday: 'short',
+    day: 'numeric',
+    month: 'short',
+    timeZone
+  });
+  return `${day}, ${timeText(moment, timeZone)}`;
 }
 
 /** The time of day. */
-export function timeText(moment: number): string {
-  return new Date(moment).toLocaleTimeString([], { hour: '2-digit', minute: '2-digit' });
+export function timeText(moment: number, timeZone?: string): string {
+  return new Date(moment).toLocaleTimeString([], { hour: '2-digit', minute: '2-digit', timeZone });
 }
 
 /** A span of seconds in its two largest units: "0.4 s", "2 min 5 s", "3 h 10 min". */

@@ -12,8 +12,8 @@ from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.scheduling.ports import Inbox, Port, Target
 from vgd_kernel.engine.scheduling.sampling import Samples
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
-from vgd_kernel.model.catalog.labels import node_label
-from vgd_kernel.model.document.node_names import display_name, name_and_type
+from vgd_kernel.model.catalog.labels import node_label, reported_name
+from vgd_kernel.model.document.node_names import name_and_type
 from vgd_kernel.model.message import SENDER, Message
 
 Tap = Callable[[Message], None]
@@ -83,7 +83,7 @@ class RunningNode:
         config = self.plan.config
         if config is not None and config.spec.step:  # the label names its notebook or job
             return node_label(self.plan.entry, type(config))
-        return display_name(self.id, self.name, self.type)
+        return self.name or reported_name(self.plan.entry, None if config is None else type(config))
 
     @property
     def group(self) -> str:

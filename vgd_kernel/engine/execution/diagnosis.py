@@ -56,7 +56,7 @@ def _left_out_fault(world: World, id: str, missing: Mapping[str, tuple[Problem, 
     cause = fault.cause
     if config := next(filter(missing.get, used), None):
         cause = f"{cause.rstrip('.')}. {Fault.of_problem(missing[config][0])}"
-    return Fault(id, fault.type, str(entry.get("name") or fault.name), fault.kind, cause)
+    return replace(fault, node=id, name=str(entry.get("name") or fault.name), cause=cause)
 
 
 def listeners(world: World) -> set[str]:

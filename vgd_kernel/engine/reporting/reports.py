@@ -131,7 +131,7 @@ class Reports:
     def problem(self, problem: Problem) -> None:
         """Log why a node was left out."""
         self.notify_error(problem.node, problem.node, problem.finding, None)
-        name = display_name(problem.node, problem.name, problem.type)
+        name = problem.label or display_name(problem.node, problem.name, problem.type)
         time_s = self._clock.time()
         self.publish(LogRecord("error", problem.node, problem.finding, "", time_s, name=name))
         if not self._observers:

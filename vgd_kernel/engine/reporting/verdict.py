@@ -44,7 +44,7 @@ class Failure:
 
     @classmethod
     def of_fault(cls, fault: Fault) -> Failure:
-        name = display_name(fault.node, fault.name, fault.type)
+        name = fault.label or display_name(fault.node, fault.name, fault.type)
         is_skipped = fault.kind == "left-out"
         return cls("skipped" if is_skipped else "not-started", fault.node, str(fault), name)
 

@@ -13,6 +13,7 @@ from typing import Any
 
 from vgd_kernel.feature import parts
 from vgd_kernel.model.builder.names import suggest_types
+from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.catalog.npm_packages import package_of
 from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX
 from vgd_kernel.model.checks.agents import check_agents
@@ -141,16 +142,17 @@ def check(
     problems += check_cases(document)
     problems += check_limits(document)
     problems += check_placements(document)
-    return tuple(_placed(problem, document) for problem in problems)
+    return tuple(_placed(problem, document, registry) for problem in problems)
 
 
-def _placed(problem: Problem, document: FlowDocument) -> Problem:
+def _placed(problem: Problem, document: FlowDocument, registry: Registry) -> Problem:
     """Return a problem with the names of its node and tab."""
     entry = document.entry(problem.node) if problem.node in document else {}
     tab = str(entry.get("z") or "")
     home = document.entry(tab) if tab in document else {}
     label = home.get("label") or home.get("name") or home.get("id") or ""
-    return replace(problem, name=str(entry.get("name") or ""), tab=str(label))
+    shown = reported_name(entry, registry.get(entry["type"])) if "wires" in entry else ""
+    return replace(problem, name=str(entry.get("name") or ""), tab=str(label), label=shown)
 
 
 def refuse(problems: Iterable[Problem], *, strict: bool = False) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Literal, Self
 
 from vgd_kernel.model.document.node_names import display_name, name_and_type
@@ -34,6 +34,7 @@ class Fault:
         node: The node ID, or empty for a fault of the entire flow.
         name: The node name, which may be empty.
         cause: The cause, and the remedy if it is known.
+        label: As in `Problem`.
     """
 
     node: str
@@ -41,13 +42,14 @@ class Fault:
     name: str
     kind: FaultKind
     cause: str
+    label: str = field(default="", compare=False, repr=False)
 
     @classmethod
     def of_problem(cls, problem: Problem, kind: FaultKind = "left-out") -> Self:
         error = problem.seen.removeprefix("Failed to start: ")
         finding = problem.finding if error == problem.seen else error
         cause = f'field "{problem.field}": {finding}' if problem.field else finding
-        return cls(problem.node, problem.type, problem.name, kind, cause)
+        return cls(problem.node, problem.type, problem.name, kind, cause, problem.label)
 
     @classmethod
     def from_json(cls, data: Mapping[str, Any]) -> Self:
@@ -55,14 +57,14 @@ class Fault:
 
     def to_json(self) -> dict[str, Any]:
         """Return the fault as a JSON object, with its sentence under ``text``."""
-        fields = {key: getattr(self, key) for key in self.__dataclass_fields__}
+        fields = {key: getattr(self, key) for key in self.__dataclass_fields__ if key != "label"}
         return {**fields, "text": str(self)}
 
     def __str__(self) -> str:
         cause = self.cause.strip().rstrip(".")
         if not self.node:
             return f"{cause}."
-        node = name_and_type(display_name(self.node, self.name, self.type), self.type)
+        node = name_and_type(self.label or display_name(self.node, self.name, self.type), self.type)
         return f"Node {node} {_VERBS[self.kind]}: {cause}."
 
 

@@ -57,11 +57,10 @@ class Graph:
                     self._outgoing[id].append(target)
 
     def name(self, id: str) -> str:
-        """Return a node's name, or else a step's label or another node's type."""
-        entry = self.nodes.get(id, {})
-        if self.is_step(id):
-            return node_label(entry, self.kind(id))
-        return str(entry.get("name") or entry.get("type") or id)
+        """Return a node's name, or else its label on the canvas."""
+        if (entry := self.nodes.get(id)) is None:
+            return id
+        return str(entry.get("name") or node_label(entry, self.kind(id)))
 
     def upstream(self, ids: Iterable[str]) -> list[str]:
         """Return the given nodes and all nodes upstream of them, nearest first."""

@@ -98,6 +98,7 @@ class StoredRun:
         """
         ids = [node] if node in self.nodes else []
         ids = ids or [id for id, each in self.nodes.items() if each["name"] == node]
+        ids = ids or [id for id, each in self.nodes.items() if each["type"] == node]
         if len(ids) != 1:
             known = ", ".join(f'"{each["name"]}" ({id})' for id, each in self.nodes.items())
             problem = "Several nodes are" if ids else "No node is"

@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 from pydantic import BeforeValidator
 
 from vgd_kernel.features.tables.nodes._expression_parser import with_variables
+from vgd_kernel.features.tables.nodes._file_rows import with_lines
 from vgd_kernel.features.tables.nodes._frames import names, to_frame, to_table
 from vgd_kernel.features.tables.nodes._handover import hand_over
 from vgd_kernel.features.tables.nodes._helpers import functions
@@ -212,8 +213,10 @@ class TableStep(Node):
         try:
             frame, warnings, _ = await loop.run_in_executor(thread, compute)
         except ExpressionError as error:
+            error.args = (with_lines(ctx, msg, str(error)),)
             ctx.status("red", "ring", error.seen)
             raise
+        warnings = [with_lines(ctx, msg, warning) for warning in warnings]
         add_warnings(msg, warnings)
         show_result(ctx, counted(len(frame), "row"), warnings, began_s)
         msg["payload"] = frame

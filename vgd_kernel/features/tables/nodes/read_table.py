@@ -12,6 +12,7 @@ from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
+from vgd_kernel.features.tables.nodes._file_rows import note_lines
 from vgd_kernel.features.tables.nodes._formats.options import (
     ColumnType,
     DateOrder,
@@ -311,10 +312,10 @@ def _read_or_reuse(reuse: Reuse, name: str, msg: Mapping[str, Any], options: Opt
 
     def read() -> tuple[Any, ...]:
         reading = _read(name, msg, options)
-        return reading.frame, reading.notes, reading.warnings, reading.files
+        return reading.frame, reading.notes, reading.warnings, reading.files, reading.lines
 
     reading = Reading()
-    reading.frame, reading.notes, reading.warnings, reading.files = reuse(
+    reading.frame, reading.notes, reading.warnings, reading.files, reading.lines = reuse(
         read,
         inputs=name or [msg.get("payload")],
         reads=lambda: local_files(name, options.guard) if name else (),
@@ -376,6 +377,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
             ticks.cancel()
         ctx.report_ready()
         _report_reading(ctx, reading, began_s)
+        note_lines(ctx, msg, reading.lines)
         msg["payload"] = reading.frame
         await convert_payload(msg, keeps_arrow=platform(ctx).may_defer)
         if name:

@@ -2,6 +2,7 @@
 
 import { useState, type JSX } from 'react';
 import { isObject } from '../../../model/entry.js';
+import { zoneOf } from '../model/jobs.js';
 import { momentOfDay } from '../../../model/time.js';
 import { reasonOf } from '../../../model/reason.js';
 import { useEditor } from '../../../canvas/context.js';
@@ -26,7 +27,8 @@ export function ScheduleDialog(): JSX.Element {
       const job = await host.ask('hosting.schedule', { ...fields, ...options });
       const next = isObject(job) ? job['next_run'] : null;
       close();
-      const when = typeof next === 'number' ? ` Next run: ${momentOfDay(next * 1000)}.` : '';
+      const when =
+        typeof next === 'number' ? ` Next run: ${momentOfDay(next * 1000, zoneOf(trigger))}.` : '';
       live.say('info', `The flow is scheduled.${when}`);
     } catch (error) {
       setFinding(reasonOf(error));

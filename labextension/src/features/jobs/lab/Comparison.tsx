@@ -1,7 +1,7 @@
 /** Compares two runs of a job side by side: parameters, results and nodes. */
 
 import { useState, type JSX } from 'react';
-import type { Job, JobRun } from '../model/jobs.js';
+import { zoneOf, type Job, type JobRun } from '../model/jobs.js';
 import { momentOfDay } from '../../../model/time.js';
 import { compareRuns } from '../model/comparison.js';
 import { NodeComparison } from '../../history/lab/api.js';
@@ -31,6 +31,7 @@ export function Comparison({ job }: { readonly job: Job }): JSX.Element {
               <Choice
                 label="First run"
                 runs={runs}
+                zone={zoneOf(job.trigger)}
                 run={one}
                 onRun={id => {
                   setChosen([id, other.id]);
@@ -41,6 +42,7 @@ export function Comparison({ job }: { readonly job: Job }): JSX.Element {
               <Choice
                 label="Second run"
                 runs={runs}
+                zone={zoneOf(job.trigger)}
                 run={other}
                 onRun={id => {
                   setChosen([one.id, id]);
@@ -72,6 +74,7 @@ function Choice(props: {
   readonly label: string;
   readonly runs: readonly JobRun[];
   readonly run: JobRun;
+  readonly zone: string | undefined;
   readonly onRun: (id: string) => void;
 }): JSX.Element {
   return (
@@ -85,7 +88,7 @@ function Choice(props: {
     >
       {props.runs.map(({ id, scheduled, state }, index) => (
         <option key={id} value={id}>
-          {props.runs.length - index}: {momentOfDay(scheduled * 1000)}, {state}
+          {props.runs.length - index}: {momentOfDay(scheduled * 1000, props.zone)}, {state}
         </option>
       ))}
     </select>

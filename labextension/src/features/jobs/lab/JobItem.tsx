@@ -2,8 +2,8 @@
 
 import type { JSX } from 'react';
 import { hasSchedule } from '../model/backfills.js';
-import { undeliveredText, type Job } from '../model/jobs.js';
-import { comingText } from '../../../model/time.js';
+import { undeliveredText, zoneOf, type Job } from '../model/jobs.js';
+import { comingText, dayText } from '../../../model/time.js';
 import { Item } from '../../../lab/sidebar/Item.js';
 import { Pages } from '../../../lab/sidebar/Pages.js';
 import { RemoveButton } from '../../../lab/sidebar/RemoveButton.js';
@@ -26,8 +26,11 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
   const change = useChange(store);
   const { jobs, permissions } = useJobs();
   const sharePage = useSharePage(store, 'job', job.id, permissions);
+  const readable = when.replace(/(?<=^once at ).*(Z|[+-]\d\d:\d\d)$/, at =>
+    dayText(Date.parse(at))
+  );
   // a trigger that follows another job has its id; show its name
-  const schedule = jobs.reduce((text, other) => text.replace(other.id, other.name), when);
+  const schedule = jobs.reduce((text, other) => text.replace(other.id, other.name), readable);
   const about = [
     schedule,
     paused ? 'paused' : '',
@@ -39,7 +42,7 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
     <Item
       name={name}
       state={problem ? 'missing' : (last_run?.state ?? 'new')}
-      figure={!paused && next_run ? comingText(next_run * 1000) : ''}
+      figure={!paused && next_run ? comingText(next_run * 1000, zoneOf(job.trigger)) : ''}
       about={about
         .filter(Boolean)
         .map(text => ` · ${text}`)

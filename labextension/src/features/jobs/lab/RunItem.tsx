@@ -3,11 +3,17 @@
 import { useCallback, useRef, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
 import { Icon } from '../../../canvas/icons.js';
-import { dueText } from '../model/backfills.js';
 import { typedText, type JsonObject } from '../../../model/entry.js';
-import { durationOf, isOver, undeliveredText, type Job, type JobRun } from '../model/jobs.js';
+import {
+  durationOf,
+  isOver,
+  undeliveredText,
+  zoneOf,
+  type Job,
+  type JobRun
+} from '../model/jobs.js';
 import { reasonOf } from '../../../model/reason.js';
-import { momentText, spanText } from '../../../model/time.js';
+import { dayText, momentText, spanText } from '../../../model/time.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
 import { RequestError } from '../../../lab/sidebar/RequestError.js';
 import { useIsGuest } from '../../../lab/sidebar/store.js';
@@ -24,6 +30,9 @@ interface RunProps {
   readonly run: JobRun;
   readonly job: Job;
 }
+
+const dueText = (run: JobRun, job: Job): string =>
+  dayText(Date.parse(run.due_time ?? '') || run.scheduled * 1000, zoneOf(job.trigger));
 
 export function RunItem({ run, job }: RunProps): JSX.Element {
   const { state, attempt, scheduled, started, progress, error } = run;
@@ -47,8 +56,8 @@ export function RunItem({ run, job }: RunProps): JSX.Element {
         <b>{state}</b>
         <span>
           {isForPast
-            ? `for ${dueText(run.due_time ?? '')}`
-            : momentText((started || scheduled) * 1000)}
+            ? `for ${dueText(run, job)}`
+            : momentText((started || scheduled) * 1000, zoneOf(job.trigger))}
           {attempt > 1 ? ` · attempt ${attempt}` : ''}
         </span>
         <span className="vgd-side-figure">{took > 0 ? spanText(took) : ''}</span>
@@ -87,7 +96,7 @@ function Details({ run, job }: RunProps): JSX.Element {
       <Facts
         facts={[
           ['Trigger', cause],
-          ...(run.due_time ? [['Scheduled time', run.due_time] as const] : [])
+          ...(run.due_time ? [['Scheduled time', dueText(run, job)] as const] : [])
         ]}
       />
       <Values title="Parameters" values={parameters} />

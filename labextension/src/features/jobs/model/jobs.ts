@@ -2,7 +2,7 @@
 
 import type * as Rest from '../../../generated/rest.js';
 import { ownerOf } from '../../../model/spaces.js';
-import { isObject, type Json, type JsonObject } from '../../../model/entry.js';
+import { isObject, textOf, type Json, type JsonObject } from '../../../model/entry.js';
 
 export type JobRun = Rest.JobRun;
 export type Progress = NonNullable<JobRun['progress']>;
@@ -79,4 +79,16 @@ export function undeliveredText(run: JobRun | null | undefined): string {
 /** The duration in seconds; 0 if the run has not finished or never started. */
 export function durationOf({ started, finished }: JobRun): number {
   return started && finished ? Math.max(0, finished - started) : 0;
+}
+
+/** The zone of a job's schedule, in which all its times are shown. Undefined is the browser's. */
+export function zoneOf(trigger: unknown): string | undefined {
+  const timeZone = isObject(trigger) && trigger['kind'] === 'cron' && textOf(trigger['timezone']);
+  try {
+    return timeZone
+      ? new Intl.DateTimeFormat([], { timeZone }).resolvedOptions().timeZone
+      : undefined;
+  } catch {
+    return undefined; // the browser does not know it, or it is still being typed
+  }
 }

@@ -189,7 +189,7 @@ describe('the panel of jobs', () => {
     const run = { ...RUN, ...due, warning: 'Check all.csv.' };
     await show({ 'GET jobs/j1/runs': { runs: [run] } });
     await press('job-daily-open');
-    expect(screen.getByTestId('run').textContent).toMatch(/for 2020-12-02.*Check all\.csv/);
+    expect(screen.getByTestId('run').textContent).toMatch(/for Dec 2, 2020 06:00.*Check all\.csv/);
   });
 
   it('asks for the runs again only while one goes on', async () => {

@@ -44,7 +44,7 @@ class Cells:
 
     Attributes:
         columns: In file order.
-        rows: Each row's number in the file, as a spreadsheet shows it.
+        rows: The line at which each row starts in the file, or its number in the sheet.
         decimal: The decimal separator assumed for ambiguous numbers; empty if unknown.
         total: The number and cells of a withheld last row. It is a total if it adds up, and data
             otherwise.

@@ -9,9 +9,11 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import fields, replace
 from functools import partial
+from itertools import accumulate
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 from pyarrow import csv
@@ -105,7 +107,10 @@ def read_delimited(path: Path, options: Options, reading: Reading) -> Cells:
                 "The header has one cell fewer than the rows, so the first column was read as row "
                 'names, "column 1". Check that the column names match their data.'
             )
-        cells = cells_of(rows, header, options, reading)
+        has_breaks = text.count("\n") + (not text.endswith("\n")) > len(rows)
+        heights = (1 + "".join(row).count("\n") for row in rows[:-1])
+        lines = list(accumulate(heights, initial=1)) if has_breaks else ()
+        cells = cells_of(rows, header, options, reading, lines)
     cells.decimal = "" if reading.guesses["separator"] == ";" else "."
     return cells
 
@@ -218,6 +223,8 @@ def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> 
     if is_in_doubt:
         cells.total = (header.end + 1 + len(arrays[0]), last[len(last) - footer])
     _drop_empty_rows(cells)
+    if lines[-1] > len(rows):  # cells span lines
+        _count_line_breaks(cells, lines[header.end - 1] - header.end if header.end else 0)
     return cells
 
 
@@ -343,6 +350,16 @@ def _has_row(columns: list[Column], row: list[str]) -> bool:
         if not count(is_equal):
             return False
     return True
+
+
+def _count_line_breaks(cells: Cells, in_header: int) -> None:
+    """Turn the numbers of the rows into the lines at which they start."""
+    texts = (each.texts for each in cells.columns if each.texts is not None)
+    counts = (pc.count_substring(each, "\n").fill_null(0).to_numpy() for each in texts)
+    breaks = sum(counts, np.zeros(len(cells.rows), int))
+    cells.rows = cells.rows + breaks.cumsum() - breaks + in_header
+    if cells.total is not None:
+        cells.total = cells.total[0] + int(breaks.sum()) + in_header, cells.total[1]
 
 
 def _drop_empty_rows(cells: Cells) -> None:

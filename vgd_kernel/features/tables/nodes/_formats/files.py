@@ -101,6 +101,7 @@ def read_file(source: Source, options: Options) -> Reading:
             return reading
     if format in ("csv", "excel") and options.footer_rows is None:
         _warn_of_subtotals(cells, typed, reading)
+    reading.lines = cells.rows if format in ("csv", "excel") else ()
     cells.columns.clear()  # each column's memory is free as soon as pandas has it
     series = {}
     used = [

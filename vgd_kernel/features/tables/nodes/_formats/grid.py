@@ -29,8 +29,14 @@ _NAMED_ROWS = 5
 _MAX_ADDED_CELLS = 20_000_000
 
 
-def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Reading) -> Cells:
-    """Return the cells between the header and the footer.
+def cells_of(
+    rows: Sequence[Row],
+    header: Header,
+    options: Options,
+    reading: Reading,
+    lines: Sequence[int] = (),
+) -> Cells:
+    """Return the cells between the header and the footer; ``lines`` has where each row starts.
 
     Raises:
         TableError: Many rows are much wider than the header, or the reading is strict.
@@ -39,9 +45,11 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
     last = body[-END_ROWS - 2 * (options.footer_rows or 0) :]
     footer, is_in_doubt = find_footer(last, body[:END_ROWS], options, reading)
     end = len(rows) - footer
+    lines = lines or range(1, len(rows) + 1)
+    by_line = dict(zip(lines, rows, strict=True))
     numbers, data, long, short, excess = [], [], [], [], []
     repeated = list(map(list, rows[header.start : header.end])) if width > 1 else []
-    for number, row in enumerate(body[: len(body) - footer], header.end + 1):
+    for number, row in zip(lines[header.end : end], body, strict=False):
         if not (row and row[0] != "" and not str(row[0]).isspace()) and not filled(row):
             continue  # an empty row
         if row in repeated:
@@ -57,12 +65,12 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
             data.append(row)
 
     def bad_rows(wrong: list[int]) -> BadRows:
-        first = {number: rows[number - 1] for number in wrong[:_NAMED_ROWS]}
+        first = {number: by_line[number] for number in wrong[:_NAMED_ROWS]}
         return file_rows(first, header.names, count=len(wrong))
 
-    padded = [number for number in numbers if len(rows[number - 1]) > width]
+    padded = [number for number in numbers if len(by_line[number]) > width]
     if not long and 10 * len(padded) < len(data):  # a doubled separator pushed out an empty cell
-        shifted = [number for number in padded if "" in rows[number - 1][: width - 1]]
+        shifted = [number for number in padded if "" in by_line[number][: width - 1]]
         if shifted:
             places = row_numbers(shifted[:_NAMED_ROWS], len(shifted))
             reading.warnings.append(f"Cells may be shifted by an extra separator in {places}.")
@@ -70,7 +78,7 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
     is_misread = sum(cells > 1 for cells in excess) > max(1, len(data) / 5)
     if is_misread or (added - 1) * len(data) > _MAX_ADDED_CELLS:
         error = TableError(
-            f"row {long[0]} has {len(rows[long[0] - 1])} cells, and {len(long) - 1:,} more rows "
+            f"row {long[0]} has {len(by_line[long[0]])} cells, and {len(long) - 1:,} more rows "
             f"also have too many; expected {width} columns. Check the separator and the header "
             "row. Cells that contain the separator must be quoted.",
             field="separator",
@@ -86,7 +94,7 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
         (short, "fewer", "the remaining cells were left empty", "the rest were left empty"),
     ):
         if len(wrong) == 1 or (wrong and options.is_strict):
-            seen = f"Row {wrong[0]} has {len(rows[wrong[0] - 1])} cells instead of {width}"
+            seen = f"Row {wrong[0]} has {len(by_line[wrong[0]])} cells instead of {width}"
             reading.misfit(options, seen, outcome, partial(bad_rows, wrong))
         elif wrong:
             places = row_numbers(wrong[:_NAMED_ROWS], len(wrong)).capitalize()
@@ -97,7 +105,7 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
     by_column = zip(*data, strict=True) if data else [()] * width
     columns = [column_of(name, cells) for name, cells in zip(names, by_column, strict=True)]
     describe(header, names, rows, footer, reading)
-    return Cells(columns, numbers, total=(end + 1, rows[end]) if is_in_doubt else None)
+    return Cells(columns, numbers, total=(lines[end], rows[end]) if is_in_doubt else None)
 
 
 def describe(

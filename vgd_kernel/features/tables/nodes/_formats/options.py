@@ -141,6 +141,7 @@ class Reading:
         irregularity: Why no plain pandas call gives the same table; empty if one does.
         is_cut: Reading stopped at `Options.most_rows`.
         files: The names of the files that were read.
+        lines: The line or sheet row of each row; empty unless it is one text file or sheet.
     """
 
     frame: pd.DataFrame = field(init=False)
@@ -154,6 +155,7 @@ class Reading:
     irregularity: str = ""
     is_cut: bool = False
     files: list[str] = field(default_factory=list)
+    lines: Sequence[int] = ()
 
     def misfit(
         self, options: Options, seen: str, outcome: str, rows: Callable[[], BadRows]

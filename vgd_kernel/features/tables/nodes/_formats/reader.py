@@ -137,6 +137,7 @@ def joined(parts: list[Part], options: Options) -> Reading:
         combined.files.append(source.name)
         combined.is_cut |= part.is_cut
     without_zone = align_zones(frames) if frames[1:] else []
+    combined.lines = () if frames[1:] else combined.lines
     combined.frame = stacked(frames) if frames[1:] else frames[0]
     for at, name in enumerate(options.types):
         if name not in combined.frame.columns:

@@ -5,6 +5,7 @@ import { TextRow } from '../../../../canvas/form/rows.js';
 import { SchedulePicker, ZONE } from '../../canvas/SchedulePicker.js';
 import { objectOf } from '../../model/jobs.js';
 import { textOf, type JsonObject } from '../../../../model/entry.js';
+import { zoneOf } from '../../model/jobs.js';
 import { momentOfDay } from '../../../../model/time.js';
 import { useJobs } from '../store.js';
 import { isBuiltIn } from './ParameterFields.js';
@@ -64,7 +65,7 @@ export function TriggerFields(props: {
         {next.length > 0 ? (
           <ol>
             {next.map(due => (
-              <li key={due}>{momentOfDay(due * 1000)}</li>
+              <li key={due}>{momentOfDay(due * 1000, zoneOf(trigger))}</li>
             ))}
           </ol>
         ) : null}

@@ -1,0 +1,37 @@
+"""Messages name a row by its line in the file, and a node by its label on the canvas."""
+
+import pytest
+
+from vgd_kernel import Flow, col
+
+pytestmark = pytest.mark.integration
+
+
+def logs_of(flow):
+    with flow.run() as run:
+        run.wait(60)
+        return run.logs()
+
+
+@pytest.mark.parametrize("more", [0, 20_000])
+def test_the_reader_and_a_later_step_name_the_same_line(tmp_path, more):
+    head = '# export\nid,fare,note\n0,1.5,"two\nlines"\n\n1,2.5,a\n2,4O.10,b\n3,1.5,c\n'
+    (tmp_path / "fares.csv").write_text(head + "4,2.5,some text\n" * more)
+    flow = Flow("rows")
+    for kind in ("number", "text"):
+        table = flow.read_table(
+            str(tmp_path / "fares.csv"), types=[{"column": "fare", "type": kind}]
+        )
+    table.filter_rows(col("id") > 0).group_rows("note", total=col("fare").sum())
+    texts = {each.name: each.text for each in logs_of(flow) if "4O.10" in each.text}
+    assert '"4O.10" in row 7 (index 2)' in texts.pop("group by note")
+    assert [text[:6] for text in texts.values()] == ["Row 7,"]
+
+
+def test_a_table_that_code_has_touched_has_no_lines(tmp_path):
+    (tmp_path / "fares.csv").write_text("fare\n1\n2\nx\n3\n")
+    flow = Flow("rows")
+    table = flow.read_table(str(tmp_path / "fares.csv"), types=[{"column": "fare", "type": "text"}])
+    code = 'msg["payload"] = msg["payload"][1:].reset_index(drop=True)\nreturn msg'
+    table.python(code=code).group_rows(total=col("fare").sum())
+    assert any('"x" in row 2 (index 1)' in each.text for each in logs_of(flow))
