@@ -278,7 +278,8 @@ def test_test_cases_of_the_flow_are_played_with_their_differences(flow, browser)
 
 
 LOAD = """import pandas as pd
-open({log!r}, "a").write("x")
+with open({log!r}, "a") as file:
+    file.write("x")
 return {{"payload": pd.DataFrame({{"n": [2, 3, 1]}})}}"""
 
 
@@ -306,7 +307,7 @@ def test_changed_steps_run_again_on_cached_input_and_nothing_else_does(tmp_path)
     for limit, words in ((2, ["one", "two"]), (1, ["one"])):
         flow["sort"].set(limit=limit)
         run_command(flow, browser, "update")
-        assert flow["join"].output()["word"].tolist() == words
+        assert flow.output("join")["word"].tolist() == words
         assert (log.read_text(), out.read_text()) == ("x", written)
         assert flow.canvas.freshness.state()[0] == ["last", "write"]
 

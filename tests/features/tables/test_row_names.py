@@ -25,7 +25,7 @@ def test_the_reader_and_a_later_step_name_the_same_line(tmp_path, more):
     table.filter_rows(col("id") > 0).group_rows("note", total=col("fare").sum())
     texts = {each.name: each.text for each in logs_of(flow) if "4O.10" in each.text}
     assert '"4O.10" in row 7 (index 2)' in texts.pop("group by note")
-    assert [text[:6] for text in texts.values()] == ["Row 7,"]
+    assert [text.split(",")[0] for text in texts.values()] == ["fares.csv: Row 7"]
 
 
 def test_a_table_that_code_has_touched_has_no_lines(tmp_path):

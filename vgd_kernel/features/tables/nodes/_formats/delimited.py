@@ -357,7 +357,7 @@ def _count_line_breaks(cells: Cells, in_header: int) -> None:
     texts = (each.texts for each in cells.columns if each.texts is not None)
     counts = (pc.count_substring(each, "\n").fill_null(0).to_numpy() for each in texts)
     breaks = sum(counts, np.zeros(len(cells.rows), int))
-    cells.rows = cells.rows + breaks.cumsum() - breaks + in_header
+    cells.rows = np.asarray(cells.rows, int) + breaks.cumsum() - breaks + in_header
     if cells.total is not None:
         cells.total = cells.total[0] + int(breaks.sum()) + in_header, cells.total[1]
 
