@@ -51,6 +51,8 @@ export interface TableColumn {
   readonly type: string;
   /** Its type as forms and messages name it. Workers of earlier releases omit it. */
   readonly type_name?: string;
+  /** It is text that steps can sum, such as prices with a bad cell among them. */
+  readonly has_amounts?: boolean;
   readonly kind: string;
   readonly is_index: boolean;
 }

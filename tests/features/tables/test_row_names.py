@@ -1,8 +1,10 @@
-"""Messages name a row by its line in the file, and a node by its label on the canvas."""
+"""Messages name a row by its line and a node by its label; the data panel names types."""
 
+import pandas as pd
 import pytest
 
 from vgd_kernel import Flow, col
+from vgd_kernel.services.inspection.table_view import TableView
 
 pytestmark = pytest.mark.integration
 
@@ -35,3 +37,11 @@ def test_a_table_that_code_has_touched_has_no_lines(tmp_path):
     code = 'msg["payload"] = msg["payload"][1:].reset_index(drop=True)\nreturn msg'
     table.python(code=code).group_rows(total=col("fare").sum())
     assert any('"x" in row 2 (index 1)' in each.text for each in logs_of(flow))
+
+
+def test_the_data_panel_names_types_as_forms_do_and_recognizes_prices_in_text():
+    table = pd.DataFrame({"fare": ["£4.10", "£4O.10", "£5.00"], "zip": "01234", "n": 1})
+    table["took"] = pd.Timedelta("1h")
+    columns = TableView(table).describe()["columns"]
+    assert [each["type_name"] for each in columns] == ["text", "text", "number", "duration"]
+    assert [each["name"] for each in columns if each["has_amounts"]] == ["fare"]

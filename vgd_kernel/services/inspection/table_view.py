@@ -8,6 +8,7 @@ Columns are addressed by position, because their names can repeat.
 from __future__ import annotations
 
 import numbers
+import re
 import threading
 from collections.abc import Callable, Iterable
 from decimal import Decimal
@@ -42,6 +43,7 @@ _KINDS = {
 }
 """By what pandas infers; everything else is text."""
 
+_AMOUNT = re.compile(r"\W{0,3}\d[\d.,]{0,20}[.,]\d{1,2}\W{0,3}|[$£€] ?\d[\d.,]{0,20}")
 _NUMBER_CHARS = frozenset("0123456789+-.e infa<>")
 _TIME_CHARS = frozenset("0123456789+-.: nat<>")
 _MISSING = {"NoneType": "None", "NaTType": "NaT", "NAType": "<NA>", "_Undefined": ""}
@@ -264,9 +266,15 @@ class _Column:
             "name": redact(" / ".join(str(part) for part in parts if str(part))),
             "type": inferred if is_inferred else str(self._values.dtype),
             "type_name": type_name(self._present() if self._is_object else self._values),
+            "has_amounts": self._kind == "text" and self._has_amounts(),
             "kind": self._kind,
             "is_index": self._is_index,
         }
+
+    def _has_amounts(self) -> bool:
+        """Return whether text is mostly like ``£4.10``, which steps sum despite a few bad cells."""
+        sample = [value for value in self._values.head(50).tolist() if isinstance(value, str)]
+        return 2 * sum(bool(_AMOUNT.fullmatch(text)) for text in sample) > len(sample)
 
     def _text(self, value: Any) -> str:
         if isinstance(value, str):

@@ -7,6 +7,7 @@ import type {
   EntryDifference,
   FieldDifference
 } from '../../model/revisions/difference.js';
+import { nodeLabel } from '../../model/labels.js';
 import { namingOf, type Naming } from '../../model/nodeNames.js';
 import { changedPath } from '../../model/revisions/changedPath.js';
 import { useEditor } from '../context.js';
@@ -52,10 +53,13 @@ function Item({
   difference: EntryDifference;
   naming: Naming;
 }): JSX.Element {
-  const { ui } = useEditor();
+  const { ui, store, palette } = useEditor();
   const { id, kind, fields } = difference;
+  const entry = store.getSnapshot().byId.get(id);
+  const nodeType = entry && palette.get(entry.type);
   const type = textOf(naming('type', difference.type));
-  const name = difference.name === difference.type ? type : difference.name;
+  const label = entry && nodeType ? nodeLabel(entry, nodeType) : type;
+  const name = difference.name === difference.type ? label : difference.name;
   return (
     <li data-kind={kind} data-testid={`difference-${id}`}>
       <button

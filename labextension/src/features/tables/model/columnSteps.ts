@@ -24,7 +24,8 @@ export interface StepChoice {
 const MAX_COLUMNS = 10;
 
 const typeOf = (column: TableColumn): string => column.type_name ?? column.kind;
-const isNumber = (column: TableColumn): boolean => typeOf(column) === 'number';
+const isNumber = (column: TableColumn): boolean =>
+  typeOf(column) === 'number' || column.has_amounts === true;
 
 /** @param values The most frequent values of the column. */
 export function stepsFor(
