@@ -1,8 +1,8 @@
 """``make screenshots``: regenerate the guide's images in ``notebooks/images`` from one JupyterLab.
 
 Each row of `PICTURES` runs a notebook up to a cell, arranges the interface and saves an image.
-`record_animation` records `ANIMATION`. Arguments select rows by the start of their names:
-``make screenshots ARGS="00 04 cell"``.
+`capture_report_flow` and `record_animation` make the README's images. Arguments select images by
+the start of their names: ``make screenshots ARGS="00 04 cell"``.
 """
 
 from __future__ import annotations
@@ -292,11 +292,41 @@ def capture(page: Page, lab: Lab, picture: Picture) -> None:
     else:
         open_lab(page, lab)
         page.evaluate("window.jupyterapp.shell.collapseLeft()")
-    element = picture.scene(page)
+    save(picture.scene(page), picture.name)
+
+
+def save(element: Locator, name: str) -> None:
+    """Save the image of an element."""
+    page = element.page
     page.mouse.move(0, 0)
     page.wait_for_timeout(3000)  # for previews, charts and counters; you check the result
     image = with_palette(Image.open(io.BytesIO(element.screenshot())).convert("RGB"))
-    image.save(NOTEBOOKS / "images" / f"{picture.name}.png", optimize=True)
+    image.save(NOTEBOOKS / "images" / f"{name}.png", optimize=True)
+
+
+REPORT_CELL = """from vgd_kernel import Flow, col
+
+flow = Flow("sales")
+(
+    flow.read_table("sales.csv")
+    .filter_rows(col("units") > 40, name="large orders")
+    .group_rows("region", units=col("units").sum(), price=col("price").mean(), name="by region")
+    .plot("bar", x="region", y="units")
+    .report("Sales")
+)
+flow.run()
+flow"""
+
+
+def capture_report_flow(page: Page, lab: Lab) -> None:
+    """Save a finished report flow with the table of one step."""
+    open_lab(page, lab, write_notebook(lab, "report.ipynb", REPORT_CELL))
+    wait_for_kernel(page)
+    page.evaluate("window.jupyterapp.shell.collapseLeft()")
+    if errors := page.evaluate(RUN_CELL, 0):
+        raise RuntimeError(errors[0])
+    expect(page.get_by_test_id("run-state")).to_contain_text("Finished")
+    save(data_panel("by region")(page), "report_flow")
 
 
 ANIMATION = "cell_and_canvas"
@@ -404,6 +434,7 @@ def reset(page: Page, lab: Lab) -> None:
 def main(prefixes: list[str]) -> int:
     """Capture the selected images, and return 1 if any failed."""
     tasks = {each.name: partial(capture, picture=each) for each in PICTURES}
+    tasks["report_flow"] = capture_report_flow
     tasks[ANIMATION] = record_animation  # last, because it resizes the window
     chosen = [name for name in tasks if name.startswith(tuple(prefixes or [""]))]
     if not chosen:
