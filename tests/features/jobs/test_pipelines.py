@@ -36,7 +36,7 @@ from vgd_kernel.features.jobs.running.folder import (
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.runtime.append_log import AppendLog, Write
+from vgd_kernel.model.runtime.append_log import AppendLog, Write, add_warning
 from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.notebook.drawn.notebook import Cell
 from vgd_kernel.services.run_record import HISTORY, write_record
@@ -911,6 +911,12 @@ def test_the_warnings_of_a_step_are_those_of_the_run(folder, mended, way):
     warning = mended(way, lambda: None, sise=1)[1]
     assert warning.count("a.ipynb has no parameter 'sise'") == 1
     assert warning_of(folder / "runs/1") in warning
+
+
+def test_a_retry_keeps_the_warnings_about_what_was_written(folder, mended):
+    text = "An earlier attempt may have added the same rows to sales."
+    warning = mended("retry", lambda: add_warning(folder / "runs/1", text))[1]
+    assert text in warning
 
 
 def test_a_run_shows_that_it_repeated_or_reused_a_step(folder, in_process):

@@ -22,6 +22,7 @@ from vgd_kernel.features.jobs.running.targets import FLOW
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.document.history_limits import HistoryLimits, history_limits
 from vgd_kernel.model.errors import FlowError, VgdError
+from vgd_kernel.model.runtime.append_log import WARNINGS
 from vgd_kernel.services.run_record import HISTORY
 
 MAX_JOB_BYTES = 1_000_000_000
@@ -98,13 +99,13 @@ def _size(folder: Path) -> int:
 
 
 def prepare_retry(root: Path, failed: JobRun, history: Path, folder: str) -> None:
-    """Give the folder of a retry the history, the results and the files of the failed run.
+    """Give the folder of a retry the history, results, warnings and files of the failed run.
 
     Raises:
         FlowError: They cannot be copied.
     """
     old, new = root / failed.folder, root / folder
-    files = [old / RESULTS, *(root / file for file in failed.files)]
+    files = [old / RESULTS, old / WARNINGS, *(root / file for file in failed.files)]
     try:
         shutil.copytree(history, new / HISTORY / RETRIED, symlinks=True)
         for file in files:

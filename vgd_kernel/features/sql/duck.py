@@ -154,6 +154,9 @@ class DuckDriver:
         self._in_transaction = True
         self._targets.cache_clear()
 
+    def schema_version(self, names: object) -> object:
+        return self._connection.execute("SELECT sql FROM duckdb_tables()").fetchall()
+
     def execute(self, statement: Statement, values: Sequence[Any], most: int) -> Fetched:
         statement, [values] = self._for_columns(statement, [values])
         numbers = {key: number for number, key in enumerate(dict.fromkeys(statement.keys), 1)}

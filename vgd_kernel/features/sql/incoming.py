@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from vgd_kernel.features.sql.model import Arguments, Database, SqlError
 from vgd_kernel.features.sql.results import fits_float, plain
-from vgd_kernel.features.sql.statements import Script
+from vgd_kernel.features.sql.statements import Script, scalar
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.values.table_values import native_value
 
@@ -19,6 +19,7 @@ _TYPES = {
     "bool": "BOOLEAN", "int": "BIGINT", "uint": "BIGINT", "float": "DOUBLE PRECISION",
     "double": "DOUBLE PRECISION", "date": "DATE", "timestamp": "TIMESTAMP", "time": "TIME",
     "duration": "INTERVAL", "binary": "BYTEA", "large_binary": "BYTEA",
+    "halffloat": "DOUBLE PRECISION",
 }  # fmt: skip
 """Maps prefixes of Arrow type names to SQL types; the first match wins."""
 
@@ -194,9 +195,7 @@ def _arrays(table: Any) -> dict[str, Any]:
 
     if isinstance(table, list):
         names = dict.fromkeys(name for row in table for name in row)
-        pairs = [
-            (name, [native_value(row.get(name), zone=None) for row in table]) for name in names
-        ]
+        pairs = [(x, [native_value(scalar(row.get(x)), zone=None) for row in table]) for x in names]
     elif hasattr(table, "itertuples"):
         levels = [name for name in table.index.names if name is not None and name not in table]
         pairs = list((table.reset_index(levels) if levels else table).items())
@@ -215,6 +214,9 @@ def _arrays(table: Any) -> dict[str, Any]:
                 f'Column "{name}" has no single SQL type ({error}). Convert it first, for example '
                 'with "clean table".'
             ) from None
+        if re.search(r"pandas\.(period|interval)", str(array.type)):  # else March 2026 is 674
+            labels = (array.to_pandas() if is_arrow else cells).astype(object)
+            array = pyarrow.array(labels.astype("string"), pyarrow.string())
         if pyarrow.types.is_dictionary(array.type):
             array = array.cast(array.type.value_type)
         arrays[str(name)] = array
@@ -239,7 +241,8 @@ def _cells(column: str, array: Any, type: str, dialect: str) -> list[Any]:
     cells: list[Any] = array.to_pylist()
     if type == "JSON":
         return [None if cell is None else as_json(cell) for cell in cells]
-    if dialect != "sqlite" or type in ("BIGINT", "BOOLEAN", "DOUBLE PRECISION"):
+    is_native = dialect != "sqlite" and "arrow.uuid" not in str(array.type)
+    if is_native or type in ("BIGINT", "BOOLEAN", "DOUBLE PRECISION"):
         return cells
     if type.startswith("DECIMAL") and not all(map(fits_float, cells)):
         raise SqlError(

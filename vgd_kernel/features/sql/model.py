@@ -140,6 +140,7 @@ class Result:
         is_cut: A preview omitted rows.
         is_repeat: The message was written before, so the script did not run.
         warnings: Where values differ from those of the other databases.
+        schema: A number that changes with the columns of the tables that the SQL names.
     """
 
     columns: Sequence[str]
@@ -149,6 +150,7 @@ class Result:
     is_cut: bool = False
     is_repeat: bool = False
     warnings: Sequence[str] = ()
+    schema: int = 0
 
 
 class Connection(Protocol):

@@ -10,12 +10,14 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime
+from itertools import pairwise
 from typing import Any
 
 from vgd_kernel.features.sql.incoming import as_json
 from vgd_kernel.features.sql.statements import Statement
 
 _UNKNOWN, _TEXT, _VARCHAR, _JSON, _JSONB, _DATE = 0, 25, 1043, 114, 3802, 1082  # type OIDs
+_OPERATORS = ("*", "+", "-")
 
 
 def describe(
@@ -55,7 +57,8 @@ def parameters_of(
     """Yield each placeholder's parameter number, cast and value; ``described`` is `describe`."""
     attempts = (described(statement, x, shares_all=y) for x in _oids(values) for y in (False, True))
     parameters = next(filter(None, attempts), None) or [(n, -1) for n in range(len(values))]
-    for (number, oid), value, before in zip(parameters, values, statement.pieces, strict=False):
+    places = pairwise(statement.pieces)
+    for (number, oid), value, (before, after) in zip(parameters, values, places, strict=True):
         is_stored = statement.verb == "insert" and before.rstrip().endswith(("(", ","))
         if is_stored and oid == _DATE and isinstance(value, datetime):
             yield number, "", value.date()  # its own day, not that in the session's zone
@@ -65,6 +68,9 @@ def parameters_of(
         # text is also the default in SELECT :numbers, which returns an array
         takes_text = oid in (_TEXT, _VARCHAR) and (is_text or not statement.is_query)
         cast = f"::text{'[]' * is_list} " if oid == _UNKNOWN and is_text else ""
+        is_term = before.rstrip().endswith(_OPERATORS) or after.lstrip().startswith(_OPERATORS)
+        if is_term and type(value) is int and abs(value) <= 2**15:  # 300 * 300 is no smallint
+            cast = "::integer "
         is_json = is_list and (takes_text or oid in (_JSON, _JSONB))
         yield number, cast, as_json(value) if is_json else value
 

@@ -30,7 +30,13 @@ from vgd_kernel.features.sql.incoming import (
 from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, too_slow
 from vgd_kernel.features.sql.postgres_parameters import describe, parameters_of, takes_json
 from vgd_kernel.features.sql.results import Fetched
-from vgd_kernel.features.sql.statements import Statement, aliases_of, tokens_of
+from vgd_kernel.features.sql.statements import (
+    Statement,
+    aliases_of,
+    calculated_names,
+    tokens_of,
+    unquoted,
+)
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.redaction import conceal
 
@@ -63,6 +69,9 @@ _LOWERCASE = (
 )
 _IS_TEXT = "This server reads {} as text. Write `name` for a column, and 'text' for text."
 _IS_ESCAPE = "This server reads {} in a string as an escape. For a backslash, write two."
+_IS_OR = "This server reads || as OR. To join text, use CONCAT()."
+_IS_CLOCK = 'This server calculates with "{}" as digits (1:30:00 is 13000). Use TIME_TO_SEC().'
+_IS_ROUNDED = "This server rounds avg() and / to 4 more decimal places. CAST the input AS DOUBLE."
 _FIRST_RESULT = "The procedure returned several results. Only the first one is sent on."
 _SETTING = re.compile(
     r"(?is)\A(\s|--[^\n]*\n|/\*.*?\*/)*+"
@@ -77,6 +86,12 @@ _FIND_TABLE = """SELECT CASE WHEN %(schema)s = '' THEN relname ELSE nspname || '
         WHEN %(schema)s = '' THEN pg_table_is_visible(c.oid)
         ELSE lower(nspname) = lower(%(schema)s) END
     ORDER BY nspname <> %(schema)s, relname <> %(table)s, relname DESC"""
+_NAMED_COLUMNS = {
+    "postgresql": """SELECT attname, format_type(atttypid, atttypmod) FROM pg_attribute
+        JOIN pg_class c ON c.oid = attrelid WHERE relname IN :names ORDER BY attrelid, attnum""",
+    "mysql": """SELECT lower(column_name), column_type FROM information_schema.columns
+        WHERE table_name IN :names AND (table_schema = database() OR table_schema IN :names)""",
+}
 _COLUMN_TYPES = """SELECT attname, format_type(coalesce(nullif(typbasetype, 0), atttypid), NULL)
     FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
     WHERE attrelid = to_regclass(%s) AND attnum > 0"""
@@ -98,6 +113,8 @@ class ServerDriver:
         self._originals: dict[tuple[int, str], str] = {}  # incoming columns by table OID and name
         self._temporary: list[str] = []  # MySQL's rollback does not drop these tables
         self._is_mysql = database.dialect == "mysql"
+        self._columns: Sequence[Any] = ()  # names and types, of the tables that the SQL names
+        self._durations: set[str] = set()  # MySQL's TIME columns among these and incoming ones
         self._kill = ""  # the statement that interrupts MySQL
         self._verbs: list[str] = []  # of the transaction so far
         self._warnings: dict[int, str] = {}  # the first of each code, since they quote values
@@ -168,6 +185,18 @@ class ServerDriver:
         if idle is not None:
             idle.close()
 
+    def schema_version(self, names: Iterable[str]) -> object:
+        if self._connection and (query := _NAMED_COLUMNS.get(self._database.dialect)):
+            spellings = sorted({x for name in map(unquoted, names) for x in (name, name.lower())})
+            words = [x for x in spellings if not x.startswith("'") and len(x) <= 64][:5000]
+            bound: Any = sqlalchemy.bindparam("names", words or [""], expanding=True)
+            columns = self._connection.execute(sqlalchemy.text(query).bindparams(bound)).all()
+            if columns != self._columns:
+                self._described.cache_clear()  # describing also drops prepared statements
+            self._columns = columns
+            self._durations = {name for name, type in columns if type[:5] in ("time", "time(")}
+        return self._columns
+
     def keep_settings(self, setup: Iterable[Statement]) -> None:
         """Repeat the session settings among the setup's statements after each reconnect."""
         self._settings = [each for each in setup if _SETTING.match(each.text)]
@@ -207,6 +236,9 @@ class ServerDriver:
         ) as result:
             changed = 0 if statement.may_only_read and result.returns_rows else result.rowcount
             fetched = Fetched(changed=max(changed, 0), warnings=set(misread))
+            if is_mysql and self._durations:
+                names = self._durations & calculated_names(statement.text, "mysql", ())
+                fetched.warnings.update(map(_IS_CLOCK.format, names))
             for key, value in zip(statement.keys, values, strict=True) if is_mysql else ():
                 if getattr(value, "tzinfo", None):
                     mark = f":{key}" if isinstance(key, str) else f"? number {key + 1}"
@@ -220,6 +252,10 @@ class ServerDriver:
                     if result.cursor.description:
                         fetched.warnings.add(_FIRST_RESULT)
                 fetched.declared = list(_odd_types(description, fetched.rows, is_mysql=is_mysql))
+        if is_mysql and re.search(r"(?i)\bavg\s*\(|(?<!\*)/(?!\*)", statement.text):
+            decimals = (x for row in fetched.rows for x in row if type(x) is Decimal)
+            if any(re.search(r"\.\d{3,}[1-9]$", f"{x:f}") for x in decimals):
+                fetched.warnings.add(_IS_ROUNDED)
         # SHOW WARNINGS would reset the counts; only PyMySQL says whether there are any
         may_warn = is_mysql and getattr(result.context.cursor, "warning_count", True)
         if may_warn and not statement.precedes_count:
@@ -312,6 +348,7 @@ class ServerDriver:
     def load(self, table: Incoming) -> None:
         """See `Driver`; a column that the SQL names without quotes gets that spelling."""
         if self._is_mysql:  # its table names depend on case
+            self._durations |= {x.lower() for x, own in table.columns.items() if own == "INTERVAL"}
             for name in {x.strip("`") for x in table.mentions}:
                 if name.lower() == table.name.lower():
                     self._temporary.append(quoted(name, "mysql"))
@@ -447,7 +484,7 @@ class ServerDriver:
             text += " (PostgreSQL reads unquoted names as lowercase; quote tables and columns.)"
         if re.search(r'for type (bigint|integer|smallint): "-?\d*\.\d+"', text):
             text += f". {WIDEN}"
-        if state in _TYPE_MISMATCHES and "payload" in map(str.lower, words):
+        if state in _TYPE_MISMATCHES and "payload" in map(str.lower, words) and "text" in text:
             text += f" {_UNTYPED}"
         if re.search(r"Incorrect (date|\w*time) value: '[^']*:\d\d[.\d]*(Z|[-+][\d:]+)'", text):
             text += f" {_NO_ZONES}"
@@ -515,6 +552,7 @@ def _misread(sql: str, mode: str) -> list[str]:
     texts = (x.replace("\\\\", "") for x in tokens if has_escapes and x[0] == "'")
     escapes = [found for text in texts for found in re.findall(r"\\[^\W_]", text)]
     warnings = [_IS_TEXT.format(name) for name in names[:1] if "ANSI_QUOTES" not in mode]
+    warnings += [_IS_OR] * (("|", "|") in pairwise(tokens) and "PIPES_AS_CONCAT" not in mode)
     return warnings + [_IS_ESCAPE.format(escape) for escape in escapes[:1]]
 
 
@@ -536,7 +574,7 @@ def _odd_types(description: Sequence[Any], rows: Sequence[Any], *, is_mysql: boo
 
 def _bound(value: Any, dialect: str) -> Any:
     value = value.tolist() if hasattr(value, "tolist") else value
-    if dialect == "mysql" and type(value) is timedelta and value.days < 0:  # PyMySQL miscounts it
+    if dialect == "mysql" and isinstance(value, timedelta):  # PyMySQL misspells some
         return clock_duration(value)
     is_json = isinstance(value, list | tuple) and (
         dialect in ("mysql", "mssql", "sqlite") or any(isinstance(item, Mapping) for item in value)

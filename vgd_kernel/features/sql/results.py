@@ -40,6 +40,7 @@ class Fetched:
         changed: The number of rows inserted, updated or deleted.
         is_repeat: It did not run, because its message was written before.
         declared: The declared types of the columns, as far as they are known.
+        schema: See `Result`.
     """
 
     columns: Sequence[str] = ()
@@ -48,6 +49,7 @@ class Fetched:
     is_repeat: bool = False
     declared: Sequence[str] = ()
     warnings: set[str] = field(default_factory=set)
+    schema: int = 0
 
     def extend(self, other: Fetched) -> None:
         """Add the rows of another run of the same statement."""
@@ -75,7 +77,7 @@ class Fetched:
         """Return it as plain data, to leave a confined worker."""
         rows = _plain_rows(self.rows) if isinstance(self.rows, list) else to_stream(self.rows)
         warnings = [*self.warnings, *map(_ROUNDED.format, self._long_decimals(""))]
-        facts = self.changed, self.is_repeat, list(self.declared), warnings
+        facts = self.changed, self.is_repeat, list(self.declared), warnings, self.schema
         return [list(self.columns), rows, *facts]
 
     @classmethod
@@ -87,9 +89,10 @@ class Fetched:
         is_repeat: bool,
         declared: Sequence[str],
         warnings: Sequence[str],
+        schema: int,
     ) -> Fetched:
         """Reverse `packed`."""
-        facts = bool(is_repeat), list(map(str, declared)), set(map(str, warnings))
+        facts = bool(is_repeat), list(map(str, declared)), set(map(str, warnings)), int(schema)
         return cls(columns, from_stream(rows), changed, *facts)
 
     def _long_decimals(self, dialect: str) -> Iterator[str]:
@@ -132,7 +135,8 @@ class Fetched:
             text = _DIFFERENCES.get((database.dialect, type.upper()))
             if text and (database.output == "rows" or _USE_FRAME not in text):
                 warnings.append(f'Column "{name}" is returned as {text}')
-        return Result(columns, shaped, len(rows), self.changed, is_cut, self.is_repeat, warnings)
+        facts = self.changed, is_cut, self.is_repeat, warnings, self.schema
+        return Result(columns, shaped, len(rows), *facts)
 
 
 def plain(value: Any) -> Any:

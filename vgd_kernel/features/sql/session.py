@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import re
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from datetime import timedelta
 from functools import lru_cache
@@ -41,6 +41,7 @@ _CREATE_IDS = (
 _ADD_ID = "INSERT INTO vgd_message_ids VALUES (?, ?) ON CONFLICT DO NOTHING"
 _DELETE_IDS = "DELETE FROM vgd_message_ids WHERE written_at < ?"
 
+_RACE = re.compile(r'write-write conflict on create|"pg_(type_typ|class_rel)name_nsp_index"')
 _SETS_ZONE = re.compile(r"(?i)\bSET\s+(\w+\s+)?TIME\s*ZONE\b")
 _NO_COLUMNS = "The incoming table is empty and has no columns. Send a DataFrame with its columns."
 _DELETES_AGAIN = (
@@ -49,6 +50,7 @@ _DELETES_AGAIN = (
 )
 _CUT_NAME = 'Column "{name}" is named "{short}" on PostgreSQL, which keeps 63 bytes. Shorten it.'
 _NO_ZONE = 'Column "{}" keeps its clock time, but this server has no time zones. Convert it to UTC.'
+_PADDED = 'Column "{}" has trailing spaces, which this server ignores when it compares. Trim them.'
 _YEARS = re.compile(r"(?i)\b(years?|months?)'|\binterval\s+\S+\s+(year|month)|\bage\s*\(")
 _YEAR_LENGTH = "An interval's year is 365 days on PostgreSQL, and 360 in DuckDB. Subtract dates."
 
@@ -69,6 +71,9 @@ class Driver(Protocol):
 
     def begin(self, *, only_reads: bool) -> None:
         """Begin a transaction."""
+
+    def schema_version(self, names: Iterable[str]) -> object:
+        """Return a value that changes with the columns of the tables with these names."""
 
     def execute(self, statement: Statement, values: Sequence[Any], most: int) -> Fetched:
         """Run a statement, and fetch at most ``most`` rows."""
@@ -124,6 +129,7 @@ class Session:
         self.functions = ModelFunctions(fetch)
         self.deadline_s = self._prune_at_s = 0.0
         self._is_open = self._is_set_up = False
+        self._schema = 0
         try:
             self._driver = self._load()
         except ImportError as error:
@@ -205,9 +211,7 @@ class Session:
     def _guarded(self, work: Callable[[], ResultT]) -> ResultT | None:
         self.deadline_s = time.monotonic() + self.database.timeout_s
         try:
-            if not self._is_open:
-                self._open()
-            return work()
+            return self._after_other_creators(work)
         except MemoryError:
             raise
         except Exception as error:  # noqa: BLE001 - each library has its own exceptions
@@ -220,6 +224,18 @@ class Session:
             if self._is_late() and getattr(explained, "code", "") == "sql":
                 explained = too_slow(self.database.timeout_s)
             raise explained from None
+
+    def _after_other_creators(self, work: Callable[[], ResultT]) -> ResultT:
+        """Repeat the work if it was rolled back because another node creates the same table."""
+        while True:
+            try:
+                if not self._is_open:
+                    self._open()
+                return work()
+            except Exception as error:
+                if self._is_late() or not _RACE.search(str(getattr(error, "orig", error))):
+                    raise
+            time.sleep(0.05)
 
     def _open(self) -> None:
         database, driver = self.database, self._driver
@@ -291,6 +307,9 @@ class Session:
                     only_reads=not (ids or self.database.table)
                     and all(each.is_query for each in script.statements)
                 )
+                if first.verb != "set":  # SET TRANSACTION must be the first statement
+                    names = self.database.table.split(".") if self.database.table else script.names
+                    self._schema = hash(repr(driver.schema_version(names)))
             results = [
                 shape(
                     self._for_message(script, message)
@@ -353,12 +372,17 @@ class Session:
         return self._with_warnings(fetched, message)
 
     def _with_warnings(self, fetched: Fetched, message: Bound) -> Fetched:
-        for name, type in (pair for table in message.tables for pair in table.columns.items()):
+        fetched.schema = self._schema
+        columns = ((x.data, *pair) for x in message.tables for pair in enumerate(x.columns.items()))
+        for rows, at, (name, type) in columns:
             if self.database.dialect == "postgresql" and len(name.encode()) > 63:
                 short = name.encode()[:63].decode(errors="ignore")
                 fetched.warnings.add(_CUT_NAME.format(name=name, short=short))
             if self.database.dialect == "mysql" and type == "TIMESTAMPTZ":
                 fetched.warnings.add(_NO_ZONE.format(name))
+            is_text = self.database.dialect == "mysql" and type == "TEXT"
+            if is_text and any(str(row[at]).endswith(" ") for row in rows):
+                fetched.warnings.add(_PADDED.format(name))
         return fetched
 
     def _load_table(self, table: Incoming) -> bool:

@@ -5,7 +5,8 @@ from __future__ import annotations
 import contextlib
 import json
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from datetime import date
 from functools import partial
 from itertools import islice
 from pathlib import Path
@@ -50,7 +51,7 @@ _HARMLESS_PRAGMAS = frozenset({
     "index_list", "index_xinfo", "integrity_check", "quick_check", "table_info", "table_list",
     "table_xinfo",
 })  # fmt: skip
-_HARMLESS_TO_READ = frozenset({"journal_mode", "page_count", "page_size", "user_version"})
+_HARMLESS_TO_READ = {"journal_mode", "page_count", "page_size", "schema_version", "user_version"}
 _COPIES = re.compile(r"(?i)\s*CREATE\s+(TEMP\w*\s+)?TABLE\s[^(]*\sAS\s")
 _VIEW = re.compile(r"(?i)\s*CREATE\s+(TEMP\w*\s+)?VIEW\s")
 _USES_ROWS = ("select", "with", "insert", "replace", "update", "delete")
@@ -74,7 +75,6 @@ class SqliteDriver:
         """``is_late`` returns whether the timeout has expired."""
         self._database, self._functions, self._is_late = database, functions, is_late
         self._refused = self._zone = ""
-        self._described: Sequence[Any] = ()
         self._rewritten: dict[tuple[str, ...], tuple[str, Sequence[Any], set[str]]] = {}
 
     def connect(self) -> None:
@@ -121,20 +121,28 @@ class SqliteDriver:
         is_reading = only_reads or self._database.read_only
         self._connection.execute("BEGIN" if is_reading else "BEGIN IMMEDIATE")
 
+    def schema_version(self, names: Iterable[str]) -> object:
+        return self._connection.execute("PRAGMA schema_version").fetchall()
+
     def execute(self, statement: Statement, values: Sequence[Any], most: int) -> Fetched:
         connection, self._refused = self._connection, ""
         before = connection.total_changes()
         cursor = connection.cursor()
-        cursor.exec_trace = self._note_columns  # unavailable later if there are no rows
         values = list(map(_bound, values))
         text, described, warnings = self._with_times(statement, values)
         try:
-            cursor.execute(unshadowed(connection, text), values)
+            cursor.execute(text := unshadowed(connection, text), values)
+            try:  # only the first step updates a cached statement whose tables have changed
+                described = described or cursor.get_description()
+            except apsw.ExecutionCompleteError:  # there are no rows
+                returns = statement.verb in _USES_ROWS and "returning" in text.lower()
+                if returns or statement.may_only_read:
+                    described = apsw.ext.query_info(connection, text).description
             rows = list(islice(cursor, most))
         finally:
             cursor.close(force=True)
         has_changed = connection.total_changes() != before and statement.verb != "create"
-        changed, described = connection.changes() * has_changed, described or self._described
+        changed = connection.changes() * has_changed
         names = [name.replace(ALIAS, "distance") for name, _ in described]
         types = [type or "" for _, type in described]
         return Fetched(names, rows, changed, declared=types, warnings=set(warnings))
@@ -284,10 +292,6 @@ class SqliteDriver:
         apsw.sleep(min(1 + tries, 20))
         return not self._is_late()
 
-    def _note_columns(self, cursor: apsw.Cursor, sql: str, values: Any) -> bool:
-        self._described = cursor.get_description()
-        return True
-
     def _authorize(self, action: int, first: str | None, second: str | None, *_: Any) -> int:
         name = (first or "").lower()
         if action == apsw.SQLITE_ATTACH and first != "":  # VACUUM attaches a nameless file
@@ -320,4 +324,4 @@ def _bound(value: Any) -> Any:
             return bound(value)
     if isinstance(value, (list, tuple, Mapping)):
         return json.dumps(value, ensure_ascii=False, default=_bound)
-    return value.isoformat() if hasattr(value, "isoformat") else plain(value)
+    return value.isoformat() if isinstance(value, date) else plain(value)

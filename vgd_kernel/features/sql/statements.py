@@ -81,7 +81,7 @@ class Statement:
 
         def add(key: str, value: Any, *, expands: bool) -> None:
             if not (expands and _is_list(value)):
-                items.append((key, None if _is_missing(value) else value))
+                items.append((key, scalar(value)))
                 pieces.append("")
                 return
             for at, item in enumerate(list(value) or [None]):
@@ -141,8 +141,7 @@ class Script:
             return [[]]
         if hasattr(values, "columns"):
             return self._of_table(values.to_arrow() if hasattr(values, "to_arrow") else values)
-        rows = self._of_values(values)
-        return [[None if _is_missing(value) else value for value in row] for row in rows]
+        return [list(map(scalar, row)) for row in self._of_values(values)]
 
     def _of_values(self, values: Any) -> list[list[Any]]:
         if hasattr(values, "to_pylist"):  # an array of Arrow
@@ -203,9 +202,13 @@ def _is_list(value: Any) -> bool:
     return isinstance(value, list | tuple | set) or bool(getattr(value, "ndim", 0))
 
 
-def _is_missing(value: Any) -> bool:
-    is_nan = isinstance(value, float) and math.isnan(value)
-    return is_nan or type(value).__name__ in ("NAType", "NaTType")
+def scalar(value: Any) -> Any:
+    """Return None for a missing value, and Python's type for NumPy's times and durations."""
+    kind = type(value).__name__
+    if kind in ("datetime64", "timedelta64"):  # nanoseconds would become an integer
+        return (value.astype(f"{kind}[us]") if isinstance(value.item(), int) else value).item()
+    is_nan = kind.startswith("float") and math.isnan(value)
+    return None if is_nan or kind in ("NAType", "NaTType") else value
 
 
 def _wrong_values(problem: str) -> MessageError:
@@ -400,7 +403,7 @@ def summed_columns(sql: str, dialect: str, columns: Sequence[str]) -> list[int]:
     return [at for at, name in names if name in aliases or any(f"{x}(" in name for x in _SUMS)]
 
 
-def calculated_names(sql: str, dialect: str) -> set[str]:
+def calculated_names(sql: str, dialect: str, also: Sequence[str] = ("min", "max")) -> set[str]:
     """Return the columns and placeholders in arithmetic, or compared by size with a number."""
     words, names, calls = ["", *_words(sql, dialect), ""], set(), [""]
     for at, word in enumerate(words[1:-1], 1):
@@ -411,7 +414,7 @@ def calculated_names(sql: str, dialect: str) -> set[str]:
             calls = calls[:-1] or [""]
         is_argument = before in ("(", "then", "else") and after in (")", ",", "else", "end", "when")
         if (
-            (is_argument and calls[-1] in (*_OF_NUMBERS, "min", "max"))
+            (is_argument and calls[-1] in (*_OF_NUMBERS, *also))
             or _NUMERIC_BEFORE.search(" ".join(words[max(at - 3, 0) : at]))
             or _NUMERIC_AFTER.match(" ".join(words[at + 1 : at + 5]))
         ):

@@ -3,6 +3,7 @@
 import json
 from datetime import UTC, date, datetime
 from decimal import Decimal
+from uuid import UUID
 
 import numpy as np
 import pandas as pd
@@ -1037,3 +1038,84 @@ def test_a_column_that_starts_in_utc_is_compared_by_instants(desk):
         desk.rows("", pd.DataFrame({"t": [pd.Timestamp(time)]}), table=f"{desk.table}s")
     moment = {"t": pd.Timestamp("2026-06-01T11:30Z")}
     assert desk.rows("SELECT count(*) AS n FROM @s WHERE t < :t", moment) == [{"n": 2}]
+
+
+@pytest.mark.parametrize("output", ["rows", "dataframe"])
+def test_each_message_gets_its_own_columns(desk, output):
+    with desk.start("SELECT * FROM payload WHERE net > 0", output=output) as live:
+        for row in ({"net": 1, "tax": 2}, {"tax": 3, "net": 4}, {"a": 5, "b": 6, "net": 7}):
+            result = call(live, payload=[row])["payload"]
+            assert pd.DataFrame(result).to_dict("records") == [row]
+        assert call(live, payload=[{"net": 0, "fee": 1}])["sql"]["columns"] == ["net", "fee"]
+
+
+@pytest.mark.parametrize("query", ["", "INSERT INTO @_x VALUES (:v)"])
+def test_a_live_node_sees_changed_column_types(desk, query):
+    desk.rows("CREATE TABLE @_x (v INTEGER)")
+    with desk.start(query, table="" if query else f"{desk.table}_x") as live:
+        for _ in range(7):  # PostgreSQL's driver prepares the sixth
+            call(live, payload=[{"v": "1"}])
+        desk.rows("DROP TABLE @_x; CREATE TABLE @_x (v TEXT)")
+        call(live, payload=[{"v": "007"}])
+        assert desk.rows("SELECT v FROM @_x") == [{"v": "007"}]
+        assert [line.text for line in live.logs() if line.level == "warn"] == []
+        desk.rows("DROP TABLE @_x; CREATE TABLE @_x (v DECIMAL(10, 1))")
+        texts = [str(call(live, payload=[{"v": 1.25}]).get("error"))]
+        texts += [line.text for line in live.logs()]
+        assert any("round its values" in text for text in texts) == (desk.engine != "sqlite")
+
+
+def test_a_duration_is_the_same_by_every_way_in(desk):
+    span, name = pd.Timedelta("90min"), f"{desk.table}_x"
+    frame = pd.DataFrame({"s": [span]})
+    others = [{"s": x} for x in (span, span.to_pytimedelta(), np.timedelta64(5400 * 10**9, "ns"))]
+    for payload in (frame, others):
+        desk.rows("", payload, table=name)
+        desk.rows("INSERT INTO @_x VALUES (:s)", payload)
+        desk.rows("INSERT INTO @_x SELECT s FROM payload", payload)
+    assert desk.rows("SELECT s FROM @_x WHERE s < :x", {"x": span * 2}) == [{"s": 5400}] * 12
+    assert desk.rows("SELECT s FROM @_x WHERE s > :x", {"x": span}) == []
+    for source, total in ((name, 64_800), ("payload", 5400)):
+        query = f"SELECT {{}} AS n FROM {source}"
+        seconds = "sum(epoch(s))" if desk.engine == "duckdb" else "sum(s)"  # it has no such sum
+        rows, warnings = warnings_of(desk, query.format(seconds), frame)
+        if desk.engine == "mariadb":
+            assert "TIME_TO_SEC" in warnings.pop()
+            rows, warnings = warnings_of(desk, query.format("sum(TIME_TO_SEC(s))"), frame)
+        assert (rows, warnings) == ([{"n": total}], [])
+
+
+def test_periods_and_numpy_times_keep_their_meaning(desk):
+    frame = pd.DataFrame({"m": pd.PeriodIndex(["2026-03", None], freq="M")})
+    assert desk.rows("SELECT m FROM payload", frame) == [{"m": "2026-03"}, {"m": None}]
+    frame = pd.DataFrame({"bin": pd.cut([1], [0, 2]), "id": [UUID(int=5)]})
+    assert desk.rows("SELECT * FROM payload", frame) == [{"bin": "(0, 2]", "id": str(UUID(int=5))}]
+    days = np.array(["2026-03-02"], "datetime64[ns]")
+    desk.rows("CREATE TABLE @_x (d DATE); INSERT INTO @_x VALUES (:d)", {"d": days[0]})
+    assert desk.rows("SELECT d FROM @_x WHERE d IN :d", {"d": days}) == [{"d": "2026-03-02"}]
+
+
+def test_small_integers_have_large_products(desk):
+    assert desk.rows("SELECT :a * :a AS p", {"a": 300}) == [{"p": 90_000}]
+
+
+@only(MARIADB)
+def test_mariadb_names_its_own_arithmetic(desk):
+    for query, cells, text in (
+        ("SELECT x || x AS v FROM payload", ["1"], "CONCAT"),
+        ("SELECT avg(x) AS v FROM payload", [0, 0, 1], "AS DOUBLE"),
+        ("SELECT DISTINCT x FROM payload", ["a", "a "], "trailing spaces"),
+        ("REPLACE INTO @ (id) SELECT x FROM payload", pd.to_timedelta(["90min"]), "TIME_TO_SEC"),
+    ):
+        [warning] = warnings_of(desk, query, pd.DataFrame({"x": cells}))[1]
+        assert text in warning
+
+
+@pytest.mark.parametrize("setup", ["", "CREATE TABLE IF NOT EXISTS {} (id BIGINT)"])
+def test_branches_may_create_the_same_table(desk, setup):
+    name = f"{desk.table}_x"
+    nodes = [desk.start("", table=name, setup=setup.format(name)) for _ in range(3)]
+    for live in nodes:
+        live.send("node", {"payload": pd.DataFrame({"id": range(1000)})})
+    assert [msg.get("error") for live in nodes for msg in send_all(live, [])] == [None] * 3
+    assert desk.rows("SELECT count(*) AS n FROM @_x") == [{"n": 3000}]

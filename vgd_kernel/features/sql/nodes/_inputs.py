@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from vgd_kernel.features.sql.incoming import NUMERIC, TEMPORAL, clock_duration, is_table
+from vgd_kernel.features.sql.incoming import NUMERIC, TEMPORAL, is_table
 from vgd_kernel.features.sql.model import Connection, Database
 from vgd_kernel.features.sql.statements import calculated_names, inserted_names, sorted_names
 from vgd_kernel.features.tables.stray_text import numeric_text_columns, with_numbers
@@ -156,7 +156,7 @@ async def typed_payload(
     payload = msg.get("payload")
     if database.table and database.if_exists == "append" and _is_frame(payload):
         await _warn_of_untyped(ctx, payload, database.table, connection)
-    if _is_frame(payload) and not database.table and INSERTS.search(sql):
+    if _is_frame(payload) and database.dialect == "postgresql" and INSERTS.search(sql):
         payload = await _as_inserted(payload, sql, database.dialect, connection)
     if isinstance(payload, dict) and any(map(_is_frame, payload.values())):
         return {name: await typed(value) for name, value in payload.items()}
@@ -164,25 +164,15 @@ async def typed_payload(
 
 
 async def _as_inserted(frame: Any, sql: str, dialect: str, connection: Connection) -> Any:
-    """Convert the columns whose pandas type does not suit the stored column that they go into.
-
-    MySQL's TIME refuses "0 days 07:00:00". PostgreSQL refuses text for a number even if it is all
-    empty.
-    """
-    if dialect == "postgresql":
-        names = _empty_columns(frame, "Of")
-    else:
-        names = [name for name, x in frame.items() if x.dtype.kind == "m" and dialect == "mysql"]
-    if not names:
+    """Give empty columns their stored type, since PostgreSQL refuses text for a number."""
+    if not (names := _empty_columns(frame, "Of")):
         return frame
     tables = await stored_types(connection)
     types = dict(inserted_names(sql, dialect, tables, [str(x).lower() for x in frame.columns]))
     frame = frame.copy(deep=False)
     for name in names:
         cells, type = frame[name], types.get(str(name).lower(), "").upper()
-        if dialect == "mysql" and type.partition("(")[0] == "TIME":
-            frame[name] = cells.map(clock_duration, na_action="ignore")
-        elif dialect == "postgresql" and "[" not in type:
+        if "[" not in type:
             for dtype in (dtype for pattern, dtype in _DTYPES if pattern.match(type)):
                 frame[name] = cells.astype(object).where(cells.notna(), None).astype(dtype)
     return frame

@@ -93,6 +93,8 @@ def _effect(cell: str, type: str, database: Database) -> str:
             return 'may misread dates such as 03/04/26. Convert them first with "clean table"'
         default = 0 if database.dialect == "mysql" else _DIGITS.get(type, 9)
         digits = int(match[1]) if (match := re.search(r"\((\d)\)", type)) else default
+        if re.search(r":\d\d\.\d{6}0*[1-9]", cell) and type not in ("DATE", "TIMESTAMP_NS"):
+            return "drops nanoseconds. Round the times first, or store them as text"
         if re.search(rf":\d\d\.\d{{{digits}}}0*[1-9]", cell) and type != "DATE":
             return f"drops fractions of a second. Store it as {re.split('[ (_]', type)[0]}(6)"
         has_zones = database.dialect in ("duckdb", "postgresql") and TEMPORAL.match(type)
@@ -101,6 +103,8 @@ def _effect(cell: str, type: str, database: Database) -> str:
             return "drops the time zone, and may shift the time. Store it as TIMESTAMPTZ"
         if clock and not clock[1] and "WITH TIME ZONE" in type:
             return "assumes the session's time zone. Give the times their own zone first"
+    elif database.dialect == "mysql" and re.match(r"(-?\d+ days?,? \+?)?\d+:\d\d:\d\d", cell):
+        return "stores 1:30:00 as 13000. Use TIME_TO_SEC() for seconds"
     elif re.match(r"0\d", cell):
         return "drops the leading zeros of codes such as 007. Store them as TEXT"
     elif type.startswith("DOUBLE"):

@@ -419,7 +419,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
     ctx.on_close(connection.close)
     circuits = Circuits(ctx) if database.engine == "server" else None
     inputs = InputTables(ctx, names) if (names := node.table_names()) else None
-    has_failed, warned, types = False, set[str](), dict[str, Any]()
+    has_failed, warned, types, schema = False, set[str](), dict[str, Any](), 0
     inserts = node.if_exists == "append" if node.table else INSERTS.search(node.query)
     attempts = Attempts(ctx, database, node.statements())
     is_checked, in_order = asyncio.Event(), asyncio.Lock()
@@ -445,6 +445,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
         ctx.spawn(check())
 
     async def run(msgs: Sequence[Message]) -> list[Result]:
+        nonlocal schema
         sql, values = node.statements(), []
         async with in_order:
             for msg in msgs:
@@ -458,8 +459,9 @@ def handler(node: Sql, ctx: Context) -> Receive:
         has_stored = inserts and any(each.changed for each in results)
         if not (compared or has_stored):
             return results
-        if not types:
-            types[""] = {}  # they are read only once
+        if not types or schema != results[-1].schema:
+            schema = results[-1].schema
+            types[""] = {}  # they are read again only after a change
             with contextlib.suppress(VgdError):  # the rows are committed
                 types.update(await stored_types(connection))
         warnings = mismatches(compared, sql, database, types)
