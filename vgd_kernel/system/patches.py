@@ -274,15 +274,26 @@ def openai_stream_usage(is_metered: Callable[[], bool]) -> Iterator[None]:
 
 
 @contextmanager
-def langchain_tool_text(convert: Callable[[Any], str | None]) -> Iterator[None]:
+def langchain_tool_text(
+    convert: Callable[[Any], str | None], is_data: Callable[[Any], bool]
+) -> Iterator[None]:
     """Convert the results of LangChain's tools to text with a function, unless it returns None.
 
     Condition: a written graph runs. Reason: LangChain uses `str`, which omits most of a table,
-    before any callback or middleware sees the result.
+    before any callback or middleware sees the result. It also takes some lists for content
+    blocks, which ``is_data`` overrules.
     """
     module: Any = importlib.import_module("langchain_core.tools.base")
-    original = module._stringify
-    with _replaced(module, "_stringify", lambda value: convert(value) or original(value)):
+    original, format_output = module._stringify, module._format_output
+
+    def formatted(value: Any, artifact: Any, call: str | None, *rest: Any) -> Any:
+        is_text = call is not None and is_data(value)
+        return format_output(convert(value) if is_text else value, artifact, call, *rest)
+
+    with (
+        _replaced(module, "_stringify", lambda value: convert(value) or original(value)),
+        _replaced(module, "_format_output", formatted),
+    ):
         yield
 
 

@@ -23,7 +23,7 @@ from vgd_kernel.engine.execution import diagnosis
 from vgd_kernel.engine.execution.diagnosis import follows_untaken_branch
 from vgd_kernel.engine.execution.graph_steps import GraphSteps
 from vgd_kernel.engine.execution.sandbox_guard import guard_for
-from vgd_kernel.engine.execution.shared_state import CooperationMixin, SharedRunState
+from vgd_kernel.engine.execution.shared_state import CooperationMixin, OpenQuestions, SharedRunState
 from vgd_kernel.engine.execution.world import Closer, World
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.reporting.errors import error_text
@@ -33,6 +33,7 @@ from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
 from vgd_kernel.model.distribution.placement import placement_of
 from vgd_kernel.model.document.wiring import in_input_order, wires_of
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.llm.questions import AnswerHandler, Question
 from vgd_kernel.model.llm.streaming import Pieces
 from vgd_kernel.model.message import READ_FROM, Message, clone, clone_value
 from vgd_kernel.model.node import Node
@@ -447,6 +448,17 @@ class NodeContext(CooperationMixin):
             stream_observers.pop(msgid, None)
 
         return forget
+
+    def people(
+        self, go_on: AnswerHandler, *, on_change: Callable[[int], None] | None = None
+    ) -> OpenQuestions:
+        """Return the node's questions; after an answer, it handles the question's message."""
+
+        async def resume(question: Question, answer: Any) -> None:
+            handling.set((self._node, question.msg))
+            await go_on(question, answer)
+
+        return super().people(resume, on_change=on_change)
 
     def pieces(self, msg: Message, *, send: bool = True) -> Pieces:
         """Start streaming a response, and notify the message's observer of its start and end."""

@@ -31,6 +31,9 @@ from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import has_role, has_type
 
+_LISTENERS = {"http in", "websocket in"}
+_REMEMBERING = {"agent", "answer", "chat", "langgraph"}
+
 
 @dataclass(frozen=True, slots=True)
 class Partition:
@@ -135,6 +138,41 @@ def check_replicas(entries: Iterable[Entry], replicas: int) -> None:
                 )
                 for e in chats
             )
+        )
+
+
+def replica_warnings(whole: Cut, replicas: Mapping[str, int]) -> Iterator[str]:
+    """Yield what replicas do not share, given their number in each partition."""
+    types = {p.name: {e["type"] for e in p.entries if not e.get("d")} for p in whole.partitions}
+    everywhere = set[str]().union(*types.values())
+    has_history = everywhere & {"chat in", "offer"} and not everywhere & _LISTENERS
+    budgets = 0
+    for part in whole.partitions:
+        copies, key = replicas.get(part.name, 1), part.placement.partition_key
+        budgets += copies * any(
+            e["type"] == "chat model" and (e.get("budget") or e.get("budget_tokens"))
+            for e in part.entries
+        )
+        if copies == 1:
+            continue
+        is_fed = any(crossing.to == part.name for crossing in whole.crossings)
+        is_keyed = key and is_fed and not types[part.name] & _LISTENERS
+        if key and not is_keyed:
+            yield (
+                f'partition_key has no effect on messages that start in "{part.name}", such as '
+                "HTTP requests. Set it and replicas on a group of the downstream nodes instead."
+            )
+        remembers = any(e["type"] in _REMEMBERING and e.get("memory") != 0 for e in part.entries)
+        if remembers and not is_keyed and not has_history:
+            yield (
+                f'Each of the {copies} replicas of "{part.name}" has its own conversation memory, '
+                "so a session loses turns. Use one replica, send msg.history, or set replicas and "
+                'partition_key="session" only on a group of the nodes after msg.session is set.'
+            )
+    if budgets > 1:
+        yield (
+            f"A budget applies to each of {budgets} replicas separately, so the deployment can "
+            f"spend {budgets} times as much. Divide the budget in the chat model by {budgets}."
         )
 
 

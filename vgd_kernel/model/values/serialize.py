@@ -107,6 +107,14 @@ def with_null_numbers(data: Any) -> Any:
     return {key: with_null_numbers(item) for key, item in data.items()}
 
 
+def key_text(key: Any, *taken: dict[Any, Any]) -> str:
+    """Return the text of a key that is no string, with its type if that text is taken."""
+    name = str(key)
+    while any(name in keys for keys in taken):
+        name += f" ({type(key).__name__})"
+    return name
+
+
 def _is_marked_number(data: dict[str, Any]) -> bool:
     return data.get(MARK) == "number" and len(data) == 2 and str(data.get("text")) in _ODD
 
@@ -134,13 +142,14 @@ def _convert(
         return {"type": type(value).__name__, "repr": "…"}
     inside = (*around, id(value))
     if isinstance(value, dict):
-        return {
-            redact(str(key)): _convert(
-                item, f"{path}.{key}", inside, strict=strict, numbers=numbers
-            )
-            for key, item in value.items()
-            if item is not UNDEFINED
-        }
+        converted: dict[str, Any] = {}
+        for key, item in value.items():
+            if item is not UNDEFINED:
+                name = str(key) if isinstance(key, str) else key_text(key, value, converted)
+                converted[redact(name)] = _convert(
+                    item, f"{path}.{key}", inside, strict=strict, numbers=numbers
+                )
+        return converted
     if isinstance(value, (list, tuple)):
         return [
             _convert(item, f"{path}[{index}]", inside, strict=strict, numbers=numbers)

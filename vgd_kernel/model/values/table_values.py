@@ -67,8 +67,8 @@ def labeled_table(value: Any, *, keeps_numbers: bool = False) -> Any:
         if value.ndim == 1:
             value = value.to_frame("value" if value.name is None else value.name)
         value = value.reset_index(allow_duplicates=True)
-    if value.ndim == 2 and value.columns.has_duplicates:
-        repeats = enumerate(zip(value.columns, value.columns.duplicated(), strict=True))
+    if value.ndim == 2 and (texts := value.columns.map(str)).has_duplicates:
+        repeats = enumerate(zip(value.columns, texts.duplicated(), strict=True))
         names = [f"{name}.{at}" if is_repeat else name for at, (name, is_repeat) in repeats]
         value = value.set_axis(names, axis=1)
     return value

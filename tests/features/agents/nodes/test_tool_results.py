@@ -13,6 +13,7 @@ from model_server import Call, ModelServer, Say, text_of
 from pydantic import BaseModel, Field
 
 from vgd_kernel import Flow
+from vgd_kernel.features.agents.offering.answers import answer_of
 from vgd_kernel.features.ai.nodes._results import ResultReader
 from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.model.errors import CallError, FlowError
@@ -244,19 +245,19 @@ def test_a_model_behind_a_tool_is_counted_and_its_cut_answer_is_marked(server, k
     home = flow if kind == "flow" else remote
     inner = tool = home.add("tool", name="ask", parameters=[{"name": "message"}])
     model = home.chat_model(url=server.url, model="inner")
-    tool.change(payload="Total?").agent(model=model).link_out(mode="return")
+    tool.change(payload="Total?").agent(model=model).chat(model=model).link_out(mode="return")
     if kind != "flow":
         url = remote.offer(kind).url
         inner = flow.mcp_server(f"{url}/mcp") if kind == "mcp" else flow.a2a_agent(url, name="ask")
     flow["node"].set(tools=[inner])
-    server.script(Call("ask", message="Total?"), Say("It is 12", finish="length"))
+    server.script(Call("ask", message="Total?"), Say("It is", finish="length"), "It is 12")
     try:
         with flow.run():
             answer = flow.ask("Go")
     finally:
         remote.stop()
     assert answer["payload"].endswith(f"It is 12\n{TRUNCATED}")
-    assert answer["usage"]["requests"] == (3 if kind == "flow" else 2)
+    assert answer["usage"]["requests"] == (4 if kind == "flow" else 2)
 
 
 class Trip(BaseModel):
@@ -531,3 +532,27 @@ def test_langchain_models_in_tools_are_counted_once(server):
             server.script(Call(name, url=server.url), "inner", "outer")
             answer = flow.ask("Ask.")
             assert (answer["tools"][0].get("result"), answer["usage"]["requests"]) == ("inner", 3)
+
+
+@pytest.mark.integration
+def test_a_langchain_model_in_a_tool_is_marked_when_cut_and_stopped_by_the_budget(server):
+    flow = ModelFlow(server.url, "agent", model={"budget_tokens": 1000})
+    flow["node"].set(tools=[decorated])
+    server.keeps_alive = False
+    call = Call("decorated", url=server.url)
+    server.script(call, Say("half", finish="length"), "Done", [Say("word " * 1000), call])
+    with flow.run() as run:
+        flow.ask("Ask.")
+        assert text_of(server.requests[2]["messages"][-1]) == f"half\n{TRUNCATED}"
+        assert "budget is exhausted" in flow.ask("Ask.")["error"]["message"], run.logs()
+    assert [request["model"] for request in server.requests].count("inner") == 1
+
+
+def test_keys_with_the_same_text_are_all_read():
+    import pandas as pd
+
+    counts, expected = {101: 2, "101": 1, 7: 3}, {"101 (int)": 2, "101": 1, "7": 3}
+    assert json.loads(ResultReader(ToolResult(counts)).text) == expected
+    assert answer_of({"payload": counts}, None).value == expected
+    (row,) = json.loads(ResultReader(ToolResult(pd.DataFrame([counts]))).text)
+    assert list(row.values()) == [2, 1, 3]

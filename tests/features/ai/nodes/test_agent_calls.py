@@ -188,10 +188,13 @@ def test_an_empty_turn_gives_the_text_beside_the_calls_or_is_retried_and_fails(s
     monkeypatch.setattr(failures, "FIRST_DELAY_S", 0)
     flow = ModelFlow(server.url, "agent", model={"retries": 1})
     flow.add_tool(who, name="who")
-    server.script([Say("It is 40."), Call("who")], "", " ", "Late", Call("who"), "", "\n")
+    server.script([Say("It is 40."), Call("who")], "", "", " ", "Late", Call("who"), "", "\n")
     with flow.run() as run:
         assert list(run.pieces({"payload": "Go"}, input="node")) == ["It ", "is ", "40."]
         assert flow.settled()[0]["payload"] == "It is 40."
+        assert "may not answer the question" in str(run.logs())
         assert flow.ask("Go")["payload"] == "Late"
         assert flow.ask("Go")["error"]["code"] == "empty"
-    assert len(server.requests) == 7
+        server.script([Say("Let me check."), Call("who")], "", "It is 41.")
+        assert flow.ask("Go")["payload"] == "It is 41."
+    assert len(server.requests) == 11

@@ -4,7 +4,7 @@ import pytest
 
 from vgd_kernel import Flow
 from vgd_kernel.features.deployments.control.catalog import check_placement
-from vgd_kernel.features.deployments.partitions import cut
+from vgd_kernel.features.deployments.partitions import cut, replica_warnings
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import NodeConfigError
 
@@ -30,3 +30,24 @@ def test_copies_of_a_chat_are_refused_in_the_flow_at_deployment_and_in_scaling()
     for placement, scaled in ((Placement(replicas=2), {}), (Placement(), {"main": 2})):
         with pytest.raises(NodeConfigError, match="2 replicas"):
             check_placement(chat().entries(), placement, scaled)
+
+
+@pytest.mark.parametrize(
+    ("where", "key", "expected"),
+    [
+        ("tab", "", ["own conversation memory", "2 times as much"]),
+        ("tab", "session", ["has no effect", "own conversation memory", "2 times as much"]),
+        ("work", "", ["own conversation memory", "2 times as much"]),
+        ("work", "session", ["2 times as much"]),
+    ],
+)
+def test_what_replicas_do_not_share_is_reported(where, key, expected):
+    flow = Flow()
+    model = flow.chat_model("m", budget_tokens=9)
+    flow.http_in("/ask").agent(model=model, id="work").http_response()
+    flow.update(where, {"vgd": {"placement": {"replicas": 2, "partition_key": key}}})
+    whole = cut(flow, Placement())
+    warnings = replica_warnings(whole, {p.name: p.placement.replicas for p in whole.partitions})
+    for part, warning in zip(expected, warnings, strict=True):
+        assert part in warning
+    assert not list(replica_warnings(whole, {}))

@@ -751,3 +751,32 @@ def test_the_tool_calls_of_each_question_are_streamed_once(server):
             pieces = pieces_up_to(flow.follow(text, session="s"), "end")
             calls = [value for kind, value in pieces if kind == "tool"]
             assert [(call["name"], call.get("result")) for call in calls] == expected
+
+
+def test_text_from_before_a_tools_result_is_the_last_resort(server):
+    checking = [Say("Let me check."), Call("pay")]
+    server.script(checking, "", "Paid", checking, "", "", "")
+    with talking(server, "create_agent(model, [pay])") as run:
+        assert say(run, "a")["payload"] == "Paid"
+        assert say(run, "b")["payload"] == "Let me check."
+        assert str(run.logs()).count("may not answer the question") == 1
+
+
+@pytest.mark.parametrize(
+    ("result", "is_content"),
+    [
+        ([], False),
+        (["a", "b"], False),
+        ([{"type": "text", "text": "hello", "id": 7}], False),
+        ([{"type": "file", "name": "a.pdf", "size": 3}], False),
+        ([{"type": "text", "text": "hello"}], True),
+    ],
+    ids=str,
+)
+def test_a_tools_records_are_not_taken_for_content_blocks(server, result, is_content):
+    server.script(Call("rows"), "Done")
+    rows = f"__import__('langchain').tools.tool('rows', description='Rows.')(lambda: {result})"
+    with talking(server, f"create_agent(model, [{rows}])") as run:
+        say(run, "a")
+    content = server.requests[-1]["messages"][-1]["content"]
+    assert content == (result if is_content else json.dumps(result))

@@ -152,6 +152,7 @@ def test_a_tool_is_approved_in_the_chat_also_after_a_restart(flow, agent, server
     assert reply.answer == "Done."
     assert [(call["name"], call["result"]) for call in reply.tools] == [("book", "booked")]
     assert reply.questions[0]["answer"] == "yes"
+    assert reply.usage["input_tokens"] > waiting.usage["input_tokens"] * 2 > 0
 
 
 def test_stop_withdraws_an_approval(flow, agent, server):

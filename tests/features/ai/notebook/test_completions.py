@@ -162,3 +162,33 @@ def test_tool_calls_in_the_history_are_refused_by_name():
     body = b'{"model": "m", "messages": [{"role": "assistant", "content": null}, {"role": "tool"}]}'
     with pytest.raises(FlowError, match="Tool calls in the history are not supported"):
         CompletionRequest.read(body)
+
+
+@pytest.mark.parametrize("shape", ["split chat join", "agent template chat", "chat classify"])
+def test_usage_and_a_cut_answer_are_reported_whatever_follows(publish, flow, model, server, shape):
+    fields = {
+        "chat": {"model": model},
+        "agent": {"model": model},
+        "classify": {"model": model, "categories": [{"name": "a"}, {"name": "b"}]},
+    }
+    nodes = [flow.add(kind, **fields.get(kind, {})) for kind in shape.split()]
+    server.script(Say("half", finish="length"), *['{"category":"a"}'] * 2)
+    answer = ask(publish(*nodes), messages=[{"role": "user", "content": "a\nb\nc"}])
+    assert answer.usage.completion_tokens == len(server.requests) == (3 if "split" in shape else 2)
+    assert answer.choices[0].finish_reason == "length"
+
+
+def test_a_flow_that_repairs_a_cut_answer_reports_it_as_complete(publish, flow, model, server):
+    def repair(msg):
+        return {**msg, "payload": "Go on" if msg.get("truncated") else "Repeat"}
+
+    server.script(Say("half", finish="length"), "whole")
+    client = publish(flow.add("chat", model=model), flow.add(repair), flow.add("chat", model=model))
+    assert ask(client).choices[0].finish_reason == "stop"
+
+
+def test_a_part_that_fails_ends_the_turn(publish, flow, model, server):
+    server.script("A", Refuse(401))
+    client = publish(flow.add("split"), flow.add("chat", model=model), flow.add("join"))
+    with pytest.raises(openai.InternalServerError):
+        ask(client, messages=[{"role": "user", "content": "a\nb"}], timeout=PATIENCE_S)

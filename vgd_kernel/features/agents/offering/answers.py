@@ -16,7 +16,7 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.llm.details import listed_sources
 from vgd_kernel.model.llm.tools import NO_RESULT, TRUNCATED, describe_path, media_type_of
 from vgd_kernel.model.message import UNDEFINED, Message
-from vgd_kernel.model.values.serialize import MAX_DEPTH
+from vgd_kernel.model.values.serialize import MAX_DEPTH, key_text
 from vgd_kernel.model.values.table_values import labeled_table, named_row, spelled_number
 
 MAX_ANSWER_BYTES = 16_000_000
@@ -105,7 +105,7 @@ def _with_labels(value: Any, ctx: Context, notes: list[str], parents: tuple[int,
         if not isinstance(value, dict):
             return [_with_labels(item, ctx, notes, parents) for item in value]
         return {
-            str(key) if isinstance(key, tuple) else key: _with_labels(item, ctx, notes, parents)
+            _json_key(key, value): _with_labels(item, ctx, notes, parents)
             for key, item in value.items()
         }
     if isinstance(value, PurePath):  # do not expose the directory
@@ -117,6 +117,11 @@ def _with_labels(value: Any, ctx: Context, notes: list[str], parents: tuple[int,
     elif hasattr(value, "reset_index") and (labels := list(value.index)) != [*range(len(value))]:
         notes.append(f"[The rows have the labels {labels}]")
     return spelled_number(value)
+
+
+def _json_key(key: Any, mapping: dict[Any, Any]) -> Any:
+    is_taken = not isinstance(key, str) and str(key) in mapping
+    return key_text(key, mapping) if is_taken or isinstance(key, tuple) else key
 
 
 def check_size(size_bytes: int) -> None:

@@ -24,6 +24,7 @@ from vgd_kernel.features.agents.offering.needs import is_for_caller
 from vgd_kernel.features.agents.offers import CHANGED, LOG, PROGRESS, OfferSettings
 from vgd_kernel.model.context import Context, Timer
 from vgd_kernel.model.errors import CallError, FlowError, VgdError
+from vgd_kernel.model.llm.accounts import Account, accounts
 from vgd_kernel.model.llm.questions import DURABLE_PREFIX, QUESTION, Question
 from vgd_kernel.model.llm.streaming import END, TEXT, Piece, piece_of
 from vgd_kernel.model.llm.tools import ArgumentError, ExtraResults, Tool
@@ -97,6 +98,7 @@ class IncomingCall:
     timer: Timer | None = None
     leave: Callable[[], None] | None = None
     streamed: int = 0
+    account: Account = field(default_factory=Account)
     _news: asyncio.Queue[tuple[str, Any]] = field(default_factory=asyncio.Queue)
 
     def notify(self, kind: str, payload: Any = None) -> None:
@@ -240,6 +242,7 @@ class Calls:
         else:
             back = {"_msgid": call.id, "_linkSource": [{"id": call.id, "node": self._ctx.id}]}
             properties = clone_value(call.properties) | self._conversations.before(call)
+            accounts[call.id] = call.account
             try:
                 entry.entrance.send(call.arguments, properties | back)
             except CallError as error:
@@ -354,7 +357,8 @@ class Calls:
             self._extra.dropped(id, msg)
             return
         try:
-            answer = answer_of(msg, self._ctx)
+            is_cut = call.account.is_truncated
+            answer = answer_of({**msg, "truncated": True} if is_cut else msg, self._ctx)
             self._ctx.spawn(self._conversations.add(call, answer, msg))
             self._end(call, answer)
             self._extra.answered(id)

@@ -66,6 +66,7 @@ class UsageMeter(BaseCallbackHandler):
         self._unrecorded: list[Usage] = []
         self._lock = threading.Lock()
         self.is_truncated = False  # the latest answer
+        self.has_truncated = False  # any answer
         patches.runs.apply(patches.inherited_by_threads, _inherited, _any_meter)
 
     def on_llm_start(
@@ -110,6 +111,7 @@ class UsageMeter(BaseCallbackHandler):
             count.add(message)
         metadata = (answers[0].generation_info or {}) | getattr(message, "response_metadata", {})
         self.is_truncated = bool(TRUNCATED.fullmatch(ending_of(metadata)))
+        self.has_truncated |= self.is_truncated
         self._count(run_id, [answers[0].text, *map(str, getattr(message, "tool_calls", ()))])
 
     def on_llm_error(self, error: BaseException, *, run_id: UUID, **_: Any) -> None:
@@ -158,11 +160,11 @@ register_configure_hook(cast("Any", SimpleNamespace(get=_any_meter)), True, Usag
 
 
 @contextmanager
-def metering(ctx: Context, call: str) -> Iterator[None]:
+def metering(ctx: Context, call: str) -> Iterator[UsageMeter]:
     """Count and limit the LangChain models that the nodes of a tool call use."""
     meter = _of_tools[call] = UsageMeter(ctx, {}, {"_linkSource": [{"id": call}]})
     try:
-        yield
+        yield meter
     finally:
         _of_tools.pop(call)
         meter.record()

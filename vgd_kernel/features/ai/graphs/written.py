@@ -39,7 +39,8 @@ from vgd_kernel.features.ai.graphs.saver import JournalSaver
 from vgd_kernel.features.ai.graphs.usage_meter import UsageMeter, current_meter
 from vgd_kernel.features.ai.models.failures import is_overflow
 from vgd_kernel.features.ai.models.streaming import split_thinking
-from vgd_kernel.features.ai.models.turns import said_with_calls
+from vgd_kernel.features.ai.models.tool_usage import note_truncation
+from vgd_kernel.features.ai.models.turns import EARLIER_TEXT, said_with_calls
 from vgd_kernel.features.ai.nodes._results import ResultReader
 from vgd_kernel.features.ai.nodes._turns import question_turn, system_turns
 from vgd_kernel.features.ai.step_totals import add_earlier_steps
@@ -59,6 +60,10 @@ PAUSE = "pause"
 
 RETRIES = 2
 
+_BLOCK_CONTENTS = {"url", "base64", "data", "file", "file_id", "image_url", "source", "json",
+                   "content", "text", "title", "context", "filename"}  # fmt: skip
+_BLOCK_OPTIONS = {"type", "mime_type", "source_type", "cache_control", "citations", "annotations",
+                  "extras", "metadata", "index"}  # fmt: skip
 _EMPTY = (
     "The graph ended with an empty answer. Check its last step and its model. If that step is safe "
     "to repeat, give it a retry_policy."
@@ -257,7 +262,7 @@ class WrittenProgram:
         else:
             record.pop("usage", None)
         meter = UsageMeter(self._ctx, record, msg)
-        patches.runs.apply(patches.langchain_tool_text, _tool_text)
+        patches.runs.apply(patches.langchain_tool_text, _tool_text, _is_records)
         config = {
             **config,
             "configurable": _configurable(self._settings, msg) | config["configurable"],
@@ -277,6 +282,10 @@ class WrittenProgram:
             meter.record()
             if meter.is_truncated:
                 msg = {**msg, "truncated": True}
+                note_truncation(self._ctx, msg)
+            elif meter.has_truncated:
+                text = "An earlier answer in the graph was cut off at the model's token limit."
+                self._ctx.log(text, level="warn")
             if "usage" in record:
                 msg = {**msg, "usage": dict(record["usage"])}
                 pieces.add(msg["usage"], "usage")
@@ -305,6 +314,11 @@ class WrittenProgram:
             try:
                 state, interrupts, step = await stream(input)
                 if interrupts or not self._is_chat(msg) or not self._is_empty(state, msg):
+                    return state, interrupts
+                may_repeat = attempt < RETRIES and self._can_forget and self._is_repeatable(step)
+                turns = self.shown(state)["messages"]
+                if not may_repeat and _is_blank(turns[-1]) and _answer(turns) is not _EMPTY:
+                    self._ctx.log(EARLIER_TEXT, level="warn")
                     return state, interrupts
                 failure: Exception = ModelError(_EMPTY, code="empty")
                 if not self._can_forget:
@@ -366,7 +380,7 @@ class WrittenProgram:
         turns = self.shown(state).get("messages")
         question = {"role": "user", "content": msg["payload"]}
         is_unanswered = bool(turns) and turns[-1] == question and turns[-2:-1] != [question]
-        return is_unanswered or (bool(turns) and _answer(turns) is _EMPTY)
+        return is_unanswered or (bool(turns) and _is_blank(turns[-1]))
 
     def _is_repeatable(self, step: str) -> bool:
         """Return whether a step only asks a prebuilt agent's model, or has a retry policy."""
@@ -490,6 +504,22 @@ def _tool_text(result: Any) -> str | None:
     return ResultReader(ToolResult(result), meter.ctx).text
 
 
+def _is_records(result: Any) -> bool:
+    """Return whether a tool's result is data that LangChain would mistake for content blocks."""
+    if not isinstance(result, (list, tuple)) or current_meter() is None:
+        return False
+    is_plain = all(isinstance(each, (str, dict)) for each in result)
+    is_content = any(isinstance(each, dict) for each in result) and all(map(_is_block, result))
+    return is_plain and not is_content
+
+
+def _is_block(item: str | dict[str, Any]) -> bool:
+    if isinstance(item, str):
+        return True
+    keys = item.keys() - _BLOCK_OPTIONS - ({"id"} if str(item.get("id"))[:3] == "lc_" else set())
+    return bool(keys) and keys <= ({"text"} if item.get("type") == "text" else _BLOCK_CONTENTS)
+
+
 def _exchanges(messages: list[Any]) -> list[list[Any]]:
     """Split LangChain's messages before each question, leaving out the system's."""
     exchanges: list[list[Any]] = [[]]
@@ -510,13 +540,17 @@ def _older_half(messages: list[Any]) -> list[Any]:
 
 def _answer(turns: list[Any]) -> Any:
     """Return the last turn's content; if a model left it empty, the text beside its tool calls."""
-    match last := turns[-1]:
-        case {"role": "assistant", "content": str(text), **rest} if (
-            not rest and not split_thinking(text)[1].strip()
-        ):
-            whole = [each for each in turns if isinstance(each, dict) and "role" in each]
-            return said_with_calls(whole[:-1]) or _EMPTY
+    if _is_blank(last := turns[-1]):
+        whole = [each for each in turns if isinstance(each, dict) and "role" in each]
+        return said_with_calls(whole[:-1]) or _EMPTY
     return last.get("content") if isinstance(last, dict) else last
+
+
+def _is_blank(turn: Any) -> bool:
+    match turn:
+        case {"role": "assistant", "content": str(text), **rest}:
+            return not rest and not split_thinking(text)[1].strip()
+    return False
 
 
 def _calls_interrupt(graph: Pregel[Any, Any, Any, Any]) -> bool:

@@ -12,7 +12,6 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from importlib import import_module
-from itertools import count
 from typing import Any, cast
 from urllib.parse import urlsplit
 
@@ -40,7 +39,7 @@ from vgd_kernel.features.ai.models.spending import (
 )
 from vgd_kernel.features.ai.models.streaming import Request
 from vgd_kernel.features.ai.models.tool_usage import count_for_caller
-from vgd_kernel.features.ai.models.turns import outgoing
+from vgd_kernel.features.ai.models.turns import EARLIER_TEXT, outgoing
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.tools import Tool
@@ -222,7 +221,9 @@ class Client:
         for call in reply.turn.get("tool_calls", ()):
             if call["name"] in schemas:
                 call["args"] = schema_validator(schemas[call["name"]]).without_nulls(call["args"])
-        if request.is_prompt_cut(turns):
+        if request.uses_earlier_text:
+            ctx.log(EARLIER_TEXT, level="warn")
+        elif request.is_prompt_cut(turns):
             ctx.log(
                 "Ollama cut earlier turns from the prompt. Increase the context size (num_ctx).",
                 level="warn",
@@ -287,7 +288,7 @@ class Client:
         """Send the request, retrying until it succeeds or fails permanently."""
         connection, settings = await asyncio.shield(self._loading), self._settings
         self._need_price()
-        spent, attempts = Usage(), count()
+        spent, attempt = Usage(), 0
         rejected: dict[str, str] = {}
         while True:
             async with self._places:
@@ -295,7 +296,8 @@ class Client:
                 sent = parameters.without({*self._omitted, *rejected})
                 messages = outgoing(settings, turns, earlier_reasoning=bool(sent.earlier_reasoning))
                 with self._circuit() as call:
-                    request, began = Request(settings, turns), ctx.now()
+                    request = Request(settings, turns, is_last=attempt >= settings.retries)
+                    began = ctx.now()
                     try:
                         chunks = connection.stream(messages, functions, sent)
                         reply = await request.read(chunks, on_text)
@@ -312,7 +314,8 @@ class Client:
                         elif request.is_heard or failure.code not in retried:
                             raise failure from None
                         else:
-                            self._places.pause(self._delay_s(ctx, error, next(attempts)))
+                            self._places.pause(self._delay_s(ctx, error, attempt))
+                            attempt += 1
                     finally:
                         usage = replace(request.usage(), seconds=ctx.now() - began)
                         self._record_usage(ctx, usage)
@@ -368,7 +371,7 @@ class Client:
             ctx.status("red", "dot", "budget exceeded")
             if self._probe_tokens:
                 note = f"Checking that the model supports tools used {self._probe_tokens:,} tokens"
-                error.args = (f"{error} {note}, which count too but are in no msg.usage.",)
+                error.args = (f"{error} {note} at the last start, which are in no msg.usage.",)
             raise
 
     def _record_usage(self, ctx: Context, usage: Usage) -> None:

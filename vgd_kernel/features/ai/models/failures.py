@@ -6,7 +6,7 @@ import json
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from typing import Any
+from typing import Any, Literal
 
 from vgd_kernel.features.ai.chat_models import ModelError, ModelSettings
 from vgd_kernel.model.security.redaction import REDACTED, redact
@@ -173,12 +173,12 @@ def incomplete(settings: ModelSettings, ending: str = "") -> ModelError:
     )
 
 
-def empty(settings: ModelSettings) -> ModelError:
+def empty(settings: ModelSettings, code: Literal["empty", "cut"] = "empty") -> ModelError:
     """Return the error for a complete response that has neither text nor a tool call."""
     return ModelError(
         f'The model "{settings.model}" returned an empty answer. Rephrase the question or the '
         "instructions, or choose another model.",
-        code="empty",
+        code=code,
     )
 
 

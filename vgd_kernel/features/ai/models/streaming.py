@@ -34,7 +34,12 @@ class Request:
         endings: The reasons that the provider gave for ending the answer.
     """
 
-    def __init__(self, settings: ModelSettings, turns: Sequence[Turn]) -> None:
+    def __init__(
+        self, settings: ModelSettings, turns: Sequence[Turn], *, is_last: bool = True
+    ) -> None:
+        """Only the last try may replace an empty answer with the text beside earlier calls."""
+        self._is_last = is_last
+        self.uses_earlier_text = False
         self._settings = settings
         self._turns = turns
         self._chunks: list[Any] = []
@@ -113,10 +118,13 @@ class Request:
         calls, malformed = _tool_calls(message, is_truncated=is_truncated)
         thought, text = split_thinking(str(message.text))
         is_empty = not (calls or text.strip() or is_truncated)
-        if is_empty and (thought or "tool_calls" in self.endings):
+        if is_empty and "tool_calls" in self.endings:
             raise incomplete(self._settings, "neither an answer nor a tool call")
-        if is_empty and not (text := said_with_calls(self._turns)):
-            raise failures.empty(self._settings)
+        if is_empty:
+            text = said_with_calls(self._turns)
+            if thought or not text or not (self._is_last or self.is_heard):
+                raise failures.empty(self._settings, "cut" if thought else "empty")
+            self.uses_earlier_text = True
         turn: Turn = {"role": "assistant", "content": text}
         if calls:
             turn["tool_calls"] = calls

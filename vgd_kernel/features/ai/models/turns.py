@@ -23,6 +23,12 @@ def last_question(turns: Sequence[Turn]) -> int:
     return max((index for index, turn in enumerate(turns) if turn["role"] == "user"), default=0)
 
 
+EARLIER_TEXT = (
+    "The model wrote nothing after the result of its tools. The answer is the text that it wrote "
+    "before, which may not answer the question."
+)
+
+
 def said_with_calls(turns: Sequence[Turn]) -> str:
     """Return the text that a model wrote beside its tool calls since the user's last turn."""
     own = (turn for turn in turns[last_question(turns) :] if turn["role"] == "assistant")

@@ -13,6 +13,8 @@ from functools import partial
 from typing import Any, Concatenate, TypeVar
 
 from vgd_kernel.features.ai.attachments import Attachment
+from vgd_kernel.features.ai.chat_models import Usage
+from vgd_kernel.features.ai.models.tool_usage import downstream_types, turn_of
 from vgd_kernel.features.ai.nodes._chat_case import StepRecorder
 from vgd_kernel.features.ai.nodes._chat_store import ChatStore
 from vgd_kernel.features.ai.nodes._chat_turn import (
@@ -28,6 +30,7 @@ from vgd_kernel.model import Context, Message
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.context import Timer
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.llm.accounts import Account, accounts
 from vgd_kernel.model.llm.details import detail_text
 from vgd_kernel.model.llm.questions import MAX_ANSWER_CHARS, QUESTION
 from vgd_kernel.model.llm.streaming import ERROR, TEXT, Piece
@@ -155,15 +158,7 @@ class Conversations:
         """Return whether uploads are allowed; by default, the owner's if *retrieve* follows."""
         if is_visitor or self.config.documents != "auto":
             return self.config.documents == "always"
-        reached, ahead = {self.ctx.id}, [self.ctx.id]
-        while ahead:
-            for id, config in platform(self.ctx).receivers(ahead.pop()):
-                if builtin_type(config) == "retrieve":
-                    return True
-                if config is not None and id not in reached:
-                    reached.add(id)
-                    ahead.append(id)
-        return False
+        return "retrieve" in downstream_types(self.ctx)
 
     async def turns(
         self,
@@ -247,7 +242,7 @@ class Conversations:
                     await forget(conversation)
 
     def _fail(self, text: str, msg: Message) -> None:
-        if (answering := self.answering.get(str(msg.get("_msgid")))) is not None:
+        if (answering := self.answering.get(turn_of(msg))) is not None:
             answering.end("failed", text)
 
     def _follow(self, turn: ChatTurn) -> None:
@@ -296,7 +291,7 @@ class OpenTurn:
         self._configs = observer_context(ctx).configs()
         self._steps = StepRecorder(turn.steps, self._configs)
         self._stream = self._error = ""
-        self._own_usage: Any = None
+        self._account = accounts[turn.id] = Account(self._count)
         self._usage_before: dict[str, Any] = {}
         self._changed = asyncio.Event()
         self._timer: Timer | None = None
@@ -304,6 +299,7 @@ class OpenTurn:
         self._forget = (
             ctx.follow(turn.id, self._on_chunk),
             observer_context(ctx).observe_streams(turn.id, self),
+            partial(accounts.pop, turn.id, None),
         )
         self._touch()
 
@@ -313,6 +309,10 @@ class OpenTurn:
             await wait_for_event(self._changed, wait_s)
 
     # Flow events
+
+    def _count(self, usage: Usage) -> None:
+        self.turn.add_usage(usage.to_json())
+        self._touch()
 
     def began(self, node: str, msg: Message) -> None:
         """Note what a model is asked."""
@@ -327,9 +327,9 @@ class OpenTurn:
         if not self.turn.is_open or msg.get("payload") is None:
             return
         is_outermost = self._steps.ended(node, msg)
-        if msg.get("usage") is not self._usage_before.pop(node, None):
-            self.turn.add_usage(self._own_usage or msg.get("usage"))
-        self._own_usage = None
+        is_new = msg.get("usage") is not self._usage_before.pop(node, None)
+        if is_new and builtin_type(self._configs.get(node)) not in _ANSWERING:  # its own client
+            self.turn.add_usage(msg.get("usage"))
         self.turn.take_details(msg)
         if is_outermost and not any(builtin_type(c) == "chat out" for c in self._configs.values()):
             self.turn.answer = answer_text(msg.get("payload"))
@@ -343,8 +343,6 @@ class OpenTurn:
             before = turn.answer if piece.id == self._stream else ""
             self._stream = piece.id
             turn.answer = before + payload[: max(0, MAX_RESPONSE_CHARS - len(before))]
-        elif piece.kind == "usage":  # unlike msg.usage, it leaves out a graph's earlier steps
-            self._own_usage = payload
         elif piece.kind == "tool":
             self._stream = ""  # what comes after a tool replaces what led up to it
             turn.take_tool(payload)
@@ -365,8 +363,10 @@ class OpenTurn:
             return
         turn.answer = answer
         turn.take_details(msg)
-        if not turn.usage:
-            turn.add_usage(msg.get("usage"))
+        with suppress(KeyError, TypeError):  # the message has the count of another process
+            if not turn.usage or msg["usage"]["input_tokens"] > turn.usage["input_tokens"]:
+                turn.usage = {}
+                turn.add_usage(msg.get("usage"))
         self._steps.left(node, msg)
         if is_empty:
             self.end("failed", EMPTY)
@@ -420,6 +420,7 @@ class OpenTurn:
         if not self.turn.is_open:
             return
         self.turn.error = detail_text(error)
+        self.turn.is_truncated |= self._account.is_truncated and state == "done"
         self.leave()
         self._enter(state)
         self._touch()

@@ -9,6 +9,7 @@ from pydantic import Field
 
 from vgd_kernel.features.ai.attachments import ATTACHED
 from vgd_kernel.features.ai.chat_models import ModelClient, ModelError, Reply, Usage
+from vgd_kernel.features.ai.models.tool_usage import note_truncation
 from vgd_kernel.model import Context, Message, Receive, code_field, config_field
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.llm.streaming import END, piece_of
@@ -89,6 +90,7 @@ def report(ctx: Context, msg: Message, usage: Usage, reply: Reply | None = None)
         if reply.is_truncated:
             msg["truncated"] = True
             warnings.append("truncated")
+            note_truncation(ctx, msg)
         if reply.fallback:
             warnings.append("fallback")
     msg["usage"] = usage.to_json()

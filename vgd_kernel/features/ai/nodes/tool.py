@@ -11,7 +11,7 @@ from typing import Any, Self
 from pydantic import Field
 
 from vgd_kernel.features.ai.chat_models import Usage
-from vgd_kernel.features.ai.models.tool_usage import ToolFailedError, counting
+from vgd_kernel.features.ai.models.tool_usage import ToolFailedError
 from vgd_kernel.features.ai.nodes._model_nodes import COLOR
 from vgd_kernel.features.ai.nodes._signatures import Signature, declared, signature_of
 from vgd_kernel.features.ai.nodes._turns import is_untrusted, sources_of
@@ -21,6 +21,7 @@ from vgd_kernel.model.errors import CallError, FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.function_node import AWAITED, FunctionNode
+from vgd_kernel.model.llm.accounts import Account, accounts
 from vgd_kernel.model.llm.schemas import Property, check_rows, rows_form
 from vgd_kernel.model.llm.streaming import piece_of
 from vgd_kernel.model.llm.tools import TRUNCATED, Effect, ExtraResults, File, ToolResult, tool_name
@@ -197,8 +198,10 @@ class WiredTool:
             "node in return mode."
         )
         timer = ctx.after(timeout_s, self._end, call, late)
+        requests: list[Usage] = []
+        account = accounts[call] = Account(requests.append)
         try:
-            with counting(call) as requests, metering(ctx, call):
+            with metering(ctx, call) as meter:
                 ctx.send({**msg, "_msgid": call, "_linkSource": [{"id": call, "node": ctx.id}]})
                 outcome = await answer
         except asyncio.CancelledError:
@@ -215,7 +218,8 @@ class WiredTool:
         images = outcome.get("images") or []
         images = images if isinstance(images, (list, tuple)) else [images]
         value = outcome.get("payload")
-        parts = [value, TRUNCATED] if outcome.get("truncated") is True else []
+        is_cut = outcome.get("truncated") is True or account.is_truncated or meter.has_truncated
+        parts = [value, TRUNCATED] if is_cut else []
         if isinstance(value, (bytes, bytearray)):
             filename = PureWindowsPath(str(outcome.get("filename") or "")).name  # either slash
             parts = [File(filename, str(outcome.get("mimeType") or ""), bytes(value))]

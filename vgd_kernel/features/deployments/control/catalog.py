@@ -23,6 +23,7 @@ from vgd_kernel.features.deployments.partitions import (
     check_groups,
     check_replicas,
     cut,
+    replica_warnings,
 )
 from vgd_kernel.features.deployments.replicas import Part, Staging
 from vgd_kernel.features.deployments.store.deployments import Deployment, DeploymentTable, Revision
@@ -128,6 +129,7 @@ class DeploymentSpec:
         mqtt_clients: Its MQTT connections that have a client ID.
         sandbox: The access of the newest revision, as JSON.
         tables: The names of its replicated tables.
+        warnings: What its replicas do not share.
     """
 
     row: Deployment
@@ -141,6 +143,7 @@ class DeploymentSpec:
     mqtt_clients: tuple[MqttClient, ...] = ()
     sandbox: Mapping[str, Any] = field(default_factory=dict)
     tables: frozenset[str] = frozenset()
+    warnings: tuple[str, ...] = ()
 
 
 class Catalog:
@@ -203,13 +206,14 @@ class Catalog:
         )
 
     def warnings(self, name: str) -> list[str]:
-        """Return a deployment's MQTT conflicts with itself and with other running ones."""
+        """Return a deployment's own warnings, and its MQTT conflicts with running ones."""
         clients = {
             other: spec.mqtt_clients
             for other, spec in self._specs.items()
             if other == name or spec.row.desired == "running"
         }
-        return conflicts(name, clients)
+        own = self._specs[name].warnings if name in self._specs else ()
+        return [*own, *conflicts(name, clients)]
 
     def partition(self, revision: Revision, name: str) -> tuple[list[Entry], tuple[Crossing, ...]]:
         """Return the flow of a partition of a revision, and all crossings; from any thread.
@@ -314,7 +318,8 @@ def _shape(
             for entry in part.entries:
                 if entry["id"] not in hidden:
                     homes[entry["id"]] = (*homes.get(entry["id"], ()), part.name)
-    return DeploymentSpec(row, placement, parts, layout.crossings, homes)
+    warnings = tuple(replica_warnings(layout, {p.name: p.placement.replicas for p in parts}))
+    return DeploymentSpec(row, placement, parts, layout.crossings, homes, warnings=warnings)
 
 
 def _mqtt_clients(spec: DeploymentSpec, revision: Revision) -> tuple[MqttClient, ...]:
