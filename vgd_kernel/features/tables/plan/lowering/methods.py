@@ -111,8 +111,8 @@ def _floats(column: Term) -> pl.Expr:
 
 
 def _round(column: Term, digits: Term) -> pl.Expr | None:
-    if digits.value >= 0 and isinstance(column.dtype, pd.ArrowDtype) and column.type.is_decimal():
-        wide = column.raw.cast(pl.Decimal(38, column.type.scale))
+    if digits.value >= 0 and column.dtype != object and isinstance(kind := column.type, pl.Decimal):
+        wide = column.raw.cast(pl.Decimal(38, kind.scale))
         return wide.round(digits.value, "half_away_from_zero")
     if digits.value < 0 or column.dtype.kind not in "if":
         return None
