@@ -89,7 +89,7 @@ class RenameRow(TypedDict, total=False):
 
 class TypeOfColumnRow(TypedDict, total=False):
     column: str
-    type: Literal["", "text", "number", "date", "boolean", "duration"]
+    type: Literal["", "text", "number", "float", "date", "boolean", "duration"]
 
 class _SharedMethods:
     def a2a_send(
@@ -741,12 +741,12 @@ class _SharedMethods:
         sheet: str = "", separator: str = "", encoding: str = "",
         decimal: Literal["", ".", ","] = "", date_order: Literal["", "dmy", "mdy", "ymd"] = "",
         types: str | Sequence[str | TypeOfColumnRow] | Mapping[str, str | type] | None = None,
-        header_row: float | str | None = None, header_rows: float | str | None = None,
-        footer_rows: float | str | None = None, quoted: bool = True,
-        on_misfit: Literal["warn", "fail"] = "warn", at_start: bool = True, file_column: str = "",
-        join_columns: bool = False, s3_key_id: str | None = None, s3_secret: str | None = None,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
+        keep_types: bool = False, header_row: float | str | None = None,
+        header_rows: float | str | None = None, footer_rows: float | str | None = None,
+        quoted: bool = True, on_misfit: Literal["warn", "fail"] = "warn", at_start: bool = True,
+        file_column: str = "", join_columns: bool = False, s3_key_id: str | None = None,
+        s3_secret: str | None = None, description: str | None = None, disabled: bool | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -1028,11 +1028,11 @@ class _SharedMethods:
         own_keys: bool = False,
         format: Literal["", "csv", "excel", "parquet", "feather", "json", "jsonl", "sqlite"] = "",
         sheet: str = "", separator: str = "", decimal: Literal[".", ","] = ".", encoding: str = "",
-        append: bool = False, s3_key_id: str | None = None, s3_secret: str | None = None,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        append: bool = False, partition_by: Sequence[str] | None = None,
+        s3_key_id: str | None = None, s3_secret: str | None = None, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Writes a table as CSV, Excel, Parquet, Feather, JSON, JSON Lines or SQLite."""
     def xml(

@@ -14,6 +14,7 @@ from servers import start_platform
 from table_chains import assert_as_reference, query_of, random_chain, run
 from waiting import until, wait_until
 
+from vgd_kernel.features.tables.nodes._formats.sources import Source
 from vgd_kernel.features.tables.nodes.add_column import AddColumn
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
@@ -52,7 +53,7 @@ class Cluster:
         frame, scans = pl.from_pandas(table), []
         for part in frame.iter_slices(max(3, len(table) // 2)):
             part.write_parquet(path := self.folder / f"{uuid.uuid4()}.parquet")
-            scans.append((File.of(path), pl.scan_parquet(path)))
+            scans.append((File.of(Source(path.name, path, "")), pl.scan_parquet(path)))
         query = lowering.scan(pl.concat(scan for _, scan in scans), table)
         self.sources[query] = scans
         return query

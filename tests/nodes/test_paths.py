@@ -44,6 +44,7 @@ OTHER_FIELDS = {
     ("file in", "filenameType"), ("http in", "upload"), ("langgraph", "url"), ("load", "encoding"),
     ("load", "patterns"), ("notebook", "inputs"), ("notebook", "reuse"),
     ("read table", "file_column"), ("read table", "join_columns"), ("vector store", "prune"),
+    ("read table", "keep_types"), ("write table", "partition_by"),
     ("sandbox", "read"), ("sandbox", "write"), ("python environment", "files"),
     ("watch", "recursive"), ("websocket-client", "path"), ("websocket-listener", "path"),
 }  # fmt: skip

@@ -6,7 +6,7 @@ import json
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import timedelta
+from datetime import datetime, time, timedelta
 from typing import Any, NamedTuple
 
 from vgd_kernel.features.sql.model import Arguments, Database, SqlError
@@ -27,6 +27,7 @@ NUMERIC = re.compile(r"(?i)\w*INT(EGER)?\b|DECIMAL|NUMERIC|DOUBLE|FLOAT|REAL")
 TEMPORAL = re.compile(r"(?i)DATE|TIMESTAMP")
 
 WIDEN = 'Change the stored column to DECIMAL or DOUBLE. For a new table, set types in "read table".'
+_KEEP_TIME = 'Store it as TIMESTAMP, or keep only the day with "dates and text".'
 _CONVERT = 'Store it as TEXT, or convert it with "clean table".'
 
 
@@ -63,16 +64,18 @@ class Incoming(NamedTuple):
                 effect, changes = "store true for", lambda x: x not in (0, 1)
             elif casts and own.startswith(("DOUBLE", "DECIMAL")) and re.match(r"\w*INT\b", type):
                 effect, changes = "round", lambda x: x % 1
+            elif own.startswith("TIMESTAMP") and type.upper() == "DATE":  # SQLite gets strings
+                effect, changes = "drop the time of day of", _has_time_of_day
             elif (casts or is_arrow) and own == "TEXT" and TEMPORAL.match(type):  # as a year
                 effect, changes = "misread", lambda x: re.match(r"\s*\d\d?\D", str(x))
             else:
                 continue
             for cell in self.data[at].to_pylist() if is_arrow else (row[at] for row in self.data):
                 if cell is not None and changes(cell):
-                    is_fraction = effect == "round" and own != "BIGINT"
+                    advice = WIDEN if effect == "round" and own != "BIGINT" else _CONVERT
                     raise SqlError(
                         f'Column "{name}" is stored as {type}, which would {effect} "{cell}". '
-                        + (WIDEN if is_fraction else _CONVERT)
+                        + (_KEEP_TIME if changes is _has_time_of_day else advice)
                     )
 
     def renamed(self, names: Mapping[str, str]) -> Incoming:
@@ -96,6 +99,10 @@ class Bound:
 
     rows: list[list[Any]]
     tables: list[Incoming]
+
+
+def _has_time_of_day(cell: Any) -> bool:
+    return isinstance(cell, datetime) and cell.time() != time()
 
 
 def quoted(name: str, dialect: str = "") -> str:

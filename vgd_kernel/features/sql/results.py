@@ -128,6 +128,13 @@ class Fetched:
             for name in shaped.select_dtypes("datetimetz") if database.zone else ():
                 shaped[name] = shaped[name].dt.tz_convert(database.zone)
         warnings = sorted(self.warnings)
+        if database.engine == "sqlite" and database.output == "dataframe" and not database.zone:
+            warnings += [
+                f'Column "{name}" has UTC offsets of several time zones, so it is returned in UTC.'
+                for at, name in enumerate(columns)
+                if getattr(shaped[name].dtype, "tz", None) is UTC
+                and any(row[at] and not str(row[at]).endswith(("Z", "+00:00")) for row in rows)
+            ]
         for name in self._long_decimals(database.dialect) if database.output != "arrow" else ():
             if database.output == "rows" or shaped[name].dtype.kind == "f":
                 warnings.append(_ROUNDED.format(name))
@@ -292,6 +299,8 @@ def frame_of(
 def _series(cells: list[Any], plain: Callable[[Any], Any], exact_decimals: bool) -> Any:
     import pandas as pd
 
+    from vgd_kernel.features.tables.nodes._helpers.times import zone_of
+
     present = [cell for cell in cells if cell is not None]
     kinds, has_nulls = set(map(type, present)), len(present) < len(cells)
     dtype: Any = None
@@ -315,7 +324,10 @@ def _series(cells: list[Any], plain: Callable[[Any], Any], exact_decimals: bool)
     elif kinds == {datetime}:
         zones = {cell.tzinfo for cell in present}
         if len(zones) > 1 and None not in zones:
-            cells, zones = [cell and cell.astimezone(UTC) for cell in cells], {UTC}
+            moments = [cell.astimezone(UTC) for cell in present]
+            clocks = pd.Series([cell.replace(tzinfo=None) for cell in present], dtype="M8[us]")
+            zone = zone_of(pd.Series(moments, dtype="datetime64[us, UTC]"), clocks) or UTC
+            cells, zones = [cell and cell.astimezone(zone) for cell in cells], {zone}
         if len(zones) == 1:  # pandas 2 infers nanoseconds, which end in 2262
             dtype = pd.DatetimeTZDtype("us", zone) if (zone := zones.pop()) else "datetime64[us]"
     return pd.Series(cells, dtype=dtype)

@@ -9,6 +9,7 @@ The reader guesses a file's layout from both of its ends, and each type from the
 ambiguous values stay text. Its warnings travel with the message to the report.
 
 - `nodes._step`: the base class of steps. `nodes._interpreter`: runs their expressions.
+- `nodes._handover`: Arrow columns between table nodes, Python objects for all others.
 - `nodes._helpers`: plain pandas functions that steps call and exported scripts include.
 - `nodes._expression`: compiles the formulas of *filter rows* and *add column* to pandas.
 - `nodes._formats`: the reader, starting at `reader`, with one module for each guess (`separators`,
@@ -33,6 +34,7 @@ FEATURE = Feature(
         "inspection.previews",
         "inspection.upstream",
         "model",
+        "nodes._helpers.times",
         "nodes._page.plotly_script",
         "nodes.plot",
         "pdf",

@@ -38,8 +38,9 @@ _SECONDS_NAME = re.compile(r"_s$|^(timeout|backoff|open_for|look_every|wait|inte
 _SECONDS_TEXT = re.compile(r"\(s\)|\bseconds\b", re.IGNORECASE)
 _COMMAS_TEXT = re.compile(r"\bcommas?\b", re.IGNORECASE)
 _TYPE_NAMES: dict[type, tuple[str, ...]] = {
-    str: ("text", "string"), int: ("integer", "number"), float: ("number",), bool: ("boolean",),
-    datetime.date: ("date",), datetime.datetime: ("date",), datetime.timedelta: ("duration",),
+    str: ("text", "string"), int: ("integer", "number"), float: ("float", "number"),
+    bool: ("boolean",), datetime.date: ("date",), datetime.datetime: ("date",),
+    datetime.timedelta: ("duration",),
 }  # fmt: skip
 
 

@@ -11,6 +11,7 @@ import pytest
 from mariadb_server import mariadb
 from postgres_server import PASSWORD
 from sql_nodes import NUMBERS, Desk, call, send_all
+from typed_tables import changed_columns, typed_table
 from waiting import wait_until
 
 from vgd_kernel import Flow
@@ -20,6 +21,7 @@ from vgd_kernel.features.sql.model import Database
 from vgd_kernel.features.sql.nodes.sql import Sql
 from vgd_kernel.features.sql.sqlite_times import compare_times
 from vgd_kernel.features.sql.statements import parse_script
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, from_arrow
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.runtime.append_log import store
 from vgd_kernel.services.run_record import APPENDS_VARIABLE
@@ -269,6 +271,7 @@ def test_incoming_times_and_booleans_keep_their_type_or_are_named(desk):
 
 
 ZONED = datetime.fromisoformat("2026-02-01T00:30+01:00")
+IN_UTC = ZONED.astimezone(UTC)
 TYPED = ("duckdb", "postgresql", "mariadb")
 LOSSES = {  # column: type, a value that it keeps, one that it changes, the effect, the engines
     "qty": ("INTEGER", 2.0, 2.5, "round", TYPED),
@@ -277,7 +280,8 @@ LOSSES = {  # column: type, a value that it keeps, one that it changes, the effe
     "code": ("INTEGER", "7", "007", "leading zeros", TYPED),
     "due": ("DATE", "2024-02-03", "03/02/24", "misread", TYPED),
     "naive": ("TIMESTAMP", ZONED.replace(tzinfo=None), ZONED, "drops the time zone", TYPED[:2]),
-    "zoned": ("TIMESTAMPTZ", ZONED, ZONED.replace(tzinfo=None), "assumes", TYPED[:2]),
+    "zoned": ("TIMESTAMPTZ", IN_UTC, ZONED.replace(tzinfo=None), "assumes", TYPED[:2]),
+    "local": ("TIMESTAMPTZ", IN_UTC, ZONED, "does not keep the time zone", TYPED[:2]),
 }
 
 
@@ -437,7 +441,8 @@ def test_a_zoned_time_is_stored_as_its_own_day(desk):
     check(desk, "INSERT INTO @ VALUES (:v)", frame, [], {"mariadb": "have no zone"})
     desk.rows("INSERT INTO @ VALUES (?)", [ZONED])
     desk.rows("INSERT INTO @ SELECT v FROM payload", frame)
-    assert "time zone" in warnings_of(desk, "", frame, table=desk.table)[1][0]
+    days = frame.assign(v=frame["v"].dt.normalize())
+    assert "time zone" in warnings_of(desk, "", days, table=desk.table)[1][0]
     assert desk.rows("SELECT DISTINCT v FROM @") == [{"v": "2026-02-01"}]
 
 
@@ -1119,3 +1124,45 @@ def test_branches_may_create_the_same_table(desk, setup):
         live.send("node", {"payload": pd.DataFrame({"id": range(1000)})})
     assert [msg.get("error") for live in nodes for msg in send_all(live, [])] == [None] * 3
     assert desk.rows("SELECT count(*) AS n FROM @_x") == [{"n": 3000}]
+
+
+def stored_and_read(desk, name, frame):
+    """Return the table as a query gives it back, or None, and the warnings and errors."""
+    remarks = []
+    for query, config in (("", {"table": name}), (f"FROM {name}", {"output": "dataframe"})):
+        with desk.start(query and f"SELECT * {query}", **config) as live:
+            msg = call(live, payload=frame)
+            remarks += [line.text for line in live.logs() if line.level != "info"]
+        if "error" in msg:
+            return None, [*remarks, msg["error"]["message"]]
+        frame, result = None, msg["payload"]
+    return result, remarks
+
+
+@pytest.mark.parametrize("seeds", [range(4), pytest.param(range(4, 60), marks=pytest.mark.long)])
+def test_random_typed_tables_come_back_equal_or_with_a_warning(desk, seeds):
+    changes = {}
+    for seed in seeds:
+        table = typed_table(seed)
+        frame, remarks = stored_and_read(desk, f"typed{seed}", as_objects(from_arrow(table)))
+        if frame is None:
+            assert any(f'"{name}"' in remarks[-1] for name in table.column_names), (seed, remarks)
+        elif changed := changed_columns(table, frame, remarks):
+            changes[seed] = changed
+    assert not changes, "\n".join(map(str, changes.items()))
+
+
+@only("duckdb", POSTGRESQL, MARIADB)
+def test_a_time_of_day_is_not_dropped(desk):
+    outcome(desk, "CREATE TABLE visits (seen DATE)")
+    assert stored_and_read(desk, "visits", [{"seen": pd.Timestamp("2024-03-03")}])[1] == []
+    frame, remarks = stored_and_read(desk, "visits", [{"seen": pd.Timestamp("2024-03-03 08:15")}])
+    assert frame is None
+    assert "would drop the time of day" in remarks[-1]
+
+
+@only("duckdb")
+def test_a_warning_does_not_depend_on_the_position_of_its_row(desk):
+    outcome(desk, "CREATE TABLE late (seen DATE)")
+    frame = pd.DataFrame({"seen": ["2024-03-03"] * 20_001 + ["2024-03-03 08:15"]})
+    assert "drops the time of day" in stored_and_read(desk, "late", frame)[1][0]

@@ -35,3 +35,30 @@ def test_groups_and_the_rows_and_columns_of_a_pivot_stand_so_too():
 def test_codes_that_look_like_exponents_are_not_sorted_as_numbers():
     frame, _ = SortRows(by=[{"column": "code"}]).apply({"code": ["2E1", "1E5", "12E3"]})
     assert frame["code"].tolist() == ["12E3", "1E5", "2E1"]
+
+
+@pytest.mark.parametrize("numbers", [6, 1000, 4000])
+def test_codes_are_sorted_whatever_rows_come_first(numbers):
+    codes = [*map(str, range(1000, 1000 + numbers)), *(f"B{n:04}" for n in range(numbers % 7 * 3))]
+    for rows in (codes, codes[::-1]):
+        frame, warnings = SortRows(by=[{"column": "sku"}]).apply({"sku": rows})
+        assert (frame["sku"].tolist(), warnings) == (codes, [])
+        largest = GroupRows(summaries=[{"function": "max", "column": "sku"}]).apply({"sku": rows})
+        assert (largest[0].iloc[0, 0], largest[1]) == (codes[-1], [])
+
+
+def test_a_text_column_that_begins_with_numbers_can_be_sorted():
+    codes = [*map(str, range(1000, 2000)), *(f"B{n:04}" for n in range(3000, 0, -1))]
+    assert SortRows(by=[{"column": "sku"}]).apply({"sku": codes})[0]["sku"].tolist() == sorted(
+        codes
+    )
+
+
+def test_words_among_numbers_are_sorted_and_come_last_in_both_directions():
+    table = {"price": ["pending", "10", "9", "asked", "8"]}
+    for order, expected in (
+        ("ascending", "8 9 10 asked pending"),
+        ("descending", "10 9 8 pending asked"),
+    ):
+        frame, _ = SortRows(by=[{"column": "price", "order": order}]).apply(table)
+        assert frame["price"].tolist() == expected.split()

@@ -496,3 +496,15 @@ def test_a_small_table_of_any_objects_leaves_the_large_one_streamed(how):
         expected = small.merge(SALES) if how == "inner" else small[small["n"] < 0]
         assert_frame_equal(run.values()[-1], expected)
         assert not [each for each in run.logs() if "in memory" in each.text]
+
+
+def test_partitions_are_streamed_in_and_out():
+    flow = Flow("partitions")
+    flow.read_table("sales.parquet").write_table("parts", partition_by=["shop", "city"])
+    assert not finished(flow).logs()
+    flow = Flow("one shop")
+    flow.read_table("parts").filter_rows("shop = 3", id="keep").sort_rows("n").debug()
+    run = finished(flow)
+    assert statuses(run)["keep"] == IN_QUERY
+    expected = SALES[SALES["shop"] == 3].reset_index(drop=True)
+    assert_frame_equal(run.values()[0].reset_index(drop=True), expected)

@@ -17,6 +17,7 @@ from vgd_kernel.features.tables.nodes.filter_rows import FilterRows
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
 from vgd_kernel.features.tables.nodes.sort_rows import SortRows
+from vgd_kernel.features.tables.nodes.window import Window
 from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.features.tables.preview import FieldError
 
@@ -245,3 +246,16 @@ def test_cleaning_a_word_among_numbers_is_left_to_pandas():
     assert len(lazily(pd.DataFrame({"a": ["x", "y", None]}), step).frame) == 2
     with pytest.raises(lowering.NotLowered, match="numbers as text"):
         lazily(pd.DataFrame({"a": ["1", "2", "open"]}), step)
+
+
+@pytest.mark.parametrize("size", [1, 3, 6, 500])
+def test_a_moving_average_depends_only_on_its_window(size):
+    values = np.round(np.random.default_rng(0).uniform(1, 100, 300), 2)
+    values[::50], values[7::9] = 99999999999999.99 * 10.0 ** np.arange(6), np.nan
+    table, step = (
+        pd.DataFrame({"v": values}),
+        Window(function="moving average", column="v", size=size, to="x"),
+    )
+    expected = [table["v"][max(0, at - size + 1) : at + 1].mean() for at in range(300)]
+    for result in (step.apply(table)[0], lazily(table, step).frame):
+        np.testing.assert_allclose(result["x"], expected, rtol=1e-13)

@@ -46,7 +46,7 @@ def is_scanned(folder, **fields):
     frame = lowering.collect(table.query, lambda frames: [each.collect() for each in frames]).frame
     assert_frame_equal(frame, reading.frame, check_exact=True)
     assert_frame_equal(table.first_rows, frame.head(len(table.first_rows)))
-    assert (table.shape, table.scan.reading.notes, []) == (
+    assert (table.shape, table.scan.reading.notes, table.scan.reading.warnings) == (
         frame.shape,
         reading.notes,
         reading.warnings,
@@ -124,7 +124,7 @@ def test_only_known_cells_in_their_own_columns_need_no_matching():
 
 @pytest.mark.parametrize("at", [HIDDEN_ROW, len(LINES)])
 def test_irregular_rows_are_left_to_the_reader(tmp_path, at):
-    for line in (HEADER, "1,2.5", f"{LINES[1]},x", ",,,,,", "Source: shop", "1,2.5,Total,,,"):
+    for line in (HEADER, "1,2.5", f"{LINES[1]},x", ",,,,,", "Source: shop"):
         assert not is_scanned(with_row(tmp_path, line, at)), line
 
 
@@ -193,3 +193,24 @@ def test_what_pandas_has_stored_in_parquet_is_kept(tmp_path):
     assert is_scanned(tmp_path)
     frame.assign(n=0.5).to_parquet(tmp_path / "3.parquet")
     assert not is_scanned(tmp_path)
+
+
+@pytest.mark.parametrize("keys", [["year", "day", "region"], ["open"]])
+def test_partitions_are_scanned_with_their_columns(tmp_path, keys):
+    day = datetime.date(2024, 1, 5)
+    table = {"v": [1, 2, 3], "year": [2023, None, 2024], "day": [day, day, None]}
+    table |= {"region": ["N/1", "007", None], "open": [True, False, True]}
+    parquet.write_to_dataset(pa.table(table), tmp_path, keys)
+    assert is_scanned(tmp_path)
+    assert is_scanned(tmp_path, file_column="file")
+
+
+@pytest.mark.parametrize("at", [3, HIDDEN_ROW])
+def test_a_scan_warns_of_merged_numbers_as_the_reader_does(tmp_path, at):
+    assert is_scanned(with_row(tmp_path, "1,7.250,Bonn,2024-01-01,true,00001", at))
+    assert "same number" in read_table(str(tmp_path), Options()).warnings[0]
+
+
+def test_a_scan_warns_of_a_subtotal_as_the_reader_does(tmp_path):
+    assert is_scanned(with_row(tmp_path, "1,7.25,Subtotal,2024-01-01,true,00001"))
+    assert "subtotal" in read_table(str(tmp_path), Options()).warnings[0]

@@ -19,6 +19,7 @@ _SCALE = re.compile(r"\w*INT(?:EGER)?\b|(?:DECIMAL|NUMERIC)\(\d+, ?(\d+)\)")
 TEXT = re.compile(r"(?i)(TINY|MEDIUM|LONG)?TEXT|N?(VAR)?CHAR")
 _OTHERS = re.compile(r"DATE|TIME|YEAR|MONEY|BOOLEAN")
 _SINGLE = ("REAL", "FLOAT")
+_EXACT = {"double": "DOUBLE", "int64": "BIGINT$", "string": "TEXT|VARCHAR"}
 _DIGITS = {"TIMESTAMP_S": 0, "TIMESTAMP_MS": 3}
 _REPLACED = (  # a type, the values that it replaces, and how
     ("AUTO_INCREMENT$", r"0(\.0)?$", "replaces 0 with the next number. Use other IDs"),
@@ -29,6 +30,10 @@ _REPLACED = (  # a type, the values that it replaces, and how
 _POSITIONS = "takes a number as a position in its list. Convert the numbers to text first"
 _ADDS_ZERO = 'turns a float such as 4711 into "4711.0". Convert it to integers or text first'
 _KEEPS_TIME = "in SQLite keeps a time of day, so it equals no day. Store date() of it instead"
+_DROPS_ZONE = (
+    "does not keep the time zone, so a time may be returned on another day. Store the local day "
+    'too, or convert the times to UTC with "dates and text"'
+)
 _CLOCK = re.compile(r":\d\d[.\d]*\s*(Z|UTC|[-+]\d[\d:]*)?$")
 
 
@@ -45,7 +50,7 @@ def losses(
     inserted = inserted_names(sql, database.dialect, tables, list(sources[0]))
     adds_zero = database.engine != "server" or (database.table and database.dialect != "mysql")
     for name, type in tables.get(database.table.lower(), {}).items() or inserted:
-        cells, effect = islice(columns.get(name, ()), CHECKED_ROWS), ""
+        cells, effect = _cells(columns.get(name, ()), type), ""
         if TEXT.match(type) and adds_zero:
             effect = _ADDS_ZERO if any(map(_is_whole_float, cells)) else ""
         elif type in ("ENUM", "SET") and database.dialect == "mysql":
@@ -63,6 +68,32 @@ def losses(
             yield f'Column "{name}" is stored as {type}, which {effect}.'
 
 
+def _cells(column: Any, type: str) -> Iterator[Any]:
+    """Yield the first cells, and of the others one for each shape of their text."""
+    yield from islice(column, CHECKED_ROWS)
+    if len(column) <= CHECKED_ROWS:
+        return
+    import pyarrow as pa
+    import pyarrow.compute as pc
+
+    try:
+        cells = pa.table([column], ["cell"])["cell"]
+        if re.match(_EXACT.get(str(cells.type).removeprefix("large_"), "$^"), type):
+            return
+        texts = pc.utf8_rtrim(cells.cast(pa.string()), "0:.")
+    except (pa.ArrowException, OverflowError, TypeError):  # nested, or of several types
+        yield from column
+        return
+    shapes = [
+        pc.binary_length(texts),
+        pc.find_substring(texts, "."),
+        pc.utf8_slice_codeunits(texts, 0, 1),
+    ]
+    table = pa.table([*shapes, cells], ["length", "point", "start", "cell"])
+    examples = table.group_by(table.column_names[:3]).aggregate([("cell", "one")])
+    yield from examples["cell_one"].to_pylist()
+
+
 def _is_whole_float(cell: Any) -> bool:
     value = cell.as_py() if hasattr(cell, "as_py") else cell
     return isinstance(value, float) and value.is_integer()
@@ -73,7 +104,7 @@ def columns_of(values: Any) -> dict[str, Any]:
     if hasattr(values, "columns"):
         return {str(x).lower(): values[x] for x in getattr(values, "column_names", values.columns)}
     columns: dict[str, Any] = {}
-    for row in values[:CHECKED_ROWS] if isinstance(values, list) else [values]:
+    for row in values if isinstance(values, list) else [values]:
         for name, cell in row.items() if isinstance(row, Mapping) else ():
             columns.setdefault(str(name).lower(), []).append(cell)
     return columns
@@ -97,8 +128,12 @@ def _effect(cell: str, type: str, database: Database) -> str:
             return "drops nanoseconds. Round the times first, or store them as text"
         if re.search(rf":\d\d\.\d{{{digits}}}0*[1-9]", cell) and type != "DATE":
             return f"drops fractions of a second. Store it as {re.split('[ (_]', type)[0]}(6)"
+        if type == "DATE" and re.search(r"\d[T ][0:.]*[1-9]", cell):
+            return "drops the time of day. Store it as TIMESTAMP"
         has_zones = database.dialect in ("duckdb", "postgresql") and TEMPORAL.match(type)
         clock = has_zones and _CLOCK.search(cell)
+        if clock and re.search("[1-9]", clock[1] or "") and "WITH TIME ZONE" in type:
+            return _DROPS_ZONE
         if clock and clock[1] and "WITH TIME ZONE" not in type:
             return "drops the time zone, and may shift the time. Store it as TIMESTAMPTZ"
         if clock and not clock[1] and "WITH TIME ZONE" in type:

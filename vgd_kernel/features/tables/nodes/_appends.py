@@ -148,8 +148,11 @@ class _Target:
 
     def state(self, size: int | None = None) -> str:
         """Describe the file, or its first ``size`` bytes; empty if it is missing or remote."""
-        if self._path is None or not self._path.is_file():
+        if self._path is None or not self._path.exists():
             return ""
+        if self._path.is_dir():  # of partitions, to which files are added
+            names = sorted(map(str, self._path.glob("*=*/**/*.*")))
+            return f"{len(names)} {hashlib.sha256(repr(names).encode()).hexdigest()}"
         if self._format == "sqlite":  # it changes in the middle
             return f"0 {file_stamp(self._path)}"
         size = self._path.stat().st_size if size is None else size
@@ -160,7 +163,7 @@ class _Target:
     def may_have_rows(self, *, is_strict: bool) -> bool:
         """Return whether an earlier attempt may have appended rows that were not compared."""
         has_others = not is_strict and any(each.file == self.file for each in self._log.unmatched)
-        exists = self._path is None or self._path.is_file()
+        exists = self._path is None or self._path.exists()
         return exists and (has_others or self._log.is_incomplete)
 
     def has_rows(self, node: str, rows: str) -> bool:

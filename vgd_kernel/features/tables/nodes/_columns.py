@@ -160,14 +160,15 @@ def comparable(table: Table, name: str, field: str, template: str = "comparable_
         return table.column(name)
     assert table.frame is not None, "it holds text"
     if (kind := functions()["order_kind"](table.frame[name])) == "number":
-        numbers(table, name, field)  # reports nonnumeric cells
+        if not functions()["has_letter_codes"](table.frame[name]):
+            numbers(table, name, field)  # reports nonnumeric cells
     elif kind != "text":
         time_values(table, name, kind, field)
     return template.format(table.column(name))
 
 
 def looks_like_numbers(table: Table, name: str) -> bool:
-    """Return whether at least half of a column's first strings are numbers."""
+    """Return whether at least half of a column's strings are numbers."""
     return table.frame is not None and functions()["is_numeric_text"](table.frame[name])
 
 

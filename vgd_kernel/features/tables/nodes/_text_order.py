@@ -16,7 +16,9 @@ from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._table import Table, literal, one_or_list
 
 
-def sort_key(table: Table, name: str, field: str, *, ignores_case: bool = False) -> str:
+def sort_key(
+    table: Table, name: str, field: str, *, ascends: bool, ignores_case: bool = False
+) -> str:
     """Return the code of the values by which a column is sorted.
 
     Raises:
@@ -24,7 +26,9 @@ def sort_key(table: Table, name: str, field: str, *, ignores_case: bool = False)
     """
     table.need([name], field)
     rank = _rank_helper(table, [name] * is_free_text(table, name))
-    return comparable(table, name, field, f"{rank}({{}}{', ignore_case=True' * ignores_case})")
+    options = ", ignore_case=True" * ignores_case
+    options += ", strays=-1" * (rank == "text_rank" and not ascends)  # so that they still come last
+    return comparable(table, name, field, f"{rank}({{}}{options})")
 
 
 def _rank_helper(table: Table, names: Sequence[str]) -> str:
@@ -49,7 +53,7 @@ def sorted_rows(
     ascending: dict[str, bool] = {}
     stand_ins: dict[str, str] = {}
     for name, ascends, field in keys:
-        code = sort_key(table, name, field, ignores_case=ignores_case)
+        code = sort_key(table, name, field, ascends=ascends, ignores_case=ignores_case)
         label = name if code == table.column(name) else f"{name} (sort key)"
         stand_ins |= {label: code} if label != name else {}
         ascending.setdefault(label, ascends)

@@ -56,6 +56,7 @@ _TYPES = {
     "": "Auto-detect",
     "text": "Text",
     "number": "Number",
+    "float": "Number, always a float",
     "date": "Date",
     "boolean": "Boolean (yes or no)",
     "duration": "Duration",
@@ -89,6 +90,8 @@ class ReadTable(TableFileNode):
 
     **File** is a file, a folder, a pattern such as `sales-*.csv`, a URL or `s3://bucket/key` (needs
     the `s3` extra). Several files are concatenated; gz and zip are unpacked, up to 4 GiB.
+    Subfolders such as `year=2024` become columns. With `*` as the sheet, all sheets of a workbook
+    are concatenated, and the column `sheet` has their names.
 
     Empty settings are detected automatically, and the form shows the result. Titles above the table
     and totals and notes below it are skipped. Codes such as `01067` stay text. A column that could
@@ -128,6 +131,7 @@ class ReadTable(TableFileNode):
             "types": hint(),
             "types.column": hint(widget="column", table="result", half=True),
             "types.type": hint(labels=_TYPES, half=True),
+            "keepTypes": hint(),
             "headerRow": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout", half=True),
             "headerRows": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout", half=True),
             "footerRows": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout"),
@@ -181,12 +185,18 @@ class ReadTable(TableFileNode):
 
     path: Text = text_field(title="File", description="A file, folder, glob pattern or URL.")
     format: Format = Field(default="", title="Format")
-    sheet: Text = text_field(title="Sheet or table")
+    sheet: Text = text_field(title="Sheet or table", description="Enter * for all sheets.")
     separator: Text = text_field(title="Separator")
     encoding: Text = text_field(title="Encoding")
     decimal: Literal["", ".", ","] = Field(default="", title="Decimal separator")
     date_order: DateOrder = Field(default="", alias="dateOrder", title="Date order")
     types: list[TypeOfColumn] = Field(default=[], title="Column types")
+    keep_types: bool = Field(
+        default=False,
+        alias="keepTypes",
+        title="Keep the source's types",
+        description="Text stays exactly as it is. In a CSV file, all cells are text.",
+    )
     header_row: NumberText = text_field(
         alias="headerRow", title="Header row", description="Use 0 if the table has no header."
     )
@@ -270,6 +280,7 @@ def options_of(node: ReadTable) -> Options:
         footer_rows=_count(node.footer_rows, "footerRows"),
         sheet=node.sheet,
         types={each.column: each.type for each in node.types if each.column},
+        keeps_types=node.keep_types,
         is_strict=node.on_misfit == "fail",
         joins_columns=node.join_columns,
         file_column=node.file_column.strip(),
@@ -338,7 +349,7 @@ def preview_of(node: ReadTable, msg: Mapping[str, Any]) -> Preview:
     return Preview(
         table=reading.frame,
         guesses=guesses,
-        offers={"sheet": reading.sheets},
+        offers={"sheet": reading.sheets + ["*"] * (guesses.get("format") == "excel")},
         notes=[*reading.warnings, *reading.notes],
         is_cut=reading.is_cut,
     )

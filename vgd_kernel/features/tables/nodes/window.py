@@ -92,7 +92,7 @@ class Window(TableStep):
         """Yield the table with the new column, or its top rows."""
         function = "row number" if self.function == "top" else self.function
         order = [
-            f"({sort_key(table, key.column, f'order.{at}.column')}, {key.order == 'ascending'})"
+            _order(table, key.column, f"order.{at}.column", ascends=key.order == "ascending")
             for at, key in enumerate(self.order)
             if key.column
         ]
@@ -101,7 +101,7 @@ class Window(TableStep):
             if function != "row number" and not (order and function in _RANKINGS):
                 return
         elif function in _RANKINGS:
-            order.insert(0, f"({sort_key(table, self.column, 'column')}, False)")
+            order.insert(0, _order(table, self.column, "column", ascends=False))
         else:
             arguments += self._arguments(table)
         if self.by:
@@ -132,3 +132,7 @@ class Window(TableStep):
         if table.frame is not None and name in table.frame.columns:
             raise FieldError(f'Column "{name}" already exists. Name the new column.', field="to")
         return name
+
+
+def _order(table: Table, name: str, field: str, *, ascends: bool) -> str:
+    return f"({sort_key(table, name, field, ascends=ascends)}, {ascends})"

@@ -16,6 +16,7 @@ from vgd_kernel.features.tables.nodes._appends import Appends, SaveOnce
 from vgd_kernel.features.tables.nodes._formats.options import Format, Options, TableError
 from vgd_kernel.features.tables.nodes._frames import to_frame, to_table
 from vgd_kernel.features.tables.nodes._planning import before_write, streaming
+from vgd_kernel.features.tables.nodes._step import ColumnNames
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, PandasCode, Table, counted
 from vgd_kernel.features.tables.nodes._table_files import (
     AS_TEXT,
@@ -58,7 +59,8 @@ class WriteTable(TableFileNode):
     day. The name may be `s3://bucket/key` (needs the `s3` extra). A file is replaced
     atomically. In a workbook or an SQLite file, only the named **Sheet or table** is replaced, so
     several nodes can write to one file. **Append** adds the rows below the existing ones, matching
-    the columns by name.
+    the columns by name. With **Partition by**, **File** is a folder of Parquet files, whose
+    partitions are all replaced unless you append.
 
     Strings that begin with `=`, `+`, `-` or `@` stay text: in CSV they get a leading apostrophe,
     which *read table* removes. For Excel to display a CSV file's characters correctly, choose UTF-8
@@ -88,6 +90,7 @@ class WriteTable(TableFileNode):
             "format": hint(labels=FORMATS),
             "sheet": hint(when={"format": ["", "excel", "sqlite"]}),
             "append": hint(),
+            "partitionBy": hint(widget="columns", empty="none"),
             "separator": hint(widget="guessed", labels=SEPARATORS, when=AS_TEXT, half=True),
             "decimal": hint(
                 labels={".": "point: 1234.5", ",": "comma: 1234,5"}, when=AS_TEXT, half=True
@@ -128,6 +131,12 @@ class WriteTable(TableFileNode):
     decimal: Literal[".", ","] = Field(default=".", title="Decimal separator")
     encoding: Text = text_field(title="Encoding")
     append: bool = Field(default=False, title="Append", description="Keep the existing rows.")
+    partition_by: ColumnNames = Field(
+        default=[],
+        alias="partitionBy",
+        title="Partition by",
+        description="Write a folder with a subfolder for each value, such as year=2024.",
+    )
 
     def file_style(self) -> Style:
         """Return its fields as the writer takes them."""
@@ -137,9 +146,8 @@ class WriteTable(TableFileNode):
         if self.separator and not separator:
             text = f'Invalid separator "{self.separator}". Use a single character or "tab".'
             raise TableError(text, field="separator")
-        return Style(
-            self.format, separator, self.decimal, self.encoding.strip(), self.sheet, self.append
-        )
+        encoding, keys = self.encoding.strip(), tuple(dict.fromkeys(self.partition_by))
+        return Style(self.format, separator, self.decimal, encoding, self.sheet, self.append, keys)
 
     def writes_workbook(self) -> bool:
         return bool(self.path) and self.file_style().of(self.path).format == "excel"
@@ -183,6 +191,7 @@ class WriteTable(TableFileNode):
         appends = Appends(ctx)
 
         def store(value: Any, name: str, once: SaveOnce) -> tuple[int, list[str] | None]:
+            from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
             from vgd_kernel.features.tables.nodes._formats.writing import write  # heavy
 
             if not name:
@@ -190,7 +199,9 @@ class WriteTable(TableFileNode):
             frame = to_table(value)
             options = Options(storage=self.storage(), guard=guard_of(ctx.service))
             save = partial(write, frame, name, self.file_style(), publishing, options)
-            if "://" in name or self.append:
+            if self.partition_by:
+                save = partial(write_partitions, [frame], *save.args[1:])
+            if "://" in name or self.append or self.partition_by:
                 return len(frame), once(frame, save)
             reuse = partial(reuse_of(ctx, self), inputs=frame, writes=Path(name).expanduser())
             return len(frame), once(frame, lambda: reuse(save))

@@ -38,6 +38,7 @@ from vgd_kernel.model import Context, Message, Node
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.runtime.reuse import reuse_of
+from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.model.services import HeavyWork, limits_of
 from vgd_kernel.services.heavy.cluster_tasks import NoClusterError
 from vgd_kernel.services.heavy.heavy import Heavy
@@ -223,14 +224,19 @@ class Link:
         path = locator(ctx, "write")(name)
         publishing = ctx.service(Publishing)  # type: ignore[type-abstract]  # by protocol
 
+        guard, warnings = guard_of(ctx.service), list[str]()
+
         def stream(work: Work) -> int | None:
             with contextlib.suppress(NotLowered), table.spooled(work, visible) as result:
                 if result is not None:
-                    table.count(rows := sinks.stream(result, path, style, publishing, work))
+                    rows, warnings[:] = sinks.stream(result, path, style, publishing, work, guard)
+                    table.count(rows)
                     return rows
             return None
 
         def stream_or_reuse(work: Work) -> int | None:
+            if style.partition_by:
+                return stream(work)
             return self._reused(table, partial(stream, work), Path(path).expanduser())
 
         reason = "Only local CSV, JSON Lines and Parquet files are written in batches."
@@ -243,7 +249,12 @@ class Link:
             finally:
                 _report(table, msg)
             if rows is not None:
-                ctx.status("green", "dot", f"{counted(rows, 'row')} written")
+                for warning in warnings:
+                    ctx.log(warning, level="warn")
+                add_warnings(msg, warnings)
+                ctx.status(
+                    "yellow" if warnings else "green", "dot", f"{counted(rows, 'row')} written"
+                )
                 msg["filename"] = path if limits_of(ctx.service).file_folder else name
                 if not ctx.may_defer:  # the flow was edited meanwhile
                     msg["payload"] = await self._computed(table, msg)

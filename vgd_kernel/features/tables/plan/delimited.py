@@ -24,6 +24,7 @@ import pyarrow as pa
 
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Column
 from vgd_kernel.features.tables.nodes._formats.columns import (
+    SAME_NUMBER,
     TRIM,
     likely_kind,
     type_column,
@@ -35,7 +36,6 @@ from vgd_kernel.features.tables.nodes._formats.delimited import (
     TAIL_BYTES,
 )
 from vgd_kernel.features.tables.nodes._formats.files import read_file
-from vgd_kernel.features.tables.nodes._formats.numbers import count, matches
 from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, Rule, quoted
 from vgd_kernel.features.tables.nodes._formats.reader import joined
 from vgd_kernel.features.tables.nodes._formats.script_reading import (
@@ -44,6 +44,7 @@ from vgd_kernel.features.tables.nodes._formats.script_reading import (
 )
 from vgd_kernel.features.tables.nodes._formats.sources import Source
 from vgd_kernel.features.tables.nodes._table import is_code_name
+from vgd_kernel.features.tables.plan.delimited_warnings import row_warnings
 from vgd_kernel.features.tables.plan.files import SAMPLE_ROWS, File, NotScannedError, Scan
 from vgd_kernel.features.tables.plan.lowering.query import visible
 from vgd_kernel.features.tables.plan.work import Work
@@ -52,9 +53,6 @@ BLOCK_BYTES = 4 * 2**20
 """The matcher has to warm up for each block."""
 
 _MAX_ROW_BYTES = 4 * 2**20
-
-_SUBTOTAL_ROWS = 200_000
-"""The reader warns of subtotals in files up to this length."""
 
 _INTEGER = "0|-?[1-9][0-9]{0,17}"
 _FLOAT = "-?(?:{})".format(
@@ -122,10 +120,12 @@ def scan_delimited(files: Sequence[File], options: Options, scratch: Path, work:
     Raises:
         NotScannedError: The reader has to read them.
     """
+    if options.keeps_types:
+        raise NotScannedError("Its cells are kept as they are.")
     frames, parts, rows = list[pl.LazyFrame](), [], 0
     checksums: dict[File, int] = {}
     for file in files:
-        excerpt = Source(file.name, scratch / "excerpt.csv", "")
+        excerpt = file.at(scratch / "excerpt.csv")
         try:
             frame, reading, own_rows, checksums[file] = _scan_file(file, excerpt, options, work)
         except NotScannedError as reason:
@@ -136,7 +136,7 @@ def scan_delimited(files: Sequence[File], options: Options, scratch: Path, work:
         parts.append((excerpt, reading))
         rows += own_rows
     with files[0].path.open("rb") as first:
-        lines = first.read(SAMPLE_BYTES).count(b"\n") - _layout(parts[0][1]).header_lines
+        lines = first.read(SAMPLE_BYTES).count(b"\n") - _header_lines(parts[0][1])
     first_rows = min(SAMPLE_ROWS, max(0, lines))
     return Scan(pl.concat(frames), frames, joined(parts, options), rows, first_rows, checksums)
 
@@ -147,6 +147,7 @@ def _scan_file(
     ends = _ends(file.path)
     excerpt.path.write_bytes(ends)
     reading = read_file(excerpt, options)
+    reading.warnings = [text for text in reading.warnings if SAME_NUMBER not in text]  # see below
     layout = _layout(reading)
     *header, body = ends.split(b"\n", layout.header_lines)
     if any(
@@ -165,6 +166,16 @@ def _scan_file(
         raise NotScannedError("some cells need to be converted")
     texts = [name for name, rule in reading.rules.items() if rule.kind == "text"]
     _check_texts(file, texts, layout, index, options, work)
+    as_texts = _Layout(
+        layout.separator, ".", 0, dict.fromkeys(layout.schema, pl.String), gaps=layout.gaps
+    )
+    numbers = [layout.header_lines + rows + 1 for rows, _ in index]
+    reading.warnings += row_warnings(
+        lambda: zip(numbers, _blocks(file.path, index[0][1]), strict=False),
+        lambda block: as_texts.scan(block).collect(),
+        reading,
+        options,
+    )
     nullable = {"int64": "Int64", "bool": "boolean"}
     dtypes = {name: str(reading.frame[name].dtype) for name in layout.gaps}
     filled = {int(column.notna().argmax()) for _, column in reading.frame.items()}
@@ -183,6 +194,10 @@ def _ends(path: Path) -> bytes:
         return head + file.read()
 
 
+def _header_lines(reading: Reading) -> int:
+    return int(reading.arguments.get("skiprows", 0)) + ("names" not in reading.arguments)
+
+
 def _layout(reading: Reading) -> _Layout:
     guesses = reading.guesses
     if guesses["format"] != "csv" or not guesses["encoding"].startswith("utf-8"):
@@ -194,8 +209,7 @@ def _layout(reading: Reading) -> _Layout:
         raise NotScannedError("some rows or cells are irregular")
     if int(guesses["footerRows"]):
         raise NotScannedError("there is a footer below the table")
-    lines = reading.arguments.get("skiprows", 0) + ("names" not in reading.arguments)
-    layout = _Layout(guesses["separator"], guesses.get("decimal", "."), lines)
+    layout = _Layout(guesses["separator"], guesses.get("decimal", "."), _header_lines(reading))
     for name in reading.frame.columns:
         _add_column(layout, name, reading.rules[name], reading.frame[name].dtype)
     return layout
@@ -329,7 +343,7 @@ def _check_texts(
         cells = sample[name].drop_nulls().to_list()
         is_clear = len(cells) > 50 and likely_kind(cells) == "text"
         is_clear |= options.types.get(name) == "text"
-        if is_clear and rows > _SUBTOTAL_ROWS:
+        if is_clear:
             continue
         work.need(rows * 40)
         options.progress(f"checking {file.name}: {name}")
@@ -338,12 +352,9 @@ def _check_texts(
             layout.scan(block).select(column).collect() for block in _blocks(file.path, index[0][1])
         )
         texts = pa.chunked_array([each.to_series().to_arrow().cast(TEXT) for each in blocks], TEXT)
-        if rows <= _SUBTOTAL_ROWS and count(matches(texts, TOTAL)):
-            raise NotScannedError("a row may be a subtotal")
-        if not is_clear:
-            typed = type_column(Column(name, texts), options)
-            if typed.rule != Rule() or typed.remark or typed.misfit_count:
-                raise NotScannedError(f"{quoted(name)} has both text and other values")
+        typed = type_column(Column(name, texts), options)
+        if typed.rule != Rule() or typed.remark or typed.misfit_count:
+            raise NotScannedError(f"{quoted(name)} has both text and other values")
 
 
 _SLICE_BYTES = 2**18

@@ -9,9 +9,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, TableError
+from vgd_kernel.features.tables.nodes._formats.sources import Source
 
 if TYPE_CHECKING:
     import polars as pl
+
+    from vgd_kernel.features.tables.nodes._formats.partitions import Constants
 
 SAMPLE_ROWS = 1000
 
@@ -34,10 +37,15 @@ class File:
     name: str
     path: Path
     stamp: tuple[int, ...]
+    constants: Constants = ()
 
     @classmethod
-    def of(cls, path: Path) -> File:
-        return cls(path.name, path.resolve(), _stamp(path))
+    def of(cls, source: Source) -> File:
+        return cls(source.name, source.path.resolve(), _stamp(source.path), source.constants)
+
+    def at(self, path: Path) -> Source:
+        """Return a copy or an excerpt of the file for the reader."""
+        return Source(self.name, path, "", self.constants)
 
     @property
     def size_bytes(self) -> int:

@@ -6,7 +6,7 @@ gets excerpts that have nulls in the same columns, and decides the dtypes itself
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from itertools import islice
 from pathlib import Path
 from typing import Any
@@ -17,8 +17,8 @@ from pyarrow import parquet
 
 from vgd_kernel.features.tables.nodes._formats.files import read_file
 from vgd_kernel.features.tables.nodes._formats.options import Options, quoted
+from vgd_kernel.features.tables.nodes._formats.partitions import folder_name, value_text
 from vgd_kernel.features.tables.nodes._formats.reader import Part, joined
-from vgd_kernel.features.tables.nodes._formats.sources import Source
 from vgd_kernel.features.tables.plan.files import SAMPLE_ROWS, File, NotScannedError, Scan
 
 _UNNAMED_INDEX = "__index_level_0__"
@@ -49,27 +49,44 @@ def scan_parquet(files: Sequence[File], options: Options, scratch: Path) -> Scan
             _check_categories(source, categories)
             nulls = _null_counts(source)
             dtypes = str((schema.pandas_metadata or {}).get("columns"))
-            pattern = dtypes, *((each > 0, each == count) for each in nulls)
+            gaps = tuple(cell.is_valid for _, cell in file.constants)
+            pattern = dtypes, gaps, count > 0, *((each > 0, each == count) for each in nulls)
             if pattern not in excerpts:
-                excerpt = Source(file.name, scratch / "excerpt.parquet", "")
+                excerpt = file.at(scratch / "excerpt.parquet")
                 parquet.write_table(_excerpt(source, nulls), excerpt.path, compression="none")
                 excerpts[pattern] = excerpt, read_file(excerpt, options)
             rows += count
     names = [name for name, _ in columns or ()]
 
-    def scan(paths: list[Path]) -> pl.LazyFrame:
+    def scan(paths: list[Path], hive: Mapping[str, pl.DataType]) -> pl.LazyFrame:
         frame = pl.scan_parquet(
             paths,
             glob=False,
-            hive_partitioning=False,
+            hive_partitioning=bool(hive),
+            hive_schema=dict(hive) or None,
             extra_columns="ignore",
             missing_columns="insert",
         )
-        return frame.select(pl.selectors.by_name(names))
+        if frame.collect_schema().names() == [*names, *hive]:
+            return frame  # after a selection, row labels would keep filters from skipping files
+        return frame.select(pl.selectors.by_name([*names, *hive]))
 
-    whole, parts = scan([file.path for file in files]), [scan([file.path]) for file in files]
+    whole = scan([file.path for file in files], _hive_schema(files, names))
+    parts = [scan([file.path], {}) for file in files]
     read = [*excerpts.values()]
     return Scan(whole, parts, joined(read, options), rows, max(0, len(read[0][1].frame) - 2))
+
+
+def _hive_schema(files: Sequence[File], names: list[str]) -> Mapping[str, pl.DataType]:
+    """Return the partition columns if polars parses them as the reader does, to skip files."""
+    for file in files:
+        folders = [part for part in file.path.parent.parts if "=" in part]
+        if folders != [folder_name(key, value_text(x.as_py())) for key, x in file.constants]:
+            return {}
+    schema = pl.DataFrame(pa.table({name: [cell] for name, cell in files[0].constants})).schema
+    is_plain = all(kind in (pl.Int64, pl.String, pl.Date) for kind in schema.values())
+    has_blank = any(cell.as_py() == "" for file in files for _, cell in file.constants)
+    return schema if is_plain and not has_blank and schema.keys().isdisjoint(names) else {}
 
 
 def _columns(schema: Any, file: File, *, is_alone: bool) -> list[tuple[str, str]]:

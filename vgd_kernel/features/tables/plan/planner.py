@@ -80,7 +80,7 @@ class LazyPlanner:
             self._busy.remove(run_id)
         chain.begin(ctx, table)
         self._has_scanned = True
-        reading: Reading = replace(table.scan.reading, files=[path.name for path in paths])
+        reading: Reading = replace(table.scan.reading, files=[file.name for file in table.files])
         reading.frame = table
         return reading
 

@@ -11,23 +11,26 @@ from pandas.api.types import infer_dtype
 from pyarrow import parquet
 
 from vgd_kernel.features.tables.model import Publishing
-from vgd_kernel.features.tables.nodes._formats.options import TableError
+from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
+from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, json_text, plain
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES
 from vgd_kernel.features.tables.nodes._formats.writing import Style
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import to_arrow
 from vgd_kernel.features.tables.plan.table import Spooled
 from vgd_kernel.features.tables.plan.work import Work
+from vgd_kernel.model.security.guard import Guard
 
 BATCH_CELLS = 1_000_000
 
 
 def can_stream(name: str, style: Style, sample: pd.DataFrame) -> bool:
     """Return whether writing in batches gives the same file for these columns."""
-    if not name or "://" in name or style.appends or Path(name).suffix.lower() not in SUFFIXES:
+    is_known = style.partition_by or Path(name).suffix.lower() in SUFFIXES
+    if not name or "://" in name or style.appends or not is_known:
         return False
     style, target = style.of(name), Path(name).expanduser()
-    if target.exists() and not target.is_file():
+    if target.exists() and not target.is_file() and not style.partition_by:
         return False
     if style.format == "parquet":  # the precision of decimals depends on all of their values
         objects = (column for _, column in sample.items() if column.dtype == object)
@@ -35,8 +38,10 @@ def can_stream(name: str, style: Style, sample: pd.DataFrame) -> bool:
     return style.format in ("csv", "jsonl") and style.encoding in ("utf-8", "utf-8-sig")
 
 
-def stream(result: Spooled, name: str, style: Style, publishing: Publishing, work: Work) -> int:
-    """Write a file atomically, and return the number of rows.
+def stream(
+    result: Spooled, name: str, style: Style, publishing: Publishing, work: Work, guard: Guard
+) -> tuple[int, list[str]]:
+    """Write a file atomically, or partitions; return the number of rows, and warnings.
 
     Raises:
         TableError: It cannot be written; the file is unchanged.
@@ -51,6 +56,9 @@ def stream(result: Spooled, name: str, style: Style, publishing: Publishing, wor
             yield batch
         work.progress()
 
+    if style.partition_by:
+        options = Options(guard=guard)
+        return total, write_partitions(batches("writing"), name, style, publishing, options)
     try:
         with publishing.replacing(Path(name).expanduser()) as path:
             if style.format == "jsonl":
@@ -64,7 +72,7 @@ def stream(result: Spooled, name: str, style: Style, publishing: Publishing, wor
     except (OSError, ValueError, pa.ArrowException) as error:
         reason = getattr(error, "strerror", None) or error
         raise TableError(f"Could not write {name}: {reason}.") from error
-    return total
+    return total, []
 
 
 def _deciding_rows(batches: Iterable[pd.DataFrame]) -> pd.DataFrame:

@@ -11,6 +11,7 @@ import polars as pl
 import pyarrow as pa
 
 from vgd_kernel.features.tables.nodes._formats.options import Options
+from vgd_kernel.features.tables.nodes._formats.sources import local_sources
 from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.features.tables.plan.delimited import scan_delimited
 from vgd_kernel.features.tables.plan.files import (
@@ -39,17 +40,15 @@ def plan_source(
         NotScannedError: The reader has to read them; it also reports what is wrong with them.
     """
     try:
-        files = [File.of(path) for path in paths]
+        files = [File.of(source) for source in local_sources(name, options.guard)]
+        if [file.path for file in files] != [path.resolve() for path in paths]:
+            raise ChangedError(name)
         for file in files:
             options.guard.check_path(file.path)  # the query process opens only these
         scan = _scan(files, format, options, work)
-        if scan.reading.warnings:
+        if scan.reading.warnings and format == "parquet":
             raise NotScannedError("Some rows or cells are irregular.")
-        frame, parts = scan.frame, scan.parts
-        if column := options.file_column:
-            pairs = zip(parts, files, strict=True)
-            parts = [part.with_columns(pl.lit(file.name).alias(column)) for part, file in pairs]
-            frame, scan = pl.concat(parts), replace(scan, parts=parts)
+        frame, scan = _with_constants(scan, files, options)
         query = lowering.scan(frame, scan.reading.frame, scan.rows)
     except lowering.NotLowered as reason:
         raise NotScannedError(str(reason)) from None
@@ -60,6 +59,24 @@ def plan_source(
     except (FieldError, OSError, ValueError, pa.ArrowException, pl.exceptions.PolarsError):
         raise NotScannedError("The query engine cannot read it.") from None
     return SourceTable(query, work.settings, name=name, options=options, files=files, scan=scan)
+
+
+def _with_constants(
+    scan: Scan, files: Sequence[File], options: Options
+) -> tuple[pl.LazyFrame, Scan]:
+    """Add the columns for partitions and file names, where the scan does not have them yet."""
+    if any(options.types.get(name) for name, _ in files[0].constants):
+        raise NotScannedError("A type is set for a partition column.")
+    if not (options.file_column or files[0].constants):
+        return scan.frame, scan
+    parts, own = [], scan.parts[0].collect_schema()
+    for part, file in zip(scan.parts, files, strict=True):
+        columns = {name: cell for name, cell in file.constants if name not in own}
+        columns |= {options.file_column: pa.scalar(file.name)} if options.file_column else {}
+        row = pl.DataFrame(pa.table({name: [cell] for name, cell in columns.items()}))
+        parts.append(part.with_columns(pl.lit(x[0], x.dtype).alias(x.name) for x in row))
+    is_complete = scan.frame.collect_schema() == parts[0].collect_schema()
+    return scan.frame if is_complete else pl.concat(parts), replace(scan, parts=parts)
 
 
 def _scan(files: Sequence[File], format: str, options: Options, work: Work) -> Scan:

@@ -25,7 +25,7 @@ import pyarrow as pa
 from vgd_kernel.features.tables.nodes._formats.files import read_file
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.reader import joined, read_table
-from vgd_kernel.features.tables.nodes._formats.sources import Source, local_files
+from vgd_kernel.features.tables.nodes._formats.sources import local_files
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.nodes.select_columns import SelectColumns
@@ -343,7 +343,8 @@ class SourceTable(LazyTable):
         return self._options.guard.is_active
 
     def has_file(self, path: Path) -> bool:
-        return path.expanduser().resolve() in {file.path for file in self.files}
+        target = path.expanduser().resolve()
+        return any(file.path.is_relative_to(target) for file in self.files)
 
     def load(self, work: Work) -> None:
         """Keep the table in memory, so that its files may change."""
@@ -562,7 +563,7 @@ class Originals:
             with scratch_folder() as folder:
                 for number, file in enumerate(self._files):
                     path = self._copies.get(file) or self._copy(file, folder / str(number), work)
-                    source = Source(file.name, path, "")
+                    source = file.at(path)
                     reading = read_file(source, replace(options, progress=work.progress))
                     parts.append((source, reading))
         except OSError as error:

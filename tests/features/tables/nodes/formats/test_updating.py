@@ -128,9 +128,9 @@ def test_appended_rows_are_written_like_the_file(encoding: str) -> None:
 
 
 def test_a_shortened_sheet_name_is_a_warning() -> None:
-    for year in (2023, 2024):
+    for year, ending in ((2023, "product 2"), (2024, "produ (2)")):
         (warning,) = store(ROWS, sheet=f"Revenue by region and product {year}")
-        assert '"Revenue by region and product 2"' in warning
+        assert f'"Revenue by region and {ending}"' in warning
     assert store(ROWS, sheet="x" * 31) == []
 
 

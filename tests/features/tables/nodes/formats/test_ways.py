@@ -126,7 +126,9 @@ WRITTEN = ("csv", "tsv", "csv.gz", "xlsx", "parquet", "feather", "json", "jsonl"
 
 def same(path: Path, name: str, options: Options = Options()) -> None:  # noqa: B008
     reading = read_table(str(path), options)
-    assert reading.warnings == []
+    assert ["Skipped as empty" in text for text in reading.warnings] == [True] * (
+        name == "empty rows"
+    )
     assert_frame_equal(reading.frame, TABLE)
     if name in WITHOUT_CODE:
         with pytest.raises(TableError):

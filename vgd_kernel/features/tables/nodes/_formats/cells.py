@@ -29,6 +29,7 @@ class Column:
         name: Unique in its table.
         texts: The strings; None if there are none.
         values: Numbers, dates or booleans; None if there are none.
+        is_text: False if the source declares another type for its strings, such as DATE.
         objects: The original cells, if they are lists or bytes or must be preserved as text.
     """
 
@@ -36,6 +37,7 @@ class Column:
     texts: Any = None
     values: Any = None
     objects: Sequence[Any] | None = None
+    is_text: bool = True
 
 
 @dataclass(slots=True)

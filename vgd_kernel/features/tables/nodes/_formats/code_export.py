@@ -48,6 +48,10 @@ def pandas_code(location: str, options: Options, result: str) -> PandasCode:
     imports: dict[str, None] = {}
     is_local = "://" not in location
     is_many = is_local and not Path(location).expanduser().is_file()
+    if any(source.constants for source, _ in parts):
+        raise TableError(
+            'plain pandas cannot read all its sheets or partitions. Use to_python("flow").'
+        )
     if len(parts) == 1 and not options.file_column and not is_many:
         lines = _lines(parts[0], literal(parts[0][0].origin), result, options, imports)
     else:
@@ -128,6 +132,8 @@ def _lines(
         cell = f"{name}[{literal(column)}]"
         if (code := _conversion(cell, column, reading, options)) != cell:
             lines.append(f"{cell} = {code}")
+        if options.types.get(column) == "float":
+            lines.append(f'{cell} = {cell}.astype("float64")')
     for column, summary in reading.outline.totals.items():
         if reading.frame[column].dtype.kind in "if":
             cell = f"total_row[{list(reading.rules).index(column)}]"
@@ -226,7 +232,7 @@ def _conversion(code: str, name: str, reading: Reading, options: Options) -> str
     arguments: dict[str, Any] = {"is_set": bool(options.types.get(name))}
     if rule.kind == "text":
         arguments["is_set"] |= has_only_values(column)
-        is_exact = reading.guesses["format"] not in ("csv", "excel")
+        is_exact = options.keeps_types or reading.guesses["format"] not in ("csv", "excel")
         arguments["is_exact"] = is_exact and not rule.has_own_values
     elif rule.kind == "number":
         code = f"plain_codes({code})" if is_code_name(name) and not arguments["is_set"] else code

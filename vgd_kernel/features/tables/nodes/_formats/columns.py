@@ -26,8 +26,10 @@ from vgd_kernel.features.tables.nodes._formats.numbers import (
     matches,
     plain_integers,
     read_numbers,
+    spelling_styles,
 )
 from vgd_kernel.features.tables.nodes._formats.options import (
+    KEEP_TYPES,
     Options,
     Reading,
     Rule,
@@ -58,11 +60,14 @@ NARROW = ("NFKC", "")
 UNGUARD = (r"^'('*[=+\-@\t\r])", r"\1")
 """The cleanup step that removes the apostrophe with which a CSV file escapes a formula."""
 
+SAME_NUMBER = "which became the same number"
+
 _FAR_YEAR = 2040
 """From this year on, a two-digit year may as well be a birth year a century earlier."""
 
 _NAMED_CELLS = 5
 _NAMED_COLUMNS = 5
+_LOGGED_COLUMNS = 50
 _EXCEL_DAY_0 = pd.Timestamp("1899-12-30")
 _DATE_NAME = re.compile(r"(?i)(^|[\W_])(date|day|fecha)$|datum$")
 _ADVICE = {
@@ -112,19 +117,30 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
         decimal=options.decimal or (next(iter(marks)) if len(marks) == 1 else ""),
         date_order=options.date_order or (next(iter(orders)) if len(orders) == 1 else ""),
     )
+    is_declared, changed = reading.guesses.get("format") != "csv", dict[str, list[str]]()
     for column in cells.columns:
         if typed[column.name].rule.doubt:
             is_usual = cells.decimal and not marks and not count(matches(column.texts, ","))
             usual = replace(settled, decimal=cells.decimal) if is_usual else settled
             typed[column.name] = type_column(column, usual)
             typed[column.name].rule.is_settled = True
-        is_open = column.name not in options.types and _DATE_NAME.search(column.name)
+        is_guessed = not (options.types.get(column.name) or options.keeps_types)
+        if is_guessed and column.texts is not None and column.is_text:
+            typed[column.name] = _unmerged(column, typed[column.name], is_declared=is_declared)
+            if is_declared and (change := _change(column, typed[column.name])):
+                changed.setdefault(change, []).append(column.name)
+        is_open = is_guessed and column.name not in options.types and _DATE_NAME.search(column.name)
         if is_open and typed[column.name].rule.kind != "date" and _serial_days(column):
             reading.warnings.append(
                 f"Column {quoted(column.name)} was read as numbers, but these may be Excel serial "
                 "dates. Set its type to date or number."
             )
         _report(column.name, typed[column.name], reading)
+    reading.notes += [
+        f"The text in {listed(names, _LOGGED_COLUMNS)} was {change}. To keep it as it is, turn on "
+        f"{KEEP_TYPES}."
+        for change, names in changed.items()
+    ]
     _report_misfits(typed, cells, options, reading)
     for key, values in (
         ("decimal", {each.rule.decimal for each in typed.values()}),
@@ -132,6 +148,41 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
     ):
         if len(values := values - {""}) == 1:
             reading.guesses.setdefault(key, values.pop())
+    return typed
+
+
+def _change(column: Column, typed: TypedColumn) -> str:
+    """Return what was done to the strings of a column; empty if nothing."""
+    if typed.rule.kind == "text":
+        return "trimmed" if typed.rule.steps else ""
+    return "" if typed.rule.kind == "native" else f"read as {typed.rule.kind}s"
+
+
+def _unmerged(column: Column, typed: TypedColumn, *, is_declared: bool) -> TypedColumn:
+    """Return declared text unconverted if different strings became equal; else warn of that."""
+    is_strict = is_declared and column.values is None
+    if typed.rule.kind in ("text", "native") or not (
+        is_strict or typed.values.type == pa.float64()
+    ):
+        return typed
+    texts = pc.utf8_trim_whitespace(_all_texts(column))
+    if not (is_declared or typed.rule.steps) and spelling_styles(texts, typed.rule.decimal or "."):
+        return typed
+    cells = pa.table({"value": typed.values, "text": texts}).drop_null()
+    cells = cells.group_by(["value", "text"], use_threads=False).aggregate([])
+    # in a CSV file, 1,000 and 1000 are the same number in two notations
+    keys = cells["text"] if is_strict else pc.replace_substring_regex(cells["text"], r"\D", "")
+    ends = [(name, end) for name in ("key", "text") for end in ("min", "max")]
+    groups = cells.append_column("key", keys).group_by("value").aggregate(ends)
+    merged = groups.filter(pc.not_equal(groups["key_min"], groups["key_max"])).sort_by("value")
+    if not len(merged):
+        return typed
+    pair = f"{quoted(merged['text_min'][0])} and {quoted(merged['text_max'][0])}"
+    advice = f"Set the column type to text or {typed.rule.kind}"
+    if is_strict:
+        remark = f"{pair} would be the same {typed.rule.kind}. {advice}"
+        return replace(_as_text(column), remark=remark)
+    typed.rule.caveat = typed.rule.caveat or f"has {pair}, {SAME_NUMBER}. {advice}"
     return typed
 
 
@@ -214,6 +265,13 @@ def type_column(column: Column, options: Options) -> TypedColumn:
     own_kind = _kind_of(column.values)
     if column.texts is None and column.values is None:
         return TypedColumn(column.objects, Rule("native"))
+    if forced == "float":
+        typed = type_column(column, replace(options, types={column.name: "number"}))
+        if _kind_of(typed.values) == "number" and typed.rule.kind != "text":
+            typed.values = _as_floats(typed.values, may_round=True)
+        return typed
+    if options.keeps_types and forced in ("", "text") and (exact := _verbatim(column, options)):
+        return exact
     if forced == "date" and (serials := _serial_days(column)) is not None:
         days = pd.to_timedelta(serials.values.cast(pa.float64()).to_numpy(), unit="D").round("s")
         values = pa.array((_EXCEL_DAY_0 + days).as_unit("us"))
@@ -236,6 +294,20 @@ def type_column(column: Column, options: Options) -> TypedColumn:
         return _converted(column, kind, options, sample)
     except (NotNumbersError, MixedDatesError) as reason:
         return replace(_as_text(column), remark=str(reason))
+
+
+def _verbatim(column: Column, options: Options) -> TypedColumn | None:
+    """Return a column that has declared text, with each cell as it is."""
+    if column.texts is None or not column.is_text:
+        return None
+    if column.values is None:
+        is_escaped = options.format == "csv"
+        texts = pc.replace_substring_regex(column.texts, *UNGUARD) if is_escaped else column.texts
+        return _as_text(column) if column.objects else TypedColumn(texts, Rule())
+    if options.types.get(column.name) or column.texts.null_count == len(column.texts):
+        return None
+    pairs = zip(column.texts.to_pylist(), column.values.to_pylist(), strict=True)
+    return TypedColumn([text or value for text, value in pairs], Rule("native", is_mixed=True))
 
 
 def _as_floats(numbers: Any, *, may_round: bool) -> Any:

@@ -8,7 +8,7 @@ import re
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import fields, replace
-from functools import partial
+from functools import partial, reduce
 from itertools import accumulate
 from pathlib import Path
 from typing import Any
@@ -25,7 +25,7 @@ from vgd_kernel.features.tables.nodes._formats.encodings import (
     encoding_of,
     report_encoding,
 )
-from vgd_kernel.features.tables.nodes._formats.grid import cells_of, describe
+from vgd_kernel.features.tables.nodes._formats.grid import cells_of, describe, warn_of_empty_rows
 from vgd_kernel.features.tables.nodes._formats.layout import (
     END_ROWS,
     Header,
@@ -35,7 +35,12 @@ from vgd_kernel.features.tables.nodes._formats.layout import (
     find_header,
     is_value,
 )
-from vgd_kernel.features.tables.nodes._formats.numbers import count, plain_fractions, plain_integers
+from vgd_kernel.features.tables.nodes._formats.numbers import (
+    count,
+    plain_fractions,
+    plain_integers,
+    spelling_styles,
+)
 from vgd_kernel.features.tables.nodes._formats.options import (
     Options,
     Reading,
@@ -222,7 +227,14 @@ def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> 
     cells = Cells(columns, range(header.end + 1, header.end + 1 + len(arrays[0])))
     if is_in_doubt:
         cells.total = (header.end + 1 + len(arrays[0]), last[len(last) - footer])
-    _drop_empty_rows(cells)
+    if empty := _drop_empty_rows(cells):
+        blank = rb'(?m)^["%s]*\r?\n' % re.escape(dialect.separator.encode())
+        texts = re.findall(blank, file.read_at(end - start, start))
+        if options.keeps_types or len(texts) != len(empty) or lines[-1] > len(rows):
+            return None
+        pairs = zip(empty, texts, strict=True)
+        records = [number for number, text in pairs if text.strip(b'"\r\n') or not names[1:]]
+        warn_of_empty_rows([n for n in records if n < cells.rows[-1]], options, reading)
     if lines[-1] > len(rows):  # cells span lines
         _count_line_breaks(cells, lines[header.end - 1] - header.end if header.end else 0)
     return cells
@@ -297,6 +309,8 @@ def _columns(
     )
     naming = csv.ReadOptions(column_names=[*types], use_threads=len(spans) == 1)
 
+    styles: dict[str, list[Any]] = {name: [] for name in types if types[name] == pa.float64()}
+
     def read(span: tuple[int, int]) -> list[Any]:
         table = csv.read_csv(
             file.get_stream(span[0], span[1] - span[0]), naming, parsing, converting
@@ -304,10 +318,17 @@ def _columns(
         columns = [readers[types[n]](table[n]) if types[n] in readers else table[n] for n in types]
         if any(column is None for column in columns):
             raise pa.ArrowInvalid("conversion error to a plain number")
+        for name, seen in styles.items():
+            if (own := spelling_styles(table[name], decimal)) is not None:
+                seen.append(own)
         return columns
 
     with ThreadPoolExecutor(min(pa.cpu_count(), _MAX_THREADS)) as threads:
         pieces = list(threads.map(read, spans))  # an error cancels those that wait
+    if any(seen and not set.intersection(*seen) for seen in styles.values()):
+        raise pa.ArrowInvalid(
+            "conversion error to numbers, of which two may be spelled differently"
+        )
     return [
         pa.chunked_array([chunk for piece in pieces for chunk in piece[at].chunks], kind)
         for at, kind in enumerate(types.values())
@@ -362,14 +383,14 @@ def _count_line_breaks(cells: Cells, in_header: int) -> None:
         cells.total = cells.total[0] + int(breaks.sum()) + in_header, cells.total[1]
 
 
-def _drop_empty_rows(cells: Cells) -> None:
+def _drop_empty_rows(cells: Cells) -> list[int]:
+    """Drop the rows without a value, and return their numbers."""
     arrays = [each.values if each.texts is None else each.texts for each in cells.columns]
     if not all(array.null_count for array in arrays):
-        return
-    is_filled = arrays[0].is_valid()
-    for array in arrays[1:]:
-        is_filled = pc.or_(is_filled, array.is_valid())
+        return []
+    is_filled, first = reduce(pc.or_, (array.is_valid() for array in arrays)), cells.rows[0]
     if count(is_filled) < len(is_filled):
-        cells.rows = pc.indices_nonzero(is_filled).to_numpy() + cells.rows[0]
+        cells.rows = pc.indices_nonzero(is_filled).to_numpy() + first
         for column, array in zip(cells.columns, arrays, strict=True):
             setattr(column, "values" if column.texts is None else "texts", array.filter(is_filled))
+    return [first + at for at in pc.indices_nonzero(pc.invert(is_filled)).to_pylist()]

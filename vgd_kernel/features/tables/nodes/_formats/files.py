@@ -5,7 +5,9 @@ from __future__ import annotations
 import datetime
 import math
 import re
+from collections.abc import Iterable
 from dataclasses import replace
+from itertools import islice
 from typing import Any
 
 import pandas as pd
@@ -21,6 +23,7 @@ from vgd_kernel.features.tables.nodes._formats.columns import (
 )
 from vgd_kernel.features.tables.nodes._formats.delimited import read_delimited
 from vgd_kernel.features.tables.nodes._formats.layout import filled, is_plain_label
+from vgd_kernel.features.tables.nodes._formats.numbers import count, matches
 from vgd_kernel.features.tables.nodes._formats.options import (
     Format,
     Options,
@@ -52,9 +55,8 @@ _READERS = {
     "sqlite": read_database,
 }  # fmt: skip
 _DURATION = pa.duration("us")
-_SEARCHED_ROWS = 200_000
-"""Larger tables are not searched for subtotal labels."""
-
+_LARGE_ROWS = 200_000
+_STATISTIC = r"(?i)^\W*(?:min|max|count|median|std|average|mean|number|anzahl)"
 _SMALL_BYTES = 2**20
 
 
@@ -65,7 +67,8 @@ def read_file(source: Source, options: Options) -> Reading:
         TableError: It has no table. The caller prefixes the message with "FILE: ".
         OSError: It cannot be read.
     """
-    format = _format_of(source, options)
+    format = format_of(source, options)
+    options = replace(options, format=format, sheet=source.sheet or options.sheet)
     reading = Reading(guesses={"format": format}, files=[source.name])
     if format in ("parquet", "feather"):
         reading.frame = _read_arrow(source, format, options, reading)
@@ -82,7 +85,10 @@ def read_file(source: Source, options: Options) -> Reading:
             reading.outline.totals = {name: summary for name in verdicts if verdicts[name]}
             # without a label, few rows or small numbers may add up by chance
             is_beyond_chance = len(cells.rows) >= 10 and re.fullmatch(r"\W*(\d\W*){5,}", label)
-            if is_exact and (is_plain or is_beyond_chance):
+            labels = (each.values for each in typed.values() if each.rule.kind == "text")
+            is_statistic = summary == "mean" or len(cells.rows) < 2
+            is_statistic |= any(count(matches(each, _STATISTIC)) for each in islice(labels, 1))
+            if is_exact and ((is_plain and not is_statistic) or is_beyond_chance):
                 reading.notes.append(f"Row {number} is a total and was skipped.")
             else:
                 odd = [name for name in verdicts if not verdicts[name]]
@@ -97,7 +103,7 @@ def read_file(source: Source, options: Options) -> Reading:
             reading = read_file(source, replace(options, footer_rows=footer_rows))
             reading.warnings += skipped
             if re.match(TOTAL, label) or is_plain:
-                reading.warnings.append(_subtotal(number, label))
+                reading.warnings.append(subtotal_warning(number, label))
             return reading
     if format in ("csv", "excel") and options.footer_rows is None:
         _warn_of_subtotals(cells, typed, reading)
@@ -115,14 +121,15 @@ def read_file(source: Source, options: Options) -> Reading:
         values = typed.pop(name).values
         if at in used:
             series[name] = to_series(values)  # else a margin, or a separator at the end of rows
-        if len(cells.rows) > _SEARCHED_ROWS:
+        if len(cells.rows) > _LARGE_ROWS:
             del values
             pa.default_memory_pool().release_unused()
     reading.frame = pd.DataFrame(series, copy=False)
     return reading
 
 
-def _format_of(source: Source, options: Options) -> Format:
+def format_of(source: Source, options: Options) -> Format:
+    """Return the format that is set, else that of the content, else that of the name."""
     start = first_bytes(source.path, 4096)
     text = start.lstrip(b"\xef\xbb\xbf\xff\xfe\0").replace(b"\0", b"")
     if not text.strip() and len(start) < 4096:
@@ -161,13 +168,20 @@ def _read_arrow(source: Source, format: str, options: Options, reading: Reading)
     if any(name is not None for name in frame.index.names):
         reading.arguments["has_index"] = True
         frame = frame.reset_index(drop=bool(set(frame.index.names) & set(frame.columns)))
-    if names := [name for name, kind in options.types.items() if kind and name in frame.columns]:
+    convert_columns(frame, frame.columns, options, reading)
+    return frame
+
+
+def convert_columns(
+    frame: pd.DataFrame, names: Iterable[str], options: Options, reading: Reading
+) -> None:
+    """Give those of some typed columns that have a configured type that type."""
+    if names := [name for name in names if options.types.get(name)]:
         reading.irregularity = "its column types are overridden"
         columns = [column_of(name, pa.array(frame[name]).to_pylist()) for name in names]
         cells = Cells(columns, range(1, len(frame) + 1), decimal=".")
         for name, typed in type_columns(cells, options, reading).items():
             frame[name] = to_series(typed.values).set_axis(frame.index)
-    return frame
 
 
 def _read_parquet(source: Source) -> Any:
@@ -214,16 +228,17 @@ def _number(cell: Any, options: Options) -> Any:
 
 def _warn_of_subtotals(cells: Cells, typed: dict[str, TypedColumn], reading: Reading) -> None:
     texts = [each.values for each in typed.values() if each.rule.kind == "text"]
-    if len(texts) == len(typed) or len(cells.rows) > _SEARCHED_ROWS:
+    if len(texts) == len(typed):
         return
     for column in texts[:2]:
         at = pc.index(pc.match_substring_regex(column, TOTAL), True).as_py()
         if at >= 0:
-            reading.warnings.append(_subtotal(cells.rows[at], column[at].as_py()))
+            reading.warnings.append(subtotal_warning(cells.rows[at], column[at].as_py()))
             return
 
 
-def _subtotal(number: int, label: str) -> str:
+def subtotal_warning(number: int, label: str) -> str:
+    """Return the warning about a row that may be a total."""
     return (
         f"Row {number} ({quoted(label)}) may be a total or subtotal but was read as data, so sums "
         'may count values twice. Exclude it with "Footer rows" or a filter.'

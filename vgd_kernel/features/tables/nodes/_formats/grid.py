@@ -16,6 +16,7 @@ from vgd_kernel.features.tables.nodes._formats.layout import (
     find_footer,
 )
 from vgd_kernel.features.tables.nodes._formats.options import (
+    KEEP_TYPES,
     Options,
     Outline,
     Reading,
@@ -48,9 +49,16 @@ def cells_of(
     lines = lines or range(1, len(rows) + 1)
     by_line = dict(zip(lines, rows, strict=True))
     numbers, data, long, short, excess = [], [], [], [], []
+    empty = [lines[number - 1] for number in _empty_records(rows[:end], header)]
+    if records := set(empty if options.keeps_types else ()):
+        reading.irregularity = "it has empty rows"
+    else:
+        warn_of_empty_rows(empty, options, reading)
     repeated = list(map(list, rows[header.start : header.end])) if width > 1 else []
     for number, row in zip(lines[header.end : end], body, strict=False):
-        if not (row and row[0] != "" and not str(row[0]).isspace()) and not filled(row):
+        if number in records:
+            row = [""] * width  # a blank line has no cells
+        elif not (row and row[0] != "" and not str(row[0]).isspace()) and not filled(row):
             continue  # an empty row
         if row in repeated:
             reading.notes.append(f"Row {number} repeats the header and was skipped.")
@@ -106,6 +114,25 @@ def cells_of(
     columns = [column_of(name, cells) for name, cells in zip(names, by_column, strict=True)]
     describe(header, names, rows, footer, reading)
     return Cells(columns, numbers, total=(lines[end], rows[end]) if is_in_doubt else None)
+
+
+def _empty_records(rows: Sequence[Row], header: Header) -> list[int]:
+    """Return the numbers of the empty rows that may be data, unlike blank lines and margins."""
+    last = next((at for at in reversed(range(len(rows))) if filled(rows[at])), 0)
+    return [
+        number
+        for number, row in enumerate(rows[header.end : last], header.end + 1)
+        if not any(row) and not filled(row) and (row[1:] or len(header.names) == 1)
+    ]
+
+
+def warn_of_empty_rows(numbers: list[int], options: Options, reading: Reading) -> None:
+    """Report that rows were skipped which may be data."""
+    if numbers and options.footer_rows is None:
+        reading.warnings.append(
+            f'Skipped as empty: {row_numbers(numbers[:_NAMED_ROWS], len(numbers))}. Set "Footer '
+            f'rows" to confirm this, or turn on {KEEP_TYPES} to keep empty rows.'
+        )
 
 
 def describe(

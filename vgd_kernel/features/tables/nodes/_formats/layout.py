@@ -90,7 +90,7 @@ def find_header(
     is_guessed = options.header_row is None
     if above := [row for row in rows[:start] if filled(row)]:
         text = f"Skipped above the table: {rows_summary(above)}."
-        if is_guessed and _may_be_table(rows[:start], names):
+        if is_guessed and _may_be_table(rows[:start], names, rows[end:]):
             reading.warnings.append(f'{text} Set "Header row" to confirm or change this.')
         else:
             reading.notes.append(text)
@@ -106,7 +106,7 @@ def find_header(
     return Header(start, height, names)
 
 
-def _may_be_table(above: Sequence[Row], names: list[str]) -> bool:
+def _may_be_table(above: Sequence[Row], names: list[str], body: Sequence[Row]) -> bool:
     """Return whether the rows above a header may be more than titles, comments and labels."""
     for at, row in enumerate(above):
         places = filled(row)
@@ -115,7 +115,9 @@ def _may_be_table(above: Sequence[Row], names: list[str]) -> bool:
         is_wide = len(places) >= sum(map(bool, names))
         if is_wide or (not is_comment(row) and (places[2:] or all(map(filled, above[at:])))):
             return True
-    return bool(filled(above[-1])) and any(len(n.split()) > 2 * SENTENCE_WORDS for n in names)
+    is_unproven = not (is_comment(above[-1]) or value_columns(body[:20]))  # words above words
+    is_prose = any(len(name.split()) > 2 * SENTENCE_WORDS for name in names)
+    return bool(filled(above[-1])) and (is_unproven or is_prose)
 
 
 def _report_guess(rows: Sequence[Row], start: int, end: int, reading: Reading) -> None:
@@ -124,7 +126,7 @@ def _report_guess(rows: Sequence[Row], start: int, end: int, reading: Reading) -
         text = f"Row {start + 1} looks like data, so the columns are numbered."
         words = [cell for cell in rows[start] if not is_value(cell) and cell.strip()]
         below = {text_of(cell) for row in rows[start + 1 :] for cell in row}
-        if words and not below.issuperset(words):
+        if (words and not below.issuperset(words)) or _may_be_numbering(rows[start:]):
             reading.warnings.append(f'{text} Set "Header row" to 0 to confirm, or to {start + 1}.')
         else:
             reading.notes.append(text)
@@ -133,11 +135,25 @@ def _report_guess(rows: Sequence[Row], start: int, end: int, reading: Reading) -
     cells = [text_of(row[at]).strip() for at in filled(row)]
     numbers = [cell for cell in cells if looks_like_number(cell) and not looks_like_date(cell)]
     is_full = end - start > 1 and len(set(cells)) == len(row) and 0 in filled(rows[start])
-    if is_full or not all(re.fullmatch(r"(19|20)\d\d", cell) for cell in numbers):
+    body = [each for each in rows[end:] if each != row]
+    is_repeated = not value_columns(body[:20]) and any(
+        each[at] == row[at] for each in body for at in filled(row) if at < len(each)
+    )
+    if is_full or is_repeated or not all(re.fullmatch(r"(19|20)\d\d", cell) for cell in numbers):
         reading.warnings.append(
             f"Row {end} ({rows_summary([row])}) was read as column names, but it may be data. Set "
             '"Header row" to confirm or change this.'
         )
+
+
+def _may_be_numbering(rows: Sequence[Row]) -> bool:
+    """Return whether a first row of values may name the columns: ``,0,1`` or ``,0.5,0.9``."""
+    cells = [text_of(rows[0][at]).strip() for at in filled(rows[0])]
+    has_corner = 0 not in filled(rows[0]) and all(0 in filled(row) for row in rows[1:] if row)
+    is_counted = cells == [str(at) for at in range(len(cells))]
+    if cells[1:] and cells == [str(at + 1) for at in range(len(cells))]:
+        is_counted = not all(text_of(c).strip().isdigit() for row in rows[1:2] for c in row)
+    return len(rows) > 1 and (has_corner or is_counted)
 
 
 def _holds_units(rows: Sequence[Row]) -> bool:

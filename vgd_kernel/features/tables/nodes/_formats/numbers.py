@@ -78,6 +78,25 @@ def plain_fractions(texts: Any, decimal: str) -> Any:
     return None if _has_prefix(texts, r"^0\d") or _rounded_cell(texts, values) else values
 
 
+def spelling_styles(texts: Any, decimal: str) -> set[int | str] | None:
+    """Return the styles that all of some plain fractions have; None if there are no cells.
+
+    Within one style, different strings are different numbers. A style is a fixed number of places,
+    "short" (no trailing zero), or "pointed" (none except in ``.0``, which integers must have).
+    """
+    if not len(texts := texts.drop_null()):
+        return None
+    marks = pc.find_substring(texts, decimal).to_numpy()
+    places = np.where(marks < 0, 0, pc.binary_length(texts).to_numpy() - marks)
+    padded = places[np.array(pc.ends_with(texts, "0")) & (places > 0)]
+    styles: set[int | str] = {int(places[0])} if places.min() == places.max() else set()
+    if not len(padded):
+        styles.add("short")
+    if not (padded > 2).any() and not count(matches(texts.filter(places == 0), "^[^eEnN]*$")):
+        styles.add("pointed")
+    return styles
+
+
 def _has_prefix(texts: Any, pattern: str) -> bool:
     """Return whether a cell that begins with a zero or a sign matches a pattern."""
     for chunk in (chunk for chunk in texts.chunks if chunk.null_count < len(chunk)):
@@ -97,12 +116,14 @@ def _rounded_cell(texts: Any, values: Any) -> str:
     """Return a cell that has more digits than its float holds; empty if there is none."""
     suspects = []
     if count(is_large := pc.greater_equal(pc.abs(values), _LARGE)):
-        suspects.append(texts.filter(is_large))
+        large = texts.filter(is_large)
+        suspects.append(large.filter(matches(large, r"(?:\d\.?){16}")))
     if count(is_long := pc.greater(pc.binary_length(texts), 19)):
         long = texts.filter(is_long)
-        suspects.append(long.filter(matches(long, r"^[-0.]*[1-9](?:\.?\d){17}")))
+        long = long.filter(matches(long, r"^[-0.]*[1-9](?:\.?\d){17}"))
+        suspects.append(long.take(pc.top_k_unstable(long, _CHECKED_CELLS)) if len(long) else long)
     for cells in suspects:
-        for cell in cells[:_CHECKED_CELLS].cast(pa.large_string()).to_pylist():
+        for cell in cells.cast(pa.large_string()).to_pylist():
             exact, number = Decimal(cell), float(cell)
             places = max(len(exact.as_tuple().digits) - 1, 0)
             if exact not in (Decimal(repr(number)), Decimal(f"{number:.{places}e}")):

@@ -14,9 +14,10 @@ if TYPE_CHECKING:
     import pandas as pd
 
 Format = Literal["", "csv", "excel", "parquet", "feather", "json", "jsonl", "sqlite"]
-ColumnType = Literal["", "text", "number", "date", "boolean", "duration"]
+ColumnType = Literal["", "text", "number", "float", "date", "boolean", "duration"]
 DateOrder = Literal["", "dmy", "mdy", "ymd"]
 
+KEEP_TYPES = '"Keep the source\'s types"'
 _QUOTED_CHARACTERS = 40
 
 
@@ -39,7 +40,9 @@ class Options:
         date_order: The field order in a date that does not begin with four digits.
         header_row: The 1-based number of the first header row; 0 for no header.
         footer_rows: The number of nonempty rows to skip at the end.
-        sheet: Sheet of a workbook, table of a database, or key of a JSON object.
+        sheet: Sheet of a workbook, table of a database, or key of a JSON object; ``*`` for all
+            sheets.
+        keeps_types: No string is converted or trimmed unless its column has a type in ``types``.
         is_strict: An invalid cell or row is an error, not a warning.
         joins_columns: Files may have different columns.
         file_column: The name of an added column with each row's file name.
@@ -60,6 +63,7 @@ class Options:
     footer_rows: int | None = None
     sheet: str = ""
     types: Mapping[str, ColumnType] = field(default_factory=dict)
+    keeps_types: bool = False
     is_strict: bool = False
     joins_columns: bool = False
     file_column: str = ""

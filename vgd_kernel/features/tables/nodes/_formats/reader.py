@@ -3,12 +3,18 @@
 from __future__ import annotations
 
 import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+import pandas as pd
+import pyarrow as pa
+
+from vgd_kernel.features.tables.nodes._formats.cells import unique_names
 from vgd_kernel.features.tables.nodes._formats.dates import MIXED_ZONES, align_zones
-from vgd_kernel.features.tables.nodes._formats.files import read_file
+from vgd_kernel.features.tables.nodes._formats.files import convert_columns, format_of, read_file
 from vgd_kernel.features.tables.nodes._formats.options import (
     Options,
     Reading,
@@ -18,6 +24,8 @@ from vgd_kernel.features.tables.nodes._formats.options import (
 )
 from vgd_kernel.features.tables.nodes._formats.script_reading import stacked
 from vgd_kernel.features.tables.nodes._formats.sources import Source, sources_of, without_secrets
+from vgd_kernel.features.tables.nodes._formats.workbooks import filled_sheets
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow
 from vgd_kernel.features.tables.nodes._table import kind_of, no_column
 from vgd_kernel.features.tables.nodes._warnings import pattern_of, summarize
 
@@ -48,8 +56,8 @@ def read_parts(location: str | bytes, options: Options) -> list[Part]:
                 if options.most_rows and sum(len(p.frame) for _, p in parts) >= options.most_rows:
                     parts[0][1].is_cut = True
                     break
-                options.progress(f"reading {source.name}")
-                parts.append((source, _read(source, options)))
+                options.progress(f"reading {source.label}")
+                parts += _sheets(source, options) or [(source, _read(source, options))]
             return _reconcile(parts, options) if parts[1:] else parts
     except (OSError, ValueError) as error:  # the second: a name with a NUL in it
         if not isinstance(error, OSError) and "null" not in str(error):
@@ -61,11 +69,35 @@ def read_parts(location: str | bytes, options: Options) -> list[Part]:
         raise TableError("The table does not fit in memory. Split the file.") from None
 
 
-def _read(source: Source, options: Options) -> Reading:
+@contextmanager
+def _naming(source: Source) -> Iterator[None]:
     try:
-        return read_file(source, options)
+        yield
     except TableError as error:
-        raise TableError(f"{source.name}: {error}", field=error.field) from None
+        raise TableError(f"{source.label}: {error}", field=error.field) from None
+
+
+def _read(source: Source, options: Options) -> Reading:
+    with _naming(source):
+        return read_file(source, options)
+
+
+def _sheets(source: Source, options: Options) -> list[Part]:
+    """Return a part for each sheet, if all sheets of a workbook are to be read."""
+    with _naming(source):
+        if options.sheet != "*" or format_of(source, options) != "excel":
+            return []
+        names, every = filled_sheets(source.path)
+    sheets = [replace(source, sheet=name) for name in names or every[:1]]
+    parts = [(sheet, _read(sheet, options)) for sheet in sheets]
+    if skipped := [name for name in every if name not in names]:
+        parts[0][1].notes.append(f"Empty or hidden sheets were skipped: {listed(skipped)}.")
+    taken = dict.fromkeys(name for _, part in parts for name in part.frame.columns)
+    column = unique_names([*taken, "sheet"])[-1]
+    return [
+        (replace(sheet, constants=(*sheet.constants, (column, pa.scalar(sheet.sheet)))), part)
+        for sheet, part in parts
+    ]
 
 
 def _reconcile(parts: list[Part], options: Options) -> list[Part]:
@@ -84,7 +116,7 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
         for label, column in part.frame.items():
             if column.count():
                 kind = kind_of(column) + " with a time zone" * hasattr(column.dtype, "tz")
-                kinds.setdefault(_folded(label), {}).setdefault(kind, source.name)
+                kinds.setdefault(_folded(label), {}).setdefault(kind, source.label)
     conflicts = {name: files for name, files in kinds.items() if len(files) > 1}
     conflicts = _mixed_units(parts, options) | conflicts
     for at, (source, part) in enumerate(parts):
@@ -104,7 +136,7 @@ def _mixed_units(parts: list[Part], options: Options) -> dict[str, dict[str, str
     for source, part in parts:
         for name, rule in part.rules.items():
             if rule.kind == "number" and not options.types.get(name):
-                units.setdefault(_folded(name), {}).setdefault(rule.unit, source.name)
+                units.setdefault(_folded(name), {}).setdefault(rule.unit, source.label)
     return {
         name: {unit or "a plain number": file for unit, file in files.items()}
         for name, files in units.items()
@@ -128,9 +160,13 @@ def joined(parts: list[Part], options: Options) -> Reading:
             frame = frame.rename(columns=lambda name: spellings.get(_folded(name), name))
         if set(frame.columns) != set(names) and not options.joins_columns:
             raise _column_mismatch(source, list(frame.columns), first, names)
+        if own := {key: value for key, value in source.constants if key not in frame.columns}:
+            cells = from_arrow(pa.table({key: pa.repeat(own[key], len(frame)) for key in own}))
+            convert_columns(cells, own, options, Reading())
+            frame = pd.concat([frame, cells.set_axis(frame.index)], axis=1)
         if options.file_column:
             if options.file_column in frame.columns:
-                text = f"{source.name} already has a column named {quoted(options.file_column)}."
+                text = f"{source.label} already has a column named {quoted(options.file_column)}."
                 raise TableError(text, field="fileColumn")
             frame = frame.assign(**{options.file_column: source.name})
         frames.append(frame)
@@ -139,12 +175,14 @@ def joined(parts: list[Part], options: Options) -> Reading:
     without_zone = align_zones(frames) if frames[1:] else []
     combined.lines = () if frames[1:] else combined.lines
     combined.frame = stacked(frames) if frames[1:] else frames[0]
+    if first.sheet:
+        combined.guesses = {**combined.guesses, "sheet": "*"}
     for at, name in enumerate(options.types):
         if name not in combined.frame.columns:
             raise no_column(name, combined.frame.columns, field=f"types.{at}.column")
-    notes = [(source.name, part.notes) for source, part in parts]
+    notes = [(source.label, part.notes) for source, part in parts]
     combined.notes = _by_file(notes) if parts[1:] else summarize(notes[0][1])
-    combined.warnings = _by_file([(source.name, part.warnings) for source, part in parts])
+    combined.warnings = _by_file([(source.label, part.warnings) for source, part in parts])
     combined.warnings += [f"Column {quoted(name)} {MIXED_ZONES}." for name in without_zone]
     for remarks in (combined.notes, combined.warnings):
         if remarks[_MAX_REMARKS + 1 :]:
@@ -177,9 +215,10 @@ def _column_mismatch(source: Source, own: list[str], first: Source, names: list[
     seen = [
         f"{verb} {listed(each)}" for verb, each in (("is missing", missing), ("has", extra)) if each
     ]
+    advice = "Select files with the same columns using a pattern such as sales-*.csv"
+    advice = "Choose one sheet" if source.sheet else advice
     return TableError(
-        f"{source.name} {' and '.join(seen)}, unlike {first.name}. Select files with the same "
-        'columns using a pattern such as sales-*.csv, or turn on "Files may have different '
-        'columns".',
+        f"{source.label} {' and '.join(seen)}, unlike {first.label}. {advice}, or turn on "
+        '"Files may have different columns".',
         field="joinColumns",
     )

@@ -9,6 +9,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+import pyarrow as pa
+
 from vgd_kernel.features.tables.nodes._formats.cells import Cells, column_of, text_of, unique_names
 from vgd_kernel.features.tables.nodes._formats.delimited import MAX_COLUMNS
 from vgd_kernel.features.tables.nodes._formats.encodings import (
@@ -32,6 +34,12 @@ from vgd_kernel.features.tables.nodes._formats.workbooks import choose
 from vgd_kernel.system.sqlite import opened
 
 _SHAPES = "a list of objects, an object of lists, or a list of lists"
+_DECLARED = {
+    "INTERVAL": pa.duration("us"), "INT": pa.int64(),
+    **dict.fromkeys(("REAL", "FLOA", "DOUB"), pa.float64()),
+    **dict.fromkeys(("DATE", "TIMESTAMP"), pa.timestamp("us")),
+}  # fmt: skip
+"""The type of a SQLite column without values, by a part of its declared type."""
 
 
 def read_json(path: Path, options: Options, reading: Reading) -> Cells:
@@ -62,7 +70,7 @@ def read_json(path: Path, options: Options, reading: Reading) -> Cells:
         lines = dict(_lines(text, options, reading))
         if not lines:
             raise TableError("no line contains a JSON object; expected one object per line.")
-        return _of_objects(list(lines.values()), list(lines))
+        return _of_objects(list(lines.values()), list(lines), options)
     except (RecursionError, ValueError) as error:  # a number of thousands of digits
         raise TableError(
             f"it is too deeply nested or too long ({error}); expected {_SHAPES}."
@@ -109,7 +117,7 @@ def _cells(value: Any, options: Options, reading: Reading) -> Cells:
     if not isinstance(value, list) or not value:
         raise TableError(f"it contains {quoted(json.dumps(value)[:80])}; expected {_SHAPES}.")
     if all(isinstance(row, dict) for row in value):
-        return _of_objects(value, range(1, len(value) + 1))
+        return _of_objects(value, range(1, len(value) + 1), options)
     reading.irregularity = "its rows are lists"
     if all(isinstance(row, list) for row in value):
         rows = [["" if cell is None else cell for cell in row] for row in value]
@@ -148,8 +156,11 @@ def _rows_of(value: dict[str, Any], reading: Reading) -> list[Any]:
     return [value] if value else []
 
 
-def _of_objects(rows: list[dict[str, Any]], numbers: Sequence[int]) -> Cells:
-    flat = [flat_row(row) if dict in map(type, row.values()) else row for row in rows]
+def _of_objects(rows: list[dict[str, Any]], numbers: Sequence[int], options: Options) -> Cells:
+    flat = [
+        flat_row(row) if dict in map(type, row.values()) and not options.keeps_types else row
+        for row in rows
+    ]
     keys = list(dict.fromkeys(key for row in flat for key in row))
     if not 0 < len(keys) <= MAX_COLUMNS:
         raise TableError(f"its rows have {len(keys):,} keys; expected 1 to {MAX_COLUMNS:,}.")
@@ -181,6 +192,9 @@ def read_database(path: Path, options: Options, reading: Reading) -> Cells:
             rows = cursor.fetchmany(options.most_rows) if options.most_rows else cursor.fetchall()
             reading.is_cut = cursor.fetchone() is not None
             names = unique_names([column[0] for column in cursor.description])
+            declared = dict(
+                database.execute("SELECT name, type FROM pragma_table_xinfo(?)", [table])
+            )
     except sqlite3.Error as error:
         raise TableError(
             f"SQLite reported an error ({error}). Check that the database file is complete."
@@ -192,4 +206,10 @@ def read_database(path: Path, options: Options, reading: Reading) -> Cells:
         )
     by_column = zip(*rows, strict=True) if rows else [()] * len(names)
     columns = [column_of(*each, is_exact=True) for each in zip(names, by_column, strict=True)]
+    for column in columns:
+        stored = declared.get(column.name, "").upper()
+        kind = next((kind for word, kind in _DECLARED.items() if word in stored), None)
+        column.is_text = kind is None
+        if kind and column.texts is not None and column.texts.null_count == len(rows):
+            column.values = column.values or pa.chunked_array([pa.nulls(len(rows), kind)])
     return Cells(columns, range(1, len(rows) + 1), decimal=".")

@@ -30,11 +30,12 @@ ERROR_MARKERS = frozenset({
 })  # fmt: skip
 """Markers for a missing value that deserve a warning."""
 
-TOTAL = (
-    r"(?i)^\W*(?:(?:grand|sub)[ -]?)?(?:totals?|sum|summe|gesamt(?:summe|ergebnis)?|insgesamt|"
+TOTAL_WORD = (
+    r"(?:(?:grand|sub)[ -]?)?(?:totals?|sum|summe|gesamt(?:summe|ergebnis)?|insgesamt|"
     r"zwischensumme|ergebnis|total g[eé]n[eé]ral|totale|totaal|somme|suma|summa|razem|celkem|"
-    r"итого|всего|合计|合計|总计)(?:[ :(].{0,24})?$"
+    r"итого|всего|合计|合計|总计)"
 )
+TOTAL = rf"(?i)^\W*{TOTAL_WORD}(?:[ :(].{{0,24}})?$"
 """Matches the label of a total row."""
 
 MEAN = r"(?i)^(?:average|mean|mittelwert|durchschnitt|moyenne):?$"

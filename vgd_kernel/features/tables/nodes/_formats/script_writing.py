@@ -72,7 +72,11 @@ def for_csv(frame: pd.DataFrame, decimal: str = ".") -> pd.DataFrame:
         elif kind in ("decimal", "floating", "integer", "mixed-integer-float"):
             if decimal != "." and column.dtype not in ("float64", "int64"):
                 frame[name] = column.astype("string").str.replace(".", decimal)
-        elif column.dtype.kind in "OU" and column.astype("string").str.match(FORMULA).any():
+        elif (
+            kind != "bytes"
+            and column.dtype.kind in "OU"
+            and column.astype("string").str.match(FORMULA).any()
+        ):
             frame[name] = column.astype("string").str.replace(FORMULA, GUARD, regex=True)
     return frame.set_axis(frame.columns.astype(str).str.replace(FORMULA, GUARD, regex=True), axis=1)
 
@@ -92,6 +96,8 @@ def for_json(cell: Any) -> Any:
         return pd.Timestamp(cell).isoformat(timespec=unit).replace("+00:00", "Z")
     if isinstance(cell, Decimal):
         return str(cell)
+    if isinstance(cell, bytes):
+        return cell.decode(errors="backslashreplace")
     if hasattr(cell, "tolist") and cell.dtype.kind not in "mM":
         return for_json(cell.tolist())
     return json.loads(pd.Series([cell]).to_json(orient="records", date_format="iso"))[0]
@@ -151,7 +157,8 @@ def write_rows(
         for own in (own for own in frame.columns if own.lower() == name.lower()):
             refuse_changed_cells(frame[own], stored)
     database.execute(f"CREATE TABLE IF NOT EXISTS {table} ({', '.join(columns)})")
-    times = {at: sql_name(n) for at, n in enumerate(frame.columns) if frame[n].dtype.kind == "M"}
+    inferred = enumerate((name, pd.api.types.infer_dtype(frame[name])) for name in frame.columns)
+    times = {at: sql_name(name) for at, (name, kind) in inferred if kind.startswith("date")}
     rows, warnings = with_stored_time_format(rows, database, table, times)
     names, places = ", ".join(map(sql_name, frame.columns)), ", ".join("?" * len(columns))
     database.executemany(f"INSERT INTO {table} ({names}) VALUES ({places})", rows)  # noqa: S608 - names are quoted

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import io
 import itertools
+import json
 import posixpath
 import re
 import zipfile
@@ -30,6 +31,7 @@ _STYLES, _TYPES = "xl/styles.xml", "[Content_Types].xml"
 _RELATIONS = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
 _SHEET_TYPE = "application/vnd.openxmlformats-officedocument.spreadsheetml.worksheet+xml"
 _FIRST_OWN_FORMAT = 164
+_MAX_COMMENT_BYTES = 65_535
 _DATA = re.compile(r"(?s)<sheetData\s*/>|<sheetData>(.*)</sheetData>")
 _ROW = re.compile(r'(?s)<row\b[^>]*?\br="(\d+)"[^>]*?(?:/>|>.*?</row>)')
 _OF_OLD_CELLS = re.compile(r"(?s)<(mergeCells|hyperlinks|autoFilter)\b[^>]*?(?:/>|>.*?</\1>)")
@@ -95,6 +97,30 @@ def write_sheet(
         "application recalculates the workbook."
     )
     return [stale] * any(map(formula.search, others))
+
+
+def sheet_titles(path: Path) -> dict[str, str]:
+    """Return the titles of the sheets that were written here, by the name that was asked for."""
+    try:
+        with zipfile.ZipFile(path) as archive:
+            return {str(name): str(title) for name, title in json.loads(archive.comment).items()}
+    except (OSError, ValueError, AttributeError, zipfile.BadZipFile):
+        return {}
+
+
+def save_titles(path: Path, titles: dict[str, str]) -> None:
+    """Note `sheet_titles` in the archive's comment, which spreadsheet applications ignore."""
+    if titles := {name: title for name, title in titles.items() if name}:
+        with zipfile.ZipFile(path, "a") as archive:
+            archive.comment = json.dumps(titles).encode()[:_MAX_COMMENT_BYTES]
+
+
+def title_for(name: str, titles: dict[str, str]) -> str:
+    """Return a title for a sheet that Excel can tell from those written under other names."""
+    taken = {title.casefold() for title in titles.values()}
+    endings = itertools.chain([""], (f" ({number})" for number in itertools.count(2)))
+    candidates = (name[: 31 - len(ending)] + ending for ending in endings)
+    return titles.get(name) or next(each for each in candidates if each.casefold() not in taken)
 
 
 def _title(requested: str, titles: list[str]) -> str:

@@ -6,18 +6,25 @@ import bz2
 import glob
 import gzip
 import lzma
+import os
+import posixpath
 import re
 import zipfile
 import zlib
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from difflib import get_close_matches
 from functools import partial
-from pathlib import Path, PurePosixPath
+from pathlib import Path, PurePath, PurePosixPath
 from typing import IO, Any
 from urllib.parse import unquote, urlsplit
 
 from vgd_kernel.features.tables.nodes._formats.options import Format, Options, TableError, listed
+from vgd_kernel.features.tables.nodes._formats.partitions import (
+    Constants,
+    is_partitioned,
+    partition_values,
+)
 from vgd_kernel.features.tables.nodes._formats.script_reading import in_order
 from vgd_kernel.model.python.libraries import install_command
 from vgd_kernel.model.runtime.folders import current
@@ -51,14 +58,23 @@ class Source:
     """A file to read.
 
     Attributes:
-        name: Its name in messages.
+        name: Its name, with its folders if other files have the same one.
         path: The local, decompressed file.
         origin: Its path or URL, as passed to pandas.
+        constants: The columns that its folders or the name of its sheet stand for.
+        sheet: The sheet to read, if all are read.
     """
 
     name: str
     path: Path
     origin: str
+    constants: Constants = ()
+    sheet: str = ""
+
+    @property
+    def label(self) -> str:
+        """Its name in messages."""
+        return f"{self.name} [{self.sheet}]" if self.sheet else self.name
 
 
 def suffix_of(name: str) -> str:
@@ -86,7 +102,7 @@ def sources_of(location: str | bytes, scratch: Path, options: Options) -> Iterat
     if isinstance(location, bytes):
         files: Iterable[Source] = [_saved("the message", "", [location], scratch, options)]
     elif not (address := _ADDRESS.match(location)):
-        files = _local(location, options.guard)
+        files = local_sources(location, options.guard)
     elif address[1].lower() in ("http", "https"):
         files = [_download(location, scratch, options)]
     else:
@@ -101,16 +117,18 @@ def local_files(location: str, guard: Guard) -> list[Path]:
     Raises:
         TableError: There is none.
     """
-    return [source.path for source in _local(location, guard)]
+    return [source.path for source in local_sources(location, guard)]
 
 
-def _local(location: str, guard: Guard) -> list[Source]:
-    path = Path(location).expanduser()
+def local_sources(location: str, guard: Guard) -> list[Source]:
+    """Return what `local_files` does, with the names and partitions of the files."""
+    base = path = Path(location).expanduser()
     guard.check_path(path)
     if path.is_file():
         return [Source(path.name, path, location)]
     if path.is_dir():
         names = _tables(str(each) for each in path.iterdir() if each.is_file())
+        names = names or _tables(map(str, partition_files(path, guard)))
     elif path.exists():
         raise TableError(f"{location} is a device or a pipe, not a file or folder.")
     else:
@@ -126,7 +144,28 @@ def _local(location: str, guard: Guard) -> list[Source]:
         raise _not_found(location, path, guard)
     for name in names:  # a table without one of its files would be a wrong result
         guard.check_path(name)
-    return [Source(Path(name).name, Path(name), name) for name in names]
+    described = _described([os.path.relpath(name, base) for name in names])
+    return [
+        Source(label, Path(name), name, constants)
+        for name, (label, constants) in zip(names, described, strict=True)
+    ]
+
+
+def partition_files(folder: Path, guard: Guard) -> Iterator[Path]:
+    """Yield the files in and below the partitions of a folder."""
+    for partition in folder.glob("*=*/"):
+        guard.check_path(partition)
+        for file in partition.rglob("*"):
+            if file.is_file() and is_partitioned(str(file.relative_to(folder))):
+                yield file
+
+
+def _described(relatives: list[str]) -> list[tuple[str, Constants]]:
+    """Return the name and partition of files; names have folders if they need them to differ."""
+    names, partitions = [PurePath(each).name for each in relatives], partition_values(relatives)
+    if any(partitions) or len(set(names)) < len(names):
+        names = [PurePath(each).as_posix() for each in relatives]
+    return list(zip(names, partitions, strict=True))
 
 
 def _not_found(location: str, path: Path, guard: Guard) -> TableError:
@@ -225,11 +264,13 @@ def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterato
         system, path = file_system(url, protocol, options)
         if not (names := _remote_names(system, path)):
             raise FileNotFoundError(path)
-        for name in names:
+        base = re.sub(r"[^/]*[*?[].*", "", path) if names != [path] else posixpath.dirname(path)
+        described = _described([posixpath.relpath(name, base or ".") for name in names])
+        for name, (label, constants) in zip(names, described, strict=True):
             with system.open(name, "rb") as file:
                 origin = system.unstrip_protocol(name)
-                source = _saved(PurePosixPath(name).name, origin, _chunks(file), scratch, options)
-            yield source
+                source = _saved(label, origin, _chunks(file), scratch, options)
+            yield replace(source, constants=constants)
     except (TableError, SandboxError):
         raise
     except FileNotFoundError:
@@ -241,10 +282,14 @@ def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterato
 
 
 def _remote_names(system: Any, path: str) -> list[str]:
-    """Return the files that `_local` would: a name is a pattern only if nothing has that name."""
+    """Return the files as `local_sources` does: a name is a pattern only if no file has it."""
     if not glob.has_magic(path) or system.isfile(path) or system.isdir(path):
         is_folder = system.info(path)["type"] == "directory"
-        return _tables(system.find(path, maxdepth=1)) if is_folder else [path]
+        if not is_folder:
+            return [path]
+        return _tables(system.find(path, maxdepth=1)) or _tables(
+            name for name in system.find(path) if is_partitioned(posixpath.relpath(name, path))
+        )
     parents = filter(glob.has_magic, map(str, PurePosixPath(path).parents))
     base = next(filter(system.isdir, parents), "")
     matches = system.glob(glob.escape(base) + path.removeprefix(base), detail=True)
@@ -279,7 +324,8 @@ def _unpacked(source: Source, scratch: Path, options: Options) -> Iterator[Sourc
     try:
         if opener is not None:
             with opener(source.path) as file:
-                source = _saved(source.name, source.origin, _chunks(file), scratch, options)
+                saved = _saved(source.name, source.origin, _chunks(file), scratch, options)
+                source = replace(source, path=saved.path)
         elif start.startswith(b"PK\x03\x04"):
             with zipfile.ZipFile(source.path) as archive:
                 if sum(each.file_size for each in archive.infolist()) > MAX_BYTES:
@@ -288,10 +334,11 @@ def _unpacked(source: Source, scratch: Path, options: Options) -> Iterator[Sourc
                     )
                 inside = archive.namelist()
                 names = [] if {"[Content_Types].xml", "mimetype"} & set(inside) else _tables(inside)
-                for name in names:
+                for name, constants in zip(names, partition_values(names), strict=True):
                     with archive.open(name) as member:
                         origin = source.origin if len(inside) == 1 else ""
-                        yield _saved(name, origin, _chunks(member), scratch, options)
+                        saved = _saved(name, origin, _chunks(member), scratch, options)
+                        yield replace(saved, constants=source.constants + constants)
                 if names:
                     return
     except (

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import re
 import zipfile
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -34,12 +35,9 @@ _DROPPED_CONTENT = {
 }
 
 
-def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
-    """Return the cells of the sheet that is set, else of the first one that holds a table.
-
-    Raises:
-        TableError: It is no workbook, or has no such sheet.
-    """
+@contextlib.contextmanager
+def _opened(path: Path) -> Iterator[tuple[Any, list[str]]]:
+    """Yield a workbook and the names of its visible sheets."""
     try:
         from python_calamine import CalamineError, CalamineWorkbook, SheetVisibleEnum
     except ImportError as error:
@@ -49,13 +47,8 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
         ) from None
     try:
         with path.open("rb") as file, CalamineWorkbook.from_filelike(file) as book:
-            reading.sheets = list(book.sheet_names)
-            shown = [s.name for s in book.sheets_metadata if s.visible == SheetVisibleEnum.Visible]
-            names = [choose(options.sheet, reading.sheets, "sheet")] if options.sheet else shown
-            sheet = _first_table(book, names or reading.sheets)
-            if (sheet.total_height + 1) * (sheet.total_width + 1) > MAX_CELLS:
-                raise TableError(f"the sheet has more than {MAX_CELLS:,} cells. Save it as CSV.")
-            rows, merges = sheet.to_python(skip_empty_area=False), sheet.merged_cell_ranges or []
+            sheets = book.sheets_metadata
+            yield book, [each.name for each in sheets if each.visible == SheetVisibleEnum.Visible]
     except TableError:
         raise
     except BaseException as error:  # a Rust panic is not an Exception
@@ -65,6 +58,31 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
             f"the workbook cannot be opened ({error}). Check that it is complete and not "
             "password-protected."
         ) from None
+
+
+def filled_sheets(path: Path) -> tuple[list[str], list[str]]:
+    """Return the visible sheets that have cells, and all sheets.
+
+    Raises:
+        TableError: It is no workbook.
+    """
+    with _opened(path) as (book, shown):
+        return [name for name in shown if book.get_sheet_by_name(name).height], book.sheet_names
+
+
+def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
+    """Return the cells of the sheet that is set, else of the first one that holds a table.
+
+    Raises:
+        TableError: It is no workbook, or has no such sheet.
+    """
+    with _opened(path) as (book, shown):
+        reading.sheets = list(book.sheet_names)
+        names = [choose(options.sheet, reading.sheets, "sheet")] if options.sheet else shown
+        sheet = _first_table(book, names or reading.sheets)
+        if (sheet.total_height + 1) * (sheet.total_width + 1) > MAX_CELLS:
+            raise TableError(f"the sheet has more than {MAX_CELLS:,} cells. Save it as CSV.")
+        rows, merges = sheet.to_python(skip_empty_area=False), sheet.merged_cell_ranges or []
     reading.guesses["sheet"] = reading.arguments["sheet_name"] = sheet.name
     if not options.sheet and len(shown) > 1:
         others = [name for name in shown if name != sheet.name]

@@ -15,6 +15,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pandas as pd
 import pyarrow as pa
 
@@ -25,7 +26,14 @@ from vgd_kernel.features.tables.nodes._columns import stray_word_columns
 from vgd_kernel.features.tables.nodes._definitions import definitions
 from vgd_kernel.features.tables.nodes._formats import script_writing
 from vgd_kernel.features.tables.nodes._formats.appending import append
-from vgd_kernel.features.tables.nodes._formats.options import Format, Options, TableError, quoted
+from vgd_kernel.features.tables.nodes._formats.options import (
+    Format,
+    Options,
+    TableError,
+    listed,
+    quoted,
+)
+from vgd_kernel.features.tables.nodes._formats.script_reading import NULL_MARKERS
 from vgd_kernel.features.tables.nodes._formats.script_writing import (
     for_csv,
     json_text,
@@ -36,7 +44,12 @@ from vgd_kernel.features.tables.nodes._formats.script_writing import (
     write_text,
     write_workbook,
 )
-from vgd_kernel.features.tables.nodes._formats.sheets import write_sheet
+from vgd_kernel.features.tables.nodes._formats.sheets import (
+    save_titles,
+    sheet_titles,
+    title_for,
+    write_sheet,
+)
 from vgd_kernel.features.tables.nodes._formats.sources import (
     SUFFIXES,
     file_system,
@@ -66,6 +79,7 @@ class Style:
     encoding: str = ""
     sheet: str = ""
     appends: bool = False
+    partition_by: tuple[str, ...] = ()
 
     def of(self, name: str) -> Style:
         """Return the settings with defaults filled in for a file name.
@@ -74,7 +88,7 @@ class Style:
             TableError: The extension does not identify a supported format.
         """
         suffix = suffix_of(name)
-        format = self.format or SUFFIXES.get(suffix, "")
+        format = self.format or SUFFIXES.get(suffix, "parquet" if self.partition_by else "")
         if not format or (format == "excel" and suffix in _READ_ONLY_SUFFIXES):
             raise TableError(
                 f"{without_secrets(name)} has an unsupported file extension. Use .csv, .tsv, "
@@ -89,6 +103,7 @@ class Style:
             self.encoding or "utf-8",
             sheet,
             self.appends,
+            self.partition_by,
         )
 
     def arguments(self) -> dict[str, Any]:
@@ -117,6 +132,7 @@ def write(
             f"The table has two columns named {quoted(duplicate)}. Rename one of them."
         )
     _refuse_mixed(frame, style, shown)
+    lost += _unsupported(frame, style.format)
     try:
         with ExitStack() as locks:
             if is_update:
@@ -149,6 +165,35 @@ def write(
     ) as error:
         reason = getattr(error, "strerror", None) or error
         raise TableError(f"Could not write {shown}: {reason}.") from error
+
+
+def _unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
+    """Yield a warning for each column whose type the format does not have."""
+    if format in ("csv", "excel") and len(frame) and frame.tail(1).isna().all(axis=None):
+        yield f"The last row is empty in {listed([*frame])}, so it will not be read back."
+    lacking = {list, dict, np.ndarray} if format in ("csv", "excel", "sqlite") else set()
+    for name, column in frame.items() if format not in ("parquet", "feather") else ():
+        is_arrow = isinstance(column.dtype, pd.ArrowDtype)
+        cells = column.dropna().head(1) if is_arrow else column if column.dtype == object else ()
+        if format == "excel" and hasattr(column.dtype, "tz"):
+            yield f"Column {quoted(name)} was written as local times: Excel has no time zones."
+        elif set(map(type, cells)) & (lacking if format == "sqlite" else {*lacking, bytes}):
+            yield (
+                f"Column {quoted(name)} has lists, objects or bytes, which were written as text. "
+                "To keep them, use Parquet."
+            )
+
+
+def _stray_word_columns(frame: pd.DataFrame | None) -> list[str]:
+    """Return the numeric columns with words; one with only NULL or NA is text in its source."""
+    if frame is None:
+        return []
+    words = {name: frame[name].dropna().str.lower() for name in stray_word_columns(frame)}
+    return [
+        name
+        for name, x in words.items()
+        if not (x.isin(NULL_MARKERS) | x.str.contains(r"\d")).all()
+    ]
 
 
 def _refuse_mixed(frame: pd.DataFrame, style: Style, name: str) -> None:
@@ -218,25 +263,27 @@ def _store(
         with opened(path) as database:
             return write_rows(frame, database, style.sheet, appends=style.appends)
     elif style.format == "excel":
-        mixed = stray_word_columns(frame)
+        mixed = _stray_word_columns(frame)
         frame = frame.assign(**{name: numbers_beside_words(frame[name]) for name in mixed})
         warnings = [
             f"Column {quoted(name)} has words among numbers. Its numbers were written as numeric "
             "cells, and the words as text."
             for name in mixed
         ]
-        if configured.sheet[31:]:
+        titles = sheet_titles(old)
+        title = title_for(configured.sheet, titles)
+        if title != configured.sheet:
             warnings.append(
-                "Excel allows 31 characters, so the sheet is named "
-                f"{quoted(configured.sheet[:31])}. Names that begin alike write to this same "
-                "sheet. Choose a shorter name."
+                f"The sheet is named {quoted(title)}, because Excel allows 31 characters and "
+                "ignores their case. Choose another name."
             )
-        if exists and zipfile.is_zipfile(old):
-            return warnings + write_sheet(
-                frame, old, path, configured.sheet[:31], appends=style.appends
-            )
-        write_workbook(frame, path, style.sheet)
-        if exists and (configured.sheet or style.appends):
+        is_change = exists and zipfile.is_zipfile(old)
+        if is_change:
+            warnings += write_sheet(frame, old, path, title, appends=style.appends)
+        else:
+            write_workbook(frame, path, title or style.sheet)
+        save_titles(path, titles | {configured.sheet: title})
+        if exists and not is_change and (configured.sheet or style.appends):
             raise ValueError("it is not an xlsx workbook, or has a password. Choose another file")
         return warnings
     elif exists and style.appends:
@@ -261,6 +308,8 @@ def pandas_code(table: str, frame: pd.DataFrame | None, name: str, style: Style)
     style = style.of(name)
     if frame is not None:
         _refuse_mixed(plain(frame), style, without_secrets(name))
+    if style.partition_by:
+        raise TableError('plain pandas cannot replace partitions safely. Use to_python("flow").')
     if "://" in name:
         raise TableError("plain pandas would need the credentials.")
     if style.appends and style.format != "sqlite":
@@ -280,7 +329,7 @@ def pandas_code(table: str, frame: pd.DataFrame | None, name: str, style: Style)
         except ValueError as error:
             raise TableError(f'{error}. Use to_python("flow").') from None
         source = Table(table, frame)
-        names = stray_word_columns(frame)
+        names = _stray_word_columns(frame)
         table = source.assign({x: f"numbers_beside_words({source.column(x)})" for x in names})
         imports += _helpers.definitions(table)
         lines = [

@@ -95,14 +95,14 @@ def iso_dates(values: Any) -> Any:
 
 
 def matching_share(values: Any, pattern: str) -> float:
-    """Return the share of a column's first strings that match a regular expression."""
-    cells = pd.Series(values.iloc[:1000].dropna(), dtype="string").str.strip()
+    """Return the share of a column's strings that match a regular expression."""
+    cells = pd.Series(values.dropna(), dtype="string").str.strip()
     count = cells.str.fullmatch(pattern).sum()
     return float(count and count / max((cells != "").sum(), 1))
 
 
 def is_clock_text(values: Any) -> bool:
-    """Return whether at least half of the first strings of a column are like 7:30."""
+    """Return whether at least half of the strings of a column are like 7:30."""
     return matching_share(values, r"-?\d+:[0-5]\d(?::[0-5]\d)?") >= 0.5
 
 

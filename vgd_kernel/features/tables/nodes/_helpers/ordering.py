@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from typing import Any
 
 import numpy as np
@@ -22,29 +21,34 @@ from vgd_kernel.features.tables.nodes._helpers.notation import (
 )
 from vgd_kernel.features.tables.nodes._helpers.times import parse_durations, parse_times
 
+NUMERAL = r"[-+]?(?:\d+\.?\d*|\.\d+|\d+,(?:\d{1,2}|\d{4,})|0,\d+)(?:[eE][-+]?\d+)?"
+
 
 def is_numeric_text(values: Any) -> bool:
-    """Return whether at least half of the first strings of a column are numbers."""
-    pattern = r"[-+]?(\d+\.?\d*|\.\d+|\d+,(\d{1,2}|\d{4,})|0,\d+)([eE][-+]?\d+)?"
-    first = plain_numbers(values.head(1000)).dropna().tolist()
-    cells = [text for value in first if (text := str(value).strip())]
-    numerals = list(filter(re.compile(pattern, re.ASCII).fullmatch, cells))
-    are_codes = all(map(str.isalnum, numerals)) and not all(map(str.isdigit, numerals))  # 12E3
-    return bool(numerals) and not are_codes and len(numerals) * 2 >= len(cells)
+    """Return whether at least half of the strings of a column are numbers."""
+    cells = plain_numbers(values).dropna().astype("string").str.strip()
+    numerals = cells[cells.str.fullmatch(NUMERAL)]
+    are_codes = numerals.str.isalnum().all() and not numerals.str.isdigit().all()  # 12E3
+    return len(numerals) > 0 and not are_codes and bool(len(numerals) * 2 >= (cells != "").sum())
+
+
+def has_letter_codes(values: Any) -> bool:
+    """Return whether strings such as B20 or 14a show that the numbers among them are codes too."""
+    cells = plain_numbers(values).astype("string").str.strip()
+    return bool(cells.str.fullmatch(r"[A-Za-z]\S*\d\S*|\d+[A-Za-z]").any())
 
 
 def order_kind(values: Any) -> str:
     """Return how strings are ordered: as a "number", "date", "duration" or "text"."""
-    first = values.head(1000)
-    if not first.astype("string").str.contains(r"^\D{0,5}\d|\s\d").any():
+    if matching_share(values, r"\D{0,5}\d.*|.*\s\d.*") < 0.5:
         return "text"
-    if is_numeric_text(first):
+    if is_numeric_text(values):
         return "number"
-    if matching_share(first, r"\d{4}-\d\d-\d\d.*|\d\d:\d\d:\d\d") == 1:
+    if matching_share(values, r"\d{4}-\d\d-\d\d.*|\d\d:\d\d:\d\d") == 1:
         return "text"  # which gives the same order
-    if matching_share(iso_dates(first), r"\d{4}-[01]?\d-[0-3]?\d(?:[ T]\d+:[-+:.\dZ]+)?") >= 0.5:
+    if matching_share(iso_dates(values), r"\d{4}-[01]?\d-[0-3]?\d(?:[ T]\d+:[-+:.\dZ]+)?") >= 0.5:
         return "date"
-    return "duration" if is_clock_text(first) else "text"
+    return "duration" if is_clock_text(values) else "text"
 
 
 def time_values(values: Any, kind: str) -> Any:
@@ -88,18 +92,25 @@ def base_letters(words: Any) -> Any:
     return words.str.translate(str.maketrans(spelled))
 
 
-def text_rank(values: Any, ignore_case: bool = False) -> Any:
-    """Return a sort key for strings: 9 before 10, and Äpfel before apple before Zebra."""
+def text_rank(values: Any, ignore_case: bool = False, strays: int = 1) -> Any:
+    """Return a sort key for strings: 9 before 10 before B7, and Äpfel before apple before Zebra.
+
+    Words among numbers or times rank above them if ``strays`` is 1, below if -1; 0 omits them.
+    """
     codes, distinct = values.astype("string").factorize()
     words = pd.Series(distinct)
     if (kind := order_kind(values)) in ("date", "duration"):
         ranks = time_values(words, kind).factorize(sort=True)[0]
     elif kind == "number":
-        words = plain_numbers(words)
-        numbers = as_decimals(words) if has_codes(words) else parse_numbers(words)
+        strays, texts = 1 if has_letter_codes(words) else strays, plain_numbers(words)
+        numbers = as_decimals(texts) if has_codes(texts) else parse_numbers(texts)
         ranks = numbers.factorize(sort=True)[0]
     else:
         ranks = dictionary_ranks(words, ignore_case)
+    if strays and (is_stray := (ranks < 0) & words.str.strip().ne("").to_numpy(bool)).any():
+        others = dictionary_ranks(words[is_stray], ignore_case)
+        ranks = np.where(ranks < 0, -1, ranks + (others.max() + 1) * (strays < 0))
+        ranks[is_stray] = others + (ranks.max() + 1) * (strays > 0)
     return ranks_by_row(ranks, codes, values.index)
 
 
@@ -160,9 +171,9 @@ def comparable_text(values: Any) -> Any:
         values = values.astype("string")
     if (kind := order_kind(values)) == "text":
         return values
-    if kind == "number" and not has_codes(values):
+    if kind == "number" and not (has_codes(values) or has_letter_codes(values)):
         return parse_numbers(plain_numbers(values))
-    ranks = text_rank(values)
+    ranks = text_rank(values, strays=0)
     order = ranks.set_axis(values).dropna().sort_values(kind="stable").index.unique()
     return values.where(ranks.notna()).astype(pd.CategoricalDtype(order, ordered=True))
 
@@ -178,6 +189,7 @@ __all__ = (
     "compare_text",
     "expect_text",
     "has_codes",
+    "has_letter_codes",
     "is_numeric_text",
     "may_be_values",
     "order_kind",

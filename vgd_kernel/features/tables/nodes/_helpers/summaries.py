@@ -150,10 +150,18 @@ def fill_groups(values: Any, keys: Any, method: str) -> Any:
 
 
 def moving_average(numbers: Any, groups: Any, size: int) -> Any:
-    """Average sorted groups. The leading bits are summed separately, so errors do not build up."""
+    """Average sorted groups. A sum has only the rows of its window, so errors do not build up."""
+    places = numbers.groupby(groups).cumcount().to_numpy()
+
+    def earlier(cells: Any, count: int) -> Any:
+        return np.where(places >= count, np.roll(cells, count), 0.0)
 
     def add(cells: Any) -> Any:
-        return cells.groupby(groups).rolling(size, min_periods=1).sum().reset_index(drop=True)
+        blocks, totals, rows = as_floats(cells.fillna(0)), 0.0, min(size, max(len(cells), 1))
+        for width in (2**bit for bit in range(rows.bit_length())):  # blocks of 1, 2, 4, … rows
+            totals = totals + earlier(blocks, rows % width) if rows & width else totals
+            blocks = blocks + earlier(blocks, width)
+        return pd.Series(totals)
 
     numbers = numbers.where(np.isfinite(numbers))
     high = numbers.clip(-3e38, 3e38).astype("float32").astype("float64")

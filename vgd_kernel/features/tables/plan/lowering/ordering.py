@@ -24,7 +24,6 @@ from vgd_kernel.features.tables.plan.lowering.query import (
 _RANK = f"{HIDDEN}rank of "
 _PACKED = f"{HIDDEN}packed keys"
 _PACKABLE = (pl.Boolean, pl.Int8, pl.Int16, pl.Int32, pl.Int64, pl.UInt8, pl.UInt16, pl.UInt32)
-CHECKED_ROWS = 1000
 ACCENTS = r"[\u0300-\u036f]"
 SPELLED = {"ß": "ss", "æ": "ae", "œ": "oe", "ø": "o", "ł": "l", "đ": "d", "ð": "d", "ı": "i"}
 
@@ -37,17 +36,16 @@ def may_be_number(text: pl.Expr) -> pl.Expr:
 def holds_words(name: str) -> Check:
     """Return a check that the reference does not take a text column for numbers or times."""
 
-    def first_rows(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
-        return table.select(name).head(CHECKED_ROWS)
+    def column(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
+        return table.select(name)
 
-    def measure(output: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
-        return first_rows(output, table).select(rows=may_be_number(pl.col(name)).sum())
+    def measure(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
+        is_filled = pl.col(name).str.contains(r"[^\s\x1c-\x1f]")
+        return table.select(rows=may_be_number(pl.col(name)).sum(), filled=is_filled.sum())
 
     def judge(evidence: Evidence) -> list[str]:
-        if (
-            evidence.counts["rows"]
-            and (kind := order_kind(evidence.fetch(first_rows)[name])) != "text"
-        ):
+        may_be_values = 2 * evidence.counts["rows"] >= evidence.counts["filled"] > 0
+        if may_be_values and (kind := order_kind(evidence.fetch(column)[name])) != "text":
             raise NotLowered(f'Column "{name}" holds {kind}s as text, which pandas converts.')
         return []
 

@@ -26,6 +26,7 @@ _RANKS: dict[str, Any] = {
     "row number": "ordinal",
     "top": "ordinal",
 }
+_MAX_WINDOW_ROWS = 2000
 _ROW = f"{HIDDEN}row"
 
 
@@ -127,10 +128,13 @@ def _function(step: Window, values: Term, by: Sequence[pl.Expr], order: Sequence
     match step.function:
         case "running sum":
             return sums(lambda each: _over(each.cum_sum().forward_fill(), by, order))
-        case "moving average":
+        case "moving average" if step.size <= _MAX_WINDOW_ROWS:
 
             def moving(each: pl.Expr) -> pl.Expr:
-                return _over(each.rolling_sum(step.size, min_samples=1), by, order)
+                ones = [1.0] * step.size  # else polars keeps one running sum, and its errors
+                return _over(
+                    each.fill_null(0).rolling_sum(step.size, ones, min_samples=1), by, order
+                )
 
             counts = moving(floats.is_not_null().cast(pl.Float64))
             return drop_noise(divide(float_sum(floats, moving), counts))

@@ -1,0 +1,172 @@
+"""What a source declares is kept from read to write."""
+
+import datetime
+from decimal import Decimal
+from pathlib import Path
+
+import duckdb
+import pandas as pd
+import pyarrow as pa
+import pytest
+from pyarrow import parquet
+
+from vgd_kernel import Flow
+from vgd_kernel.features.tables.nodes._formats.options import Options
+from vgd_kernel.features.tables.nodes._formats.reader import read_table
+from vgd_kernel.features.tables.nodes._formats.writing import Style, write
+from vgd_kernel.features.tables.publishing import LocalPublishing
+
+pytestmark = pytest.mark.integration
+
+ID = 2**60 + 1
+TYPED = pa.table({
+    "n": [2, 1],
+    "amount": pa.array([Decimal("1.50"), None], pa.decimal128(15, 2)),
+    "day": [datetime.date(2024, 2, 29), None],
+    "paid": pa.nulls(2, pa.date32()),
+    "void": pa.nulls(2),
+    "ref": [{"id": ID}, {"id": None}],
+    "ids": [[ID, None], []],
+    "pairs": pa.array([[("a", ID)], [("b", None)]], pa.map_(pa.string(), pa.int64())),
+})  # fmt: skip
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    parquet.write_table(TYPED, "in.parquet")
+
+
+def finish(node):
+    with node.flow.run() as run:
+        run.wait(60)
+        assert not [line.text for line in run.logs() if line.level == "error"]
+        return run.values()
+
+
+def copied():
+    return parquet.read_table("out.parquet")
+
+
+def test_unchanged_columns_are_written_with_their_types_and_values():
+    table = Flow("copy").read_table("in.parquet").sort_rows("ids").sort_rows("n")
+    finish(table.write_table("out.parquet"))
+    assert copied().equals(parquet.read_table("in.parquet").sort_by("n"))
+    assert pd.read_parquet("out.parquet")["amount"].tolist() == [None, Decimal("1.50")]
+
+
+def test_python_gets_objects_and_the_types_outlast_it():
+    def change(msg):
+        table = msg["payload"]
+        assert (table.dtypes.iloc[1:] == "object").all()
+        assert table["amount"].tolist() == [Decimal("1.50"), None]
+        assert table["ref"].tolist() == [{"id": ID}, {"id": None}]
+        return {"payload": table.assign(day=table["day"].map(str))}
+
+    table = Flow("python").read_table("in.parquet").filter_rows("n > 0") >> change
+    finish(table.write_table("out.parquet"))
+    assert copied().drop(["day"]).equals(parquet.read_table("in.parquet").drop(["day"]))
+    assert copied()["day"].to_pylist() == ["2024-02-29", "None"]
+
+
+def test_arrow_columns_of_the_flows_own_code_stay_as_they_are():
+    def make(_):
+        return {
+            "payload": pd.read_parquet("in.parquet", columns=["n", "day"], dtype_backend="pyarrow")
+        }
+
+    (table,) = finish(
+        (Flow("own").read_table("in.parquet") >> make).sort_rows("n").sort_rows("day").debug()
+    )
+    assert table["day"].dt.year.tolist() == [2024, pd.NA]
+
+
+def read(path, **options):
+    return read_table(path, Options(**options))
+
+
+def save(frame, path, **style):
+    return write(pd.DataFrame(frame), path, Style(**style), LocalPublishing(), Options())
+
+
+@pytest.mark.parametrize("path", ["t.json", "t.xlsx", "t.sqlite"])
+def test_declared_text_is_not_merged_and_other_conversions_are_logged(path):
+    table = {"release": ["3.1", "3.10", "3.9"], "area": ["10115", "NULL", "20095"]}
+    save(table, path)
+    reading = read(path)
+    assert reading.frame["release"].tolist() == table["release"]
+    assert '"3.1" and "3.10" would be the same number' in reading.warnings[0]
+    assert reading.frame["area"].tolist() == [10115, pd.NA, 20095]
+    assert reading.notes[-1].startswith('The text in "area" was read as numbers.')
+    exact = read(path, keeps_types=True)
+    assert (exact.frame.to_dict("list"), exact.warnings, exact.notes) == (table, [], [])
+
+
+@pytest.mark.parametrize("rows", [0, 30_000])
+def test_a_csv_file_warns_of_merged_numbers_but_not_of_prices(rows):
+    Path("t.csv").write_text("Item,price\n1.1,4.20\n" + "1.9,4.35\n" * rows + "1.10,4.35\n")
+    (warning,) = read("t.csv").warnings
+    assert 'Column "Item" has "1.1" and "1.10", which became the same number' in warning
+
+
+def test_float_gives_floats_and_number_integers_on_a_day_with_whole_values():
+    Path("t.csv").write_text("kg,n,none\n1,1,\n2,2,\n")
+    types = {"kg": float, "n": "number", "none": float}
+    (table,) = finish(Flow("float").read_table("t.csv", types=types).debug())
+    assert list(map(str, table.dtypes)) == ["float64", "int64", "float64"]
+
+
+@pytest.mark.parametrize(
+    ("text", "warning"),
+    [
+        (",0,1\n0,1.5,2.5\n1,3.5,4.5\n2,3.5,4.5\n", "Row 1 looks like data"),
+        ("name\nSmith, John\nDoe, Jane\nLee, Kim\n", 'Skipped above the table: "name"'),
+        ("Ann,Bonn\nBob,Lyon\nCleo,Bonn\n", "may be data"),
+        ("metric,value\nMin,1\nMax,3\nMean,2\n", "skipped as a total"),
+        ("metric,value\nMin,1\nMax,3\nSum,4\n", "skipped as a total"),
+        ("a,b\n1,2\n,\n3,4\n", "Skipped as empty"),
+        ("a\n1\n\n3\n", "Skipped as empty"),
+        pytest.param(
+            "a,b\n" + "1,2\n" * 40_000 + ",\n" + "3,4\n" * 200, "Skipped as empty", id="large"
+        ),
+        pytest.param("shop,n\na,1\nSubtotal,1\n" + "b,1\n" * 200_001, "subtotal", id="subtotal"),
+    ],
+)
+def test_a_guess_about_a_row_that_may_be_data_is_a_warning(text, warning):
+    Path("t.csv").write_text(text)
+    assert warning in " ".join(read("t.csv").warnings)
+
+
+def test_sheets_with_similar_names_stay_apart_and_are_read_together():
+    names = [f"Quarterly sales of the region of {side}" for side in "NS"] + ["north", "North"]
+    for n, name in [*enumerate(names), (9, names[1])]:
+        save({"n": [n], "word": ["a"]}, "t.xlsx", sheet=name)
+    table = read("t.xlsx", sheet="*").frame
+    assert table["n"].tolist() == [0, 9, 2, 3]
+    assert table["sheet"].tolist() == [names[0][:31], f"{names[0][:27]} (2)", "north", "North (2)"]
+
+
+SALES = pd.DataFrame({"v": [1, 2, 3], "year": [2023, 2023, 2024], "region": ["N/1", "S", None]})
+
+
+@pytest.mark.parametrize("path", ["sales", "sales/**/*.parquet"])
+def test_partitions_are_read_with_their_columns(path):
+    SALES.to_parquet("sales", partition_cols=["year", "region"], basename_template="{i}.parquet")
+    table = read(path, file_column="file").frame
+    pd.testing.assert_frame_equal(table.drop(columns="file"), SALES)
+    assert table["file"][1] == "year=2023/region=S/0.parquet"
+    assert read(path, types={"year": "text"}).frame["year"].tolist() == ["2023", "2023", "2024"]
+
+
+def test_written_partitions_are_replaced_or_appended_to():
+    def store(rows, **fields):
+        SALES.iloc[rows].to_parquet("in.parquet", index=False)
+        table = Flow("partitions").read_table("in.parquet")
+        finish(table.write_table("sales", partition_by=["year", "region"], **fields))
+        return read("sales").frame
+
+    pd.testing.assert_frame_equal(store([0, 1, 2]), SALES)
+    rows = duckdb.sql("SELECT v, year, region FROM 'sales/*/*/*.parquet' ORDER BY v").fetchall()
+    assert rows == [(1, 2023, "N/1"), (2, 2023, "S"), (3, 2024, None)]
+    assert store([1])["v"].tolist() == [2]
+    assert store([1, 2], append=True)["v"].tolist() == [2, 2, 3]

@@ -1,0 +1,68 @@
+"""Seeded random tables of declared types, and the check that they survive being stored."""
+
+import datetime
+import random
+from decimal import Decimal
+from zoneinfo import ZoneInfo
+
+import numpy as np
+import pandas as pd
+import pyarrow as pa
+
+BERLIN = ZoneInfo("Europe/Berlin")
+MOMENTS = [*map(datetime.datetime.fromisoformat, ("2024-03-31 00:30", "2024-04-01 00:00:01.25"))]
+COLUMNS = {
+    "count": (pa.int64(), [0, -7, 12, 2**40]),
+    "small": (pa.int16(), [1, -300]),
+    "serial": (pa.int64(), [2**60 + 1, 5]),
+    "ratio": (pa.float64(), [0.1, -2.5, 3.0, 1e-7, 1 / 3]),
+    "amount": (pa.decimal128(15, 2), [Decimal("1.50"), Decimal("-1250.00"), Decimal("0.07")]),
+    "fortune": (pa.decimal128(30, 4), [Decimal("12345678901234567890.1234"), Decimal("1.0000")]),
+    "paid": (pa.bool_(), [True, False]),
+    "word": (pa.string(), ["Bonn", " Bonn ", "Äpfel, grün", "=1+1", 'a "b"\nc', "NULL", "NA"]),
+    "release": (pa.string(), ["3.1", "3.10", "10115", "007", "NULL"]),
+    "born": (pa.date32(), [datetime.date(2024, 2, 29), datetime.date(1969, 1, 1)]),
+    "seen": (pa.timestamp("us"), MOMENTS),
+    "local": (pa.timestamp("us", "Europe/Berlin"), [at.replace(tzinfo=BERLIN) for at in MOMENTS]),
+    "took": (pa.duration("us"), [datetime.timedelta(hours=30), datetime.timedelta(hours=26.5)]),
+    "void": (pa.null(), [None]),
+    "blob": (pa.binary(), [b"a", b"\xff\x00"]),
+    "ids": (pa.list_(pa.int64()), [[2**60 + 1, None], []]),
+    "ref": (pa.struct({"id": pa.int64()}), [{"id": 2**60 + 1}, {"id": None}]),
+}
+
+
+def typed_table(seed):
+    """Return an Arrow table of up to five random columns, some with nulls."""
+    rng = random.Random(seed)
+    rows, columns = rng.choice([1, 3, 12]), {}
+    for name in rng.sample(list(COLUMNS), rng.randint(1, 5)):
+        kind, values = COLUMNS[name]
+        columns[name] = pa.array(rng.choices([*values, *[None] * rng.randint(0, 1)], k=rows), kind)
+    return pa.table(columns)
+
+
+def comparable(cell):
+    """Return a cell's value apart from its representation; a time includes its UTC offset."""
+    if isinstance(cell, list | np.ndarray):
+        return [comparable(item) for item in cell]
+    if isinstance(cell, dict):
+        return {key: comparable(item) for key, item in cell.items()}
+    if pd.isna(cell):
+        return None
+    if isinstance(cell, bool | np.bool_):
+        return int(cell)
+    if isinstance(cell, int | float | Decimal | np.number):
+        return Decimal(str(cell))
+    return ("time", pd.Timestamp(cell).isoformat()) if isinstance(cell, datetime.date) else cell
+
+
+def changed_columns(table, frame, warnings, names=None):
+    """Return the columns that have other values in a DataFrame, and that no warning names."""
+    changed = {}
+    for name in table.column_names if names is None else names:
+        before = comparable(table[name].to_pylist())
+        after = comparable(frame[name].tolist()) if name in frame else None
+        if before != after and not any(f'"{name}"' in text for text in warnings):
+            changed[name] = before, after
+    return changed

@@ -1,0 +1,100 @@
+"""Writes a table as a folder of Hive-style partitions."""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+import tempfile
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from pathlib import Path
+
+import pandas as pd
+
+from vgd_kernel.features.tables.model import Publishing
+from vgd_kernel.features.tables.nodes._formats.options import Options, TableError, quoted
+from vgd_kernel.features.tables.nodes._formats.partitions import (
+    folder_name,
+    typed_values,
+    value_text,
+)
+from vgd_kernel.features.tables.nodes._formats.script_writing import plain
+from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, partition_files, suffix_of
+from vgd_kernel.features.tables.nodes._formats.writing import Style, write
+from vgd_kernel.features.tables.nodes._table import Table, kind_of
+from vgd_kernel.model.values.table_values import native_value
+
+
+def write_partitions(
+    batches: Iterable[pd.DataFrame],
+    name: str,
+    style: Style,
+    publishing: Publishing,
+    options: Options,
+) -> list[str]:
+    """Write all files to a hidden folder, then put them in place of the old ones; return warnings.
+
+    Raises:
+        FieldError: They cannot be written.
+    """
+    folder, format = Path(name).expanduser(), style.of(name).format
+    suffix = next(suffix for suffix in SUFFIXES if SUFFIXES[suffix] == format)
+    if "://" in name or folder.is_file() or any(map(_is_table, folder.glob("*"))):
+        raise TableError("Partitions need a local folder with no other tables. Choose a new one.")
+    own = replace(style, format=format, appends=False, partition_by=())
+    warnings: list[str] = []
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        old = set(filter(_is_table, partition_files(folder, options.guard)))
+        with tempfile.TemporaryDirectory(dir=folder, prefix=".draft-") as drafts:
+            targets: dict[Path, Path] = {}
+            for partition, rows in _partitions(batches, style.partition_by, warnings):
+                paths = (folder / partition / f"part-{at}{suffix}" for at in itertools.count())
+                target = next(
+                    x for x in paths if x not in targets and not (style.appends and x in old)
+                )
+                options.guard.check_path(target, write=True)
+                target.parent.mkdir(parents=True, exist_ok=True)
+                targets[target] = Path(drafts, f"{len(targets)}{suffix}")
+                warnings += write(rows, str(targets[target]), own, publishing, options)
+            for target, draft in targets.items():
+                draft.replace(target)
+        for stale in () if style.appends else old - targets.keys():
+            options.guard.check_path(stale, write=True)
+            stale.unlink()
+            with contextlib.suppress(OSError):  # it has other files
+                for parent in stale.relative_to(folder).parents[:-1]:
+                    (folder / parent).rmdir()
+    except OSError as error:
+        raise TableError(f"Could not write {name}: {error.strerror or error}.") from error
+    return list(dict.fromkeys(warnings))
+
+
+def _is_table(path: Path) -> bool:
+    return suffix_of(path.name) in SUFFIXES and path.name[0] not in "._" and path.is_file()
+
+
+def _partitions(
+    batches: Iterable[pd.DataFrame], keys: tuple[str, ...], warnings: list[str]
+) -> Iterator[tuple[Path, pd.DataFrame]]:
+    """Yield the folder and the other columns of each group of rows; warn of keys that change."""
+    texts, kinds = {key: set[str | None]() for key in keys}, {}
+    for frame in map(plain, batches):
+        Table("table", frame).need(keys, "partitionBy")
+        kinds |= {key: kind_of(frame[key]) for key in keys if frame[key].count()}
+        if len(keys) == frame.shape[1] or any(
+            frame[key].dtype.kind == "O" and kinds.get(key) == "other" for key in keys
+        ):
+            text = "Partition by columns with simple values, and leave at least one for the files."
+            raise TableError(text, field="partitionBy")
+        for values, rows in frame.groupby(list(keys), dropna=False, observed=True):
+            cells = [None if pd.isna(x) else value_text(native_value(x, zone=None)) for x in values]
+            for key, cell in zip(keys, cells, strict=True):
+                texts[key].add(cell)
+            yield Path(*map(folder_name, keys, cells)), rows.drop(columns=list(keys))
+    warnings += [
+        f"Column {quoted(key)} has no type in folder names, so it will not be read back as {kind}. "
+        'Set its type in "read table".'
+        for key, kind in kinds.items()
+        if kind_of(typed_values([*texts[key]]).drop_null().to_pandas()) != kind
+    ]
