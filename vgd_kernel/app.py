@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Self, TypeVar
 
 from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.engine import Run, RunOptions, start
+from vgd_kernel.engine.planning.compile import compile_flow, flow_policy
+from vgd_kernel.engine.planning.islands import Guarantees, Islands, choose_engines
 from vgd_kernel.equipment import deployment_services as deployment_services
 from vgd_kernel.equipment import make_services as make_services
 from vgd_kernel.equipment import runtime_services
@@ -18,7 +20,9 @@ from vgd_kernel.feature import parts
 from vgd_kernel.model.checks.validation import check, refuse
 from vgd_kernel.model.errors import FlowInvalidError, PlatformError, Problem, VgdError
 from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.model.js.fast_path import differences
 from vgd_kernel.model.registry import Registry, installed
+from vgd_kernel.model.security.confinement import TRUSTED
 from vgd_kernel.services.confinement.config import Place
 from vgd_kernel.services.confinement.entries import asked_by, confined
 from vgd_kernel.services.contexts import ContextStores, FilePersister
@@ -63,7 +67,16 @@ def check_flow(
     ``services`` override the process's own. Only a local flow needs its secrets in this store.
     """
     problems = check(document, registry, {**runtime_services(), **(services or {})}.__getitem__)
+    if differences(document):
+        problems = (*problems, *engines_of(document, registry).warnings)
     return (*problems, *secret_store(registry).missing(document)) if is_local else problems
+
+
+def engines_of(document: FlowDocument, registry: Registry) -> Islands:
+    """Return the part of a flow that this machine would run in Node-RED's runtime."""
+    plan = compile_flow(document, registry, process_environment())
+    guarantees = Guarantees(is_confined=flow_policy(plan, TRUSTED).confined)
+    return choose_engines(plan, guarantees, runtime_services())
 
 
 def under_policy(document: FlowDocument, place: Place) -> FlowDocument:

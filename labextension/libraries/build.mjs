@@ -1,7 +1,7 @@
 // Bundles the libraries that run in V8 isolates (`vgd_kernel/services/javascript`), so that flows
 // do not need Node.js. Each sibling file becomes a script, with the licenses of its packages.
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { basename } from 'node:path';
+import { basename, resolve } from 'node:path';
 import * as esbuild from 'esbuild';
 
 const SOURCES = 'labextension/libraries';
@@ -9,15 +9,31 @@ const BUNDLES = 'vgd_kernel/services/javascript/bundles';
 
 /** Returns the name, version and license text of the package in a folder. */
 async function licenceOf(folder) {
-  const { name, version } = JSON.parse(await readFile(`${folder}/package.json`, 'utf-8'));
+  const manifest = JSON.parse(await readFile(`${folder}/package.json`, 'utf-8'));
+  const { name, version } = manifest;
+  if (name === 'path-unified') return `${name} ${version}\n\n${manifest.license}; from Node.js`;
   const file = (await readdir(folder)).find(each => /^licen[cs]e/i.test(each));
   if (!file) throw new Error(`${folder} has no licence file; expected one to ship with its code.`);
   return `${name} ${version}\n\n${await readFile(`${folder}/${file}`, 'utf-8')}`;
 }
 
 await rm(BUNDLES, { recursive: true, force: true });
-const entries = (await readdir(SOURCES)).filter(file => file !== 'build.mjs');
+const entries = (await readdir(SOURCES)).filter(file => /^(?!build).*\.mjs$/.test(file));
+const shims = {
+  name: 'shims',
+  setup(build) {
+    build.onResolve({ filter: /^abort-controller$/ }, () => ({
+      path: resolve('node_modules/abort-controller/dist/abort-controller.js') // not the browser's
+    }));
+    build.onResolve({ filter: /^(buffer|process|string_decoder|util)\/?$/ }, ({ importer }) =>
+      /node_modules.(assert|readable-stream)/.test(importer)
+        ? { path: resolve(`${SOURCES}/shims/provided.cjs`) }
+        : undefined
+    );
+  }
+};
 const { metafile } = await esbuild.build({
+  plugins: [shims],
   entryPoints: entries.map(file => `${SOURCES}/${file}`),
   bundle: true,
   format: 'iife',
@@ -28,6 +44,7 @@ const { metafile } = await esbuild.build({
   external: ['stream', 'string_decoder'], // sax works without them
   define: {
     URL: '__parts.URL',
+    process: '__parts.process',
     TextDecoder: '__parts.util.TextDecoder',
     TextEncoder: '__parts.util.TextEncoder'
   },

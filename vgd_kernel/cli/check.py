@@ -6,7 +6,7 @@ import argparse
 import json
 from collections.abc import Iterator
 
-from vgd_kernel.app import check_flow, types_for
+from vgd_kernel.app import check_flow, engines_of, types_for
 from vgd_kernel.cli.files import flow_file, read_flow
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.model import FlowDocument
@@ -34,7 +34,7 @@ def run(arguments: argparse.Namespace) -> int:
             print(json.dumps(problem.to_json(), ensure_ascii=False))
         else:
             say(f"{arguments.file}: {problem.severity}: {problem}")
-    for note in _name_notes(document, registry):
+    for note in (*_name_notes(document, registry), *_engine_notes(document, registry)):
         say(f"{arguments.file}: note: {note}", error=arguments.json)
     if not arguments.json:
         entries, warnings = len(document), len(problems) - errors
@@ -43,6 +43,14 @@ def run(arguments: argparse.Namespace) -> int:
             f"{errors} error{'s' * (errors != 1)}, {warnings} warning{'s' * (warnings != 1)}"
         )
     return 1 if errors or (arguments.strict and problems) else 0
+
+
+def _engine_notes(document: FlowDocument, registry: Registry) -> Iterator[str]:
+    """Yield a note for each tab that does not run on the Python engine."""
+    labels = {entry["id"]: entry.get("label") for entry in document}
+    for tab, reason in engines_of(document, registry).reasons.items():
+        where = f'The tab "{labels.get(tab) or tab}"' if tab else "The flow"
+        yield f"{where} runs in Node-RED's runtime. {reason}"
 
 
 def _name_notes(document: FlowDocument, registry: Registry) -> Iterator[str]:

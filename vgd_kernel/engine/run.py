@@ -533,7 +533,8 @@ class Run:
     def problems(self) -> tuple[Problem, ...]:
         """The problems of the flow, including left-out nodes and missing input files."""
         left_out = (p for problems in self._starter.left_out.values() for p in problems)
-        return (*self._world.plan.problems, *left_out, *self._folder.problems)
+        warnings = self._starter.hosts.islands.warnings
+        return (*self._world.plan.problems, *left_out, *self._folder.problems, *warnings)
 
     def reasons(self, node_id: str) -> tuple[Problem, ...]:
         """Return why a node did not start and drops its messages; empty if it is running."""
@@ -655,6 +656,10 @@ class Run:
         """Return each tab's engine and the reason; empty if Python runs all tabs."""
         islands = self._starter.hosts.islands
         return islands.engines(self._world.plan) if islands.reasons else {}
+
+    def function_engines(self) -> dict[str, TabEngine]:
+        """Return the engine and the reason for each function node that Node-RED runs."""
+        return self._starter.hosts.islands.function_engines(self._world.plan)
 
     def plan_of(self, node_id: str) -> NodePlan | None:
         """Return a node's plan, or None if it is not running."""

@@ -38,6 +38,7 @@ Severity = Literal["error", "warning"]
 ProblemCode = Literal[
     "config",
     "cut",
+    "engine",
     "file",
     "unknown-type",
     "missing-target",

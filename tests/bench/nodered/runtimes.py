@@ -82,9 +82,12 @@ class Output:
             raise RuntimeFailedError(f'waited for "{text}"; saw: {self.end()}')
         return at
 
+    def lines(self) -> list[str]:
+        return [line for _, line in self._lines]
+
     def end(self) -> str:
         """Return the last lines."""
-        return " / ".join(line for _, line in self._lines[-8:])
+        return " / ".join(self.lines()[-8:])
 
 
 class Runtime(ABC):
@@ -156,6 +159,10 @@ class Runtime(ABC):
         since = self._output.position
         after()
         self._output.wait(text, since=since)
+
+    def lines(self) -> list[str]:
+        """Return what it has printed."""
+        return self._output.lines()
 
     def stop(self) -> None:
         """End the process and delete its folder."""

@@ -126,3 +126,15 @@ async def test_a_broker_is_reached_over_a_websocket(open_flow: OpenFlow, tmp_pat
         await flow.shows("sub", CONNECTED)
         flow.run.send("pub", {"topic": "t/a", "payload": "x", "qos": 1})
         assert (await flow.received())[0]["payload"] == "x"
+
+
+async def test_what_inject_sends_at_a_slow_start_waits_for_the_first_connection(
+    open_flow: OpenFlow, tmp_path: Path
+) -> None:
+    at = free_port()
+    inject = {"id": "i", "type": "inject", "once": True, "topic": "t/a", "wires": [["pub"]]}
+    inject |= {"payload": "hello", "payloadType": "str"}
+    slow = {"id": "slow", "type": "function", "language": "python", "func": "", "wires": []}
+    slow["initialize"] = "import time\ntime.sleep(0.2)"  # the timer is due before the handshake
+    async with Broker(at, tmp_path), open_flow(*entries(at), inject, slow) as flow:
+        assert [msg["payload"] for msg in await flow.received(1)] == ["hello"]

@@ -13,17 +13,11 @@ from vgd_kernel.engine.execution.node_context import NodeContext
 from vgd_kernel.engine.execution.targets import ignore, tapped
 from vgd_kernel.engine.execution.world import World
 from vgd_kernel.engine.planning.compile import Plan, flow_policy
-from vgd_kernel.engine.planning.islands import Guarantees, Islands, find_islands
+from vgd_kernel.engine.planning.islands import Guarantees, Islands, choose_engines
 from vgd_kernel.engine.scheduling.clock import LoopClock
 from vgd_kernel.engine.scheduling.ports import Port, Target
 from vgd_kernel.engine.state.context_loans import Loans
-from vgd_kernel.model.catalog.community import (
-    Host,
-    Interest,
-    NodeRedDemand,
-    StandingPackages,
-    WatchState,
-)
+from vgd_kernel.model.catalog.community import Host, Interest, StandingPackages, WatchState
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import Message
@@ -67,20 +61,23 @@ class Hosts:
     def islands_of(self, plan: Plan) -> Islands:
         """Return the part of a plan that this run would give to Node-RED."""
         if self._placed is None or self._placed[0] is not plan:
-            demand = self._services.get(NodeRedDemand)
-            islands = Islands()
-            if demand or plan.has_guests:
-                promises = Guarantees(
-                    is_confined=self._is_confined(plan),
-                    keeps_state=self._world.commons.persister is not None,
-                    is_deployed=self._world.custody.is_available,
-                    has_folder=self.folder() is not NO_FOLDER,
-                    guards_code=not self._services.get(FlowLimits, FlowLimits()).code_files,
-                    has_virtual_time=not isinstance(self._world.clock, LoopClock),
-                )
-                islands = find_islands(plan, promises, demand and demand.reason)
-            self._placed = plan, islands
+            promises = Guarantees(
+                is_confined=self._is_confined(plan),
+                keeps_state=self._world.commons.persister is not None,
+                is_deployed=self._world.custody.is_available,
+                has_folder=self.folder() is not NO_FOLDER,
+                guards_code=not self._services.get(FlowLimits, FlowLimits()).code_files,
+                has_virtual_time=not isinstance(self._world.clock, LoopClock),
+            )
+            self._placed = plan, choose_engines(plan, promises, self._services)
         return self._placed[1]
+
+    def place(self) -> None:
+        """Adopt the islands of the current plan, and log the warnings that are new."""
+        known, self.islands = set(self.islands.warnings), self.islands_of(self._world.plan)
+        for warning in self.islands.warnings:
+            if warning not in known:
+                self._world.reports.log(self._world.nodes[warning.node], "warn", warning.finding)
 
     def _is_confined(self, plan: Plan) -> bool:
         return flow_policy(plan, self._services.get(Policy, TRUSTED)).confined

@@ -143,7 +143,7 @@ class Starter:
     def start(self, nodes: Iterable[RunningNode]) -> None:
         """Start nodes, in order; those that raise are left out and reported."""
         self._take_policy()
-        self.hosts.islands = self.hosts.islands_of(self._world.plan)
+        self.hosts.place()
         late: dict[int, bool] = {}
         in_order = tuple(nodes)
         for node in in_order:

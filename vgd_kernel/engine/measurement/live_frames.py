@@ -90,7 +90,8 @@ class LiveFrames:
         events, dropped = self._next_events()
         metrics = self._next_metrics(changed, whole=whole)
         more = self._more(whole)
-        engines = {id: each._asdict() for id, each in self._run.engines().items()}
+        chosen = self._run.engines() | self._run.function_engines()
+        engines = {id: each._asdict() for id, each in chosen.items()}
         if engines != self._engines or (whole and engines):
             self._engines, more = engines, {**more, "engines": engines}
         if not (changed or events or metrics or more or whole):

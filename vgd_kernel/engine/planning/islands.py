@@ -1,8 +1,9 @@
 """Decides which tabs run in Node-RED's runtime, and which of their nodes stay in Python.
 
-A tab with a community node is an *island*, and so is every tab that shares links, connections or
-the global context with one. Node-RED's own code runs the core nodes of an island. A node stays in
-Python if Node-RED lacks it, or lacks something that the run promises for it (`Guarantees`).
+A tab is an *island* if it has a community node, or a function whose result may differ in Python
+(`model.js.fast_path`). So is every tab that shares links, connections or the global context with
+one. Node-RED's own code runs the core nodes of an island. A node stays in Python if Node-RED lacks
+it, or lacks something that the run promises for it (`Guarantees`).
 """
 
 from __future__ import annotations
@@ -10,15 +11,17 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, field
-from typing import Literal, NamedTuple
+from dataclasses import dataclass, field, replace
+from typing import Any, Literal, NamedTuple
 
 from vgd_kernel.engine.planning.compile import NodePlan, Plan
-from vgd_kernel.model.catalog.community import Guest
+from vgd_kernel.model.catalog.community import Guest, NodeRedDemand, NodeRedRuntime
 from vgd_kernel.model.distribution.shared_state import calls_by_name, texts_in, uses_global
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.document.node_names import display_name, name_and_type
+from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.js.fast_path import differences
 
 _HOLDING = frozenset({"batch", "csv", "delay", "join", "rbe", "sort", "split", "trigger"})
 FILE_TYPES = frozenset({"exec", "file", "file in", "watch"})
@@ -73,15 +76,52 @@ class Islands:
     Attributes:
         reasons: Why, by the id of the tab; nodes on no tab count as the tab ``""``.
         hosted: Ids of the nodes that Node.js runs.
+        warnings: One for each function that stays in Python although its result may differ there.
     """
 
     reasons: Mapping[str, str] = field(default_factory=dict)
     hosted: frozenset[str] = frozenset()
+    warnings: tuple[Problem, ...] = ()
 
     def engines(self, plan: Plan) -> dict[str, TabEngine]:
         python = TabEngine("python", "Nothing on this tab needs Node-RED's runtime.")
         tabs = {id: python for id, each in plan.flow.containers.items() if each.parent is None}
         return tabs | {id: TabEngine("node-red", why) for id, why in self.reasons.items()}
+
+    def function_engines(self, plan: Plan) -> dict[str, TabEngine]:
+        """Return the engine of each function node that runs in Node-RED, by ID."""
+        return {
+            id: TabEngine("node-red", self.reasons[_tab(plan, plan.nodes[id])])
+            for id in self.hosted
+            if plan.nodes[id].builtin_type == "function"
+        }
+
+
+def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, Any]) -> Islands:
+    """Return the islands of a run with these services."""
+    demand, runtime = services.get(NodeRedDemand), services.get(NodeRedRuntime)
+    inexact = differences(node.entry for node in plan.nodes.values()) if runtime else {}
+    if not (inexact or demand or plan.has_guests):
+        return Islands()
+    obstacle = runtime.obstacle() if runtime and inexact else ""
+    if guarantees.is_confined or guarantees.has_virtual_time:
+        obstacle = "Node-RED's runtime cannot run it in a sandbox, or on the clock of a test."
+
+    def reason(entry: Entry) -> str:
+        if not obstacle and (id := entry["id"]) in inexact:
+            return f"The node {_name(plan.nodes[id])} {inexact[id].cause}."
+        return str(demand.reason(entry)) if demand else ""
+
+    islands, warnings = find_islands(plan, guarantees, reason), []
+    advice = obstacle or "Node-RED's runtime runs only JavaScript without the replicated store."
+    for id, (cause, effect) in inexact.items():
+        if id not in islands.hosted:
+            text = f"The code {cause}. Unlike in Node-RED, {effect}"
+            name = plan.nodes[id].name
+            warnings.append(
+                Problem("warning", id, "function", "", text, "", advice, "engine", name)
+            )
+    return replace(islands, warnings=tuple(warnings))
 
 
 def find_islands(
@@ -181,7 +221,7 @@ def _behind_python(plan: Plan, moved: set[str], guests: Mapping[str, NodePlan]) 
             for id in port:
                 senders[id].add(node.id)
     others = plan.nodes.keys() - moved - guests.keys()
-    python = {id for id in others if plan.nodes[id].type not in _COMMON}
+    python = {id for id in others if plan.nodes[id].type not in _COMMON | _HOLDING}
     waiting = list(python)
     while waiting:
         for id in {id for port in plan.nodes[waiting.pop()].wires for id in port} - python:

@@ -90,6 +90,7 @@ class ChangeTracker:
         volatile: Iterable[str] = (),
         on_warning: Callable[[str], object] = _warn,
         encode_piece: Callable[[Any], bytes] | None = None,
+        encode_context: Callable[[Any], bytes] | None = None,
     ) -> None:
         """Track the node states and the stores without a backend.
 
@@ -99,12 +100,13 @@ class ChangeTracker:
             volatile: The names of stores that are not saved.
             on_warning: Logs a warning, once for each value that cannot be saved.
             encode_piece: A fallback for held messages that ``encode`` rejects, such as tables.
+            encode_context: Replaces ``encode`` for context values.
         """
         self._warn = on_warning
         self._encode_piece = encode_piece
         self._pending: dict[tuple[int, ...], tuple[Any, bytes | str]] = {}  # or the error
         self._contexts = contexts
-        self._encode = encode
+        self._encode, self._encode_context = encode, encode_context or encode
         self._digests = {key: hash(data) for key, data in known.items() if key[0] != LOGS}
         stored: dict[str, list[str]] = {}
         for kind, name, key in known:
@@ -137,8 +139,7 @@ class ChangeTracker:
             marked |= dict.fromkeys(self._keys())
         for key in marked:
             store = self._contexts.stores.get(key[0])
-            values: Mapping[Any, Any] = {} if store is None else store.record(key[1])
-            yield from self._changed(key, values.get(key[2], UNDEFINED))
+            yield from self._changed(key, UNDEFINED if store is None else store.exact(*key[1:]))
         custody = self._contexts.custody
         has_logs = custody is not None and custody.is_on
         states: Mapping[str, Mapping[str, Any]] = (
@@ -251,7 +252,7 @@ class ChangeTracker:
         refusals = {}
         for key in keys:
             self._digests[key] = _UNSAVED
-            value = self._contexts.stores[key[0]].record(key[1]).get(key[2], UNDEFINED)
+            value = self._contexts.stores[key[0]].exact(*key[1:])
             batch.update(self._changed(key, value))
             if value is not UNDEFINED and batch[key] is None:
                 refusals[key] = self._refusals[key]
@@ -278,7 +279,7 @@ class ChangeTracker:
         why = f"its key {key[2]!r} is not a string"
         if isinstance(key[2], str):
             try:
-                data = self._encode(value)
+                data = (self._encode if key[0][0] == ":" else self._encode_context)(value)
             except OversizeError as error:
                 why = str(error)
             except ValueError as error:

@@ -52,6 +52,7 @@ class NamedStore:
     Attributes:
         backend: Persists the values beyond the run; None for a memory store.
         mirrors: The mirrors of the scopes that JavaScript function nodes use.
+        originals: See `MirroredStore`.
         on_set: Called with the scope and top-level key after a value is set or deleted.
         on_got: Called with the scope and top-level key when a list or dict is read, because the
             reader may modify it in place.
@@ -67,6 +68,7 @@ class NamedStore:
         "name",
         "on_got",
         "on_set",
+        "originals",
     )
 
     def __init__(self, name: str, backend: ContextBackend | None = None) -> None:
@@ -75,13 +77,14 @@ class NamedStore:
         self.borrower: Borrower | None = None
         self._values: dict[ScopeId, dict[Any, Any]] = {} if backend is None else backend.values
         self.mirrors: dict[ScopeId, Mirror] = {}
+        self.originals: dict[tuple[ScopeId, Any], tuple[Any, Any]] = {}
         self.on_set: Callable[[ScopeId, Any], None] | None = None
         self.on_got: Callable[[ScopeId, Any], None] | None = None
         self._refresh: Callable[[ScopeId], None] | None = None
         if backend is not None:
             self.on_set = backend.changed
             self._refresh = backend.refresh and partial(self._reread, backend.refresh)
-            backend.synchronize = self.synchronize
+            backend.synchronize, backend.exact = self.synchronize, self.exact
 
     @property
     def values(self) -> dict[ScopeId, dict[Any, Any]]:
@@ -151,6 +154,16 @@ class NamedStore:
             self._refresh(scope)
         self.synchronize(scope)
         return self._values.get(scope, _NOTHING)
+
+    def exact(self, scope: ScopeId, key: Any) -> Any:
+        """Return a top-level value for saving, with the types that it has in JavaScript."""
+        value = self.record(scope).get(key, UNDEFINED)
+        copy, original = self.originals.get((scope, key), (UNDEFINED, UNDEFINED))
+        if copy is value:
+            value = original
+        else:
+            self.originals.pop((scope, key), None)
+        return self.mirrors[scope].exact(key, value) if scope in self.mirrors else value
 
     def put(self, scope: ScopeId, key: str, value: Any) -> None:
         """Set a top-level value for the borrower; UNDEFINED deletes it."""

@@ -40,7 +40,7 @@ from vgd_kernel.model.message import Message
 from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.node import Node, Receive
 from vgd_kernel.model.python.code_analysis import quoted_paths
-from vgd_kernel.model.runtime.folders import NO_FOLDER
+from vgd_kernel.model.runtime.folders import NO_FOLDER, module_folder
 from vgd_kernel.model.runtime.platform_context import PlatformContext
 from vgd_kernel.model.security.module_rules import module_rules
 from vgd_kernel.model.services import limits_of
@@ -261,7 +261,7 @@ class NodeRedSidecar:
         """
         folder, nodes = self._view.folder(), self._hosted.by_id
         entries = [(nodes[id], entry) for id, entry in self._view.entries().items() if id in nodes]
-        guests = [entry for hosted, entry in entries if isinstance(hosted.node, Guest)]
+        guests = [e for hosted, e in entries if isinstance(hosted.node, Guest) or e.get("libs")]
         paths = list(quoted_paths(json.dumps(guests, ensure_ascii=False)))
         if folder is not NO_FOLDER:
             if not folder.path.is_dir():
@@ -309,8 +309,9 @@ class NodeRedSidecar:
         sources = {name: str(package.source) for name, package in needed.items()}
         self._deployment = next(self._numbers)
         self._send_watching()
-        limits = limits_of(self._view.services().__getitem__)
-        surroundings = {"document": written, "moduleFolder": limits.module_folder}
+        service = self._view.services().__getitem__
+        modules = limits_of(service).module_folder or module_folder(self._view.folder())
+        surroundings = {"document": written, "moduleFolder": modules}
         process.notify("deploy", self._deployment, entries, credentials, sources, surroundings)
         process.read(True)
         if not nodes and not standing:

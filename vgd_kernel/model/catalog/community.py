@@ -55,6 +55,17 @@ class NodeRedDemand:
     reason: Callable[[Entry], str]
 
 
+@dataclass(frozen=True, slots=True)
+class NodeRedRuntime:
+    """A service of runs that give Node-RED the functions whose result may differ in Python.
+
+    Attributes:
+        obstacle: Returns a sentence that says why its runtime cannot be used, or an empty string.
+    """
+
+    obstacle: Callable[[], str]
+
+
 class EndsWhenIdle:
     """A service of runs such as jobs, whose host must also notice work that no node reports."""
 

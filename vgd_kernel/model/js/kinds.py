@@ -6,7 +6,7 @@ Node-RED: a Map is an object without properties, and a typed array has its indic
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, ClassVar, NoReturn
 from weakref import finalize
 
@@ -80,8 +80,10 @@ class ObjectValue(dict[str, Any]):
     """An object with internal state besides its properties, which are the dict's items.
 
     Attributes:
-        kind: ``map``, ``set``, ``regexp``, ``instance`` (of a class) or a typed array's name.
-        held: The pairs of a map, the items of a set, or the source and flags of a regexp.
+        kind: ``map``, ``set``, ``regexp``, ``date`` (that Python lacks), ``instance`` (of a
+            class) or a typed array's name.
+        held: The pairs of a map, the items of a set, the source and flags of a regexp, or the
+            time, text and JSON of a date.
         name: The class name of an instance.
         lent: The class of an instance, or the object itself if it cannot be copied.
         is_whole: Whether ``lent`` is the object itself.
@@ -126,7 +128,43 @@ class ObjectValue(dict[str, Any]):
         """Return ``String(value)``, or None if that is ``[object Object]``."""
         if self.kind == "regexp":
             return f"/{self.held[0]}/{self.held[1]}"
+        if self.kind == "date":
+            return str(self.held[1])
         return {"map": "[object Map]", "set": "[object Set]"}.get(self.kind)
+
+
+class ArrayValue(list[Any]):
+    """An array with holes, whose items are UNDEFINED, or with named keys, as ``match`` returns.
+
+    Attributes:
+        named: The properties other than items.
+    """
+
+    def __init__(self, items: Iterable[Any] = ()) -> None:
+        super().__init__(items)
+        self.named: dict[str, Any] = {}
+        self._holes: set[int] = set()
+
+    def fill(self, length: int, properties: dict[str, Any]) -> None:
+        """Take the content from JavaScript's length and own properties."""
+        self.named = dict(properties)
+        self._holes = {index for index in range(length) if str(index) not in properties}
+        self[:] = [self.named.pop(str(index), UNDEFINED) for index in range(length)]
+
+    def properties(self) -> dict[str, Any]:
+        """Return its own properties in JavaScript."""
+        items = enumerate(self)
+        own = {
+            str(at): item for at, item in items if item is not UNDEFINED or at not in self._holes
+        }
+        return own | self.named
+
+    def __deepcopy__(self, memo: dict[int, Any]) -> ArrayValue:
+        """Return a copy of the items and of a match's position, as Node-RED does."""
+        result = memo[id(self)] = ArrayValue()
+        result.extend(clone_value(item, memo) for item in self)
+        result.named = {key: self.named[key] for key in ("index", "input") if key in self.named}
+        return result
 
 
 @pickled_as("vgd_kernel.model.error_value")
@@ -135,8 +173,12 @@ class ErrorValue(dict[str, Any]):
 
     It is read, cloned and sent like any other object. Only the debug node and recorded test cases
     treat it differently. It may have more properties, such as ``errno``.
+
+    Attributes:
+        lent: The error itself, which a function gets back unless its properties were changed.
     """
 
+    lent: Lent | None = None
     _HIDDEN: ClassVar[frozenset[str]] = frozenset({"name", "message"})
 
     def __init__(
@@ -160,4 +202,5 @@ class ErrorValue(dict[str, Any]):
         """Return a copy that shares its properties, as Node-RED shares errors."""
         copied = ErrorValue("")
         copied.update(self)
+        copied.lent = self.lent
         return copied

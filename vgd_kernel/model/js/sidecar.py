@@ -9,6 +9,9 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.confinement import Policy, Violation
 from vgd_kernel.model.services import FlowLimits, JavaScript
 
+ISOLATE_MODULES = frozenset({"buffer", "perf_hooks", "timers", "timers/promises", "util"})
+"""Modules that every isolate has: they contain only the standard globals and a clock."""
+
 FALLBACK_MODULES = frozenset({
     "assert", "assert/strict", "crypto", "events", "fs", "fs/promises", "os", "path", "path/posix",
     "path/win32", "querystring", "readline", "stream", "stream/promises", "string_decoder", "url",

@@ -13,6 +13,7 @@ import json
 import math
 import re
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from decimal import Decimal
 from itertools import chain
 from pathlib import PurePath
@@ -191,8 +192,15 @@ def to_text(value: Any) -> str:
 
 
 def _zone_name(local: datetime.datetime) -> str:
+    """Return the long English name of the local time zone; without Babel, its abbreviation."""
     name = local.tzname() or ""
-    return "Coordinated Universal Time" if name == "UTC" else name
+    if name == "UTC":
+        return "Coordinated Universal Time"
+    with suppress(ImportError, LookupError, ValueError):
+        from babel import dates, localtime
+
+        return dates.get_timezone_name(local.astimezone(localtime.LOCALTZ), locale="en_US")
+    return name
 
 
 def to_json_text(value: Any, indent: int | None = None) -> str:
@@ -240,6 +248,8 @@ def _plain(value: Any, depth: int) -> Any:
         if "e" in repr(value):
             return f"{_MARK}{number_text(value)}{_MARK}"
         return whole(value) if math.isfinite(value) else None
+    if isinstance(value, ObjectValue) and value.kind == "date":
+        return value.held[2]
     if isinstance(value, Mapping):
         return {
             str(key): _plain(item, depth + 1)

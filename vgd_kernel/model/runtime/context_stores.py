@@ -27,12 +27,14 @@ class ContextBackend(Protocol):
         values: The top-level values of each scope. Loaded when the run starts and shared with it
             from then on. The backend reads them when it writes.
         refresh: Updates a scope of `values` before use, if there are other writers. Otherwise None.
+        exact: Set by the run. Returns a value with its JavaScript types, or UNDEFINED.
         synchronize: Set by the run. The backend calls it before it reads a scope of `values`,
             because JavaScript may hold newer versions.
     """
 
     values: dict[ScopeId, dict[Any, Any]]
     synchronize: Callable[[ScopeId], None]
+    exact: Callable[[ScopeId, Any], Any]
 
     @property
     def refresh(self) -> Callable[[ScopeId], None] | None:
@@ -63,6 +65,9 @@ class Mirror(Protocol):
     def synchronize(self, key: Any = None) -> None:
         """Fetch what engines have changed in one top-level value, or in all of them."""
 
+    def exact(self, key: Any, copy: Any) -> Any:
+        """Return an engine's version of a value if the store's copy lacks something of it."""
+
     def expose(self) -> None:
         """Synchronize, and expect that top-level values are replaced without notice."""
 
@@ -71,8 +76,13 @@ class Mirror(Protocol):
 
 
 class MirroredStore(Protocol):
-    """A named store, as its mirrors use it."""
+    """A named store, as its mirrors use it.
 
+    Attributes:
+        originals: By scope and key, the store's copy and the exact value of an engine that ended.
+    """
+
+    originals: dict[tuple[ScopeId, Any], tuple[Any, Any]]
     mirrors: dict[ScopeId, Mirror]
 
     @property

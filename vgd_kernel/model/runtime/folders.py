@@ -186,3 +186,12 @@ def inputs_named(*names: str, access: Access = "read") -> list[Input]:
     """Return the inputs for the values of path fields, without empty ones and URLs."""
     paths = (name.strip() for name in names if "://" not in name)
     return [Input(path, access=access) for path in paths if path]
+
+
+def module_folder(folder: FlowFolder) -> str:
+    """Return where a flow's functions look for ``node_modules``; empty for the default."""
+    if folder is NO_FOLDER or not folder.path.is_dir():
+        return ""
+    if any((place / "node_modules").is_dir() for place in (folder.path, *folder.path.parents)):
+        return str(folder.path)
+    return str(folder.for_code([("node_modules", "read")]).directory)

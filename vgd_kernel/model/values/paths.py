@@ -19,7 +19,7 @@ from math import isfinite
 from typing import Any
 
 from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.js.kinds import ObjectValue
+from vgd_kernel.model.js.kinds import ArrayValue, ObjectValue
 from vgd_kernel.model.js.text import code_units
 from vgd_kernel.model.js.values import number_text, to_number, to_text
 from vgd_kernel.model.message import UNDEFINED
@@ -239,6 +239,8 @@ def read(value: Any, key: Any) -> Any:
     if isinstance(value, (list, str, bytes, tuple, bytearray)):
         if key == "length":
             return len(code_units(value) if isinstance(value, str) else value)
+        if type(value) is ArrayValue and key in value.named:
+            return value.named[key]
         index = key if type(key) is int else int(key) if _is_index(key) else -1
         return value[index] if 0 <= index < len(value) else UNDEFINED
     return UNDEFINED

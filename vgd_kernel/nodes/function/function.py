@@ -67,13 +67,14 @@ class Function(Node):
 
     **On start** runs once before the first message. **On stop** runs when the node is stopped.
 
-    JavaScript runs in an isolated V8 engine. If you add **Modules** (Node.js built-ins, or npm
-    packages installed with the palette manager or next to the flows), it runs in Node.js,
-    restricted by the `code_files` and `code_network` settings. Without Node.js, the common parts of
-    `crypto`, `path`, `os`, `querystring`, `url`, `events`, `assert`, `stream`, `zlib` and `fs`
-    still work. The code is stopped after the **Timeout** (10 seconds by default). In Python, use
-    `global_` instead of `global`. TypeScript types are stripped, not checked. Enums are supported,
-    but namespaces are not.
+    JavaScript runs in an isolated V8 engine, or in Node-RED's runtime where the result could
+    differ, such as with `this`, classes, or context objects that messages carry. If you add
+    **Modules** (Node.js built-ins, or npm packages installed with the palette manager or next to
+    the flows), it runs in Node.js, restricted by the `code_files` and `code_network` settings.
+    Without Node.js, the common parts of `crypto`, `path`, `os`, `querystring`, `url`, `events`,
+    `assert`, `stream`, `zlib` and `fs` still work. The code is stopped after the **Timeout** (10
+    seconds by default). In Python, use `global_` instead of `global`. TypeScript types are
+    stripped, not checked. Enums are supported, but namespaces are not.
     """
 
     spec = NodeSpec(

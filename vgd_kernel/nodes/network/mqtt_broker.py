@@ -54,8 +54,8 @@ class MqttBroker(NodeWithCredentials):
     them, a crash can give a message the ID of an earlier one with the same topic and payload.
 
     The node reconnects automatically. While it is disconnected, up to 1,000 messages with QoS 1 and
-    2 are queued, and messages with QoS 0 are dropped. The username and password are stored as
-    credentials.
+    2 are queued, and messages with QoS 0 are dropped, except during the first attempt to connect.
+    The username and password are stored as credentials.
 
     If the broker rejects a message (because of its size, QoS or retain flag), the **mqtt out** node
     raises an error. If it rejects a subscription, the **mqtt in** node does. When a flow publishes

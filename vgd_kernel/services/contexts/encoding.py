@@ -11,6 +11,7 @@ import datetime
 from collections.abc import Callable, Iterable
 from typing import Any
 
+from vgd_kernel.model.js.kinds import ArrayValue, BigInt, ErrorValue, Lent, ObjectValue
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.values.table_values import native_value
 
@@ -18,11 +19,12 @@ Encode = Callable[[Any], bytes]
 Decode = Callable[[bytes], Any]
 
 _INTEGER, _TUPLE, _SET, _FROZEN_SET, _DATETIME, _DATE, _TIME, _DELTA, _UNDEFINED, _TEXT = range(10)
+_JAVASCRIPT = 32
 """Codes of the extensions: part of what is stored, never to be changed."""
 
 
-def encode(value: Any) -> bytes:
-    """Encode a value.
+def encode(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
+    """Encode a value; ``default`` replaces `extend`.
 
     Raises:
         ValueError: The value has an unsupported type or contains itself.
@@ -31,15 +33,61 @@ def encode(value: Any) -> bytes:
 
     try:
         packed: bytes = msgpack.packb(
-            value, default=extend, strict_types=True, unicode_errors="strict"
+            value, default=default or extend, strict_types=True, unicode_errors="strict"
         )
     except UnicodeEncodeError:
-        return _encode_surrogates(value)
+        return _encode_surrogates(value, default)
     except (ValueError, RecursionError):
         raise ValueError("it is nested too deeply or contains itself") from None
     except (TypeError, OverflowError) as error:
         raise ValueError(str(error)) from None
     return packed
+
+
+def encode_context(value: Any) -> bytes:
+    """Like `encode`, but a JavaScript value keeps its type, or else is rejected."""
+    return encode(value, _extend_javascript)
+
+
+def _extend_javascript(value: Any) -> Any:
+    import msgpack
+
+    parts: list[Any]
+    if isinstance(value, Lent):
+        raise TypeError("a JavaScript function or symbol does not outlive its process")
+    if isinstance(value, ObjectValue):
+        if value.kind == "instance":
+            raise TypeError(f"an object of the class {value.name} does not outlive its process")
+        parts = [value.kind, value.held, dict(value)]
+    elif isinstance(value, ArrayValue):
+        parts = ["array", len(value), value.properties()]
+    elif isinstance(value, ErrorValue):
+        parts = ["error", dict(value)]
+    elif isinstance(value, BigInt):
+        parts = ["bigint", int(value)]
+    else:
+        return extend(value, encode_context)
+    return msgpack.ExtType(_JAVASCRIPT, encode_context(parts))
+
+
+def _javascript(data: bytes, decode: Decode) -> Any:
+    value: Any
+    match decode(data):
+        case ["bigint", number]:
+            return BigInt(number)
+        case ["array", length, properties]:
+            value = ArrayValue()
+            value.fill(length, properties)
+        case ["error", properties]:
+            value = ErrorValue("")
+            value.update(properties)
+        case [kind, held, properties]:
+            value = ObjectValue(kind)
+            value.held = held
+            value.update(properties)
+        case _:
+            raise ValueError("invalid stored value: unknown JavaScript type")
+    return value
 
 
 def decode(data: bytes) -> Any:
@@ -121,6 +169,7 @@ _READERS: dict[int, Callable[[bytes, Decode], Any]] = {
     _DELTA: lambda data, decode: datetime.timedelta(*decode(data)),
     _UNDEFINED: lambda data, decode: UNDEFINED,
     _TEXT: lambda data, decode: data.decode("utf-8", "surrogatepass"),
+    _JAVASCRIPT: _javascript,
 }
 
 
@@ -136,9 +185,9 @@ def restore(code: int, data: bytes, decode: Decode = decode) -> Any:
     return read(data, decode)
 
 
-def _encode_surrogates(value: Any) -> bytes:
+def _encode_surrogates(value: Any, default: Callable[[Any], Any] | None) -> bytes:
     try:
-        return encode(escape_surrogates(value))
+        return encode(escape_surrogates(value), default)
     except RecursionError:
         raise ValueError("it is nested too deeply or contains itself") from None
 
@@ -152,6 +201,8 @@ def escape_surrogates(value: Any) -> Any:
             value.encode()
         except UnicodeEncodeError:
             return msgpack.ExtType(_TEXT, value.encode("utf-8", "surrogatepass"))
+        return value
+    if isinstance(value, ObjectValue) and not value:  # a Map or Set is encoded separately
         return value
     if isinstance(value, dict):
         return {escape_surrogates(key): escape_surrogates(item) for key, item in value.items()}

@@ -46,6 +46,7 @@ class LocalFiles:
             PlatformError: The folder cannot be created or read.
         """
         self.synchronize: Callable[[ScopeId], None] = lambda scope: None
+        self.exact: Callable[[ScopeId, Any], Any] = lambda scope, key: self.values[scope][key]
         self._folder = folder
         self._stamps: dict[ScopeId, _Stamp | None] = {}
         self._circular: set[ScopeId] = set()

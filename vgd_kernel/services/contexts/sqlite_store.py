@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.runtime.context_stores import ScopeId
-from vgd_kernel.services.contexts.encoding import decode, encode
+from vgd_kernel.services.contexts.encoding import decode, encode_context
 from vgd_kernel.services.contexts.write_behind import WriteBehind
 from vgd_kernel.system.sqlite import Database
 
@@ -101,6 +101,7 @@ class SqliteStore:
             PlatformError: The file is something else, or cannot be used.
         """
         self.synchronize: Callable[[ScopeId], None] = lambda scope: None
+        self.exact: Callable[[ScopeId, Any], Any] = lambda scope, key: self.values[scope][key]
         self._name = name
         self._file = ValueFile(path)
         self.values: dict[ScopeId, dict[Any, Any]] = {}
@@ -134,7 +135,7 @@ class SqliteStore:
     def _encode(self, key: Key) -> bytes | None:
         self.synchronize(key[1])
         values = self.values.get(key[1], {})
-        return encode(values[key[2]]) if key[2] in values else None
+        return encode_context(self.exact(*key[1:])) if key[2] in values else None
 
     async def flush(self) -> bool:
         """Write what changed so far; False when it could not be written."""

@@ -8,6 +8,7 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.state.contexts import GLOBAL
+from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.values.preview import preview
 from vgd_kernel.model.values.serialize import from_jsonable
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
@@ -48,7 +49,19 @@ def context_questions(run: Callable[[], Run], values: ValueCache) -> Mapping[str
         run().contexts.delete(scope, path, store)
         return read(scope, store)
 
+    def clear(keys: list[str]) -> list[str]:
+        """Delete these keys, or else all, from every scope and store; return the deleted ones."""
+        deleted = set()
+        for store in run().contexts.stores.values():
+            for scope in tuple(store.last_known):
+                for key in [key for key in store.keys(scope) if key in keys or not keys]:
+                    store.claim(scope, key)
+                    store.put(scope, key, UNDEFINED)
+                    deleted.add(str(key))
+        return sorted(deleted)
+
     return {
+        "context.clear": clear,
         "context.list": ReadOnly(listed),
         "context.read": ReadOnly(read),
         "context.set": write,

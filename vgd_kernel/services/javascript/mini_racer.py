@@ -158,13 +158,13 @@ class MiniRacerIsolate:
     def _provide_module(self, engine: _Engine, module: str) -> None:
         from vgd_kernel.services.javascript.modules import loading  # few isolates need it
 
-        for name in loading.bundles_of(module):
-            self.provide(name)
-        for folder in loading.folders_of(module):
-            if f"modules/{folder}" not in engine.parts:
-                engine.functions.update(loading.functions(folder))
-                self.evaluate(loading.script(folder))
-                engine.parts.add(f"modules/{folder}")
+        for name in loading.parts_of(module):
+            if not name.endswith("/"):
+                self.provide(name)
+            elif name not in engine.parts:
+                engine.functions.update(loading.functions(name[:-1]))
+                self.evaluate(loading.script(name[:-1]))
+                engine.parts.add(name)
 
     def _why(self, end: EndedError, timeout_s: float) -> Exception:
         if end.stuck:

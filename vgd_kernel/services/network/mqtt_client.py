@@ -84,6 +84,7 @@ class ReconnectingClient:
         self._session = Session(options.version)
         self._link: Link | None = None
         self._closing = self.is_resumed = False
+        self._early: list[tuple[MqttMessage, Done]] | None = []  # None after the first attempt
         self._reads = True
         self._takes_more = True
         self._room_changed: Callable[[bool], None] = lambda room: None
@@ -92,14 +93,27 @@ class ReconnectingClient:
     # the interface for nodes
 
     def publish(self, message: MqttMessage, done: Done) -> None:
-        """Send a message. While disconnected, QoS 1 and 2 are queued and QoS 0 is dropped."""
-        link = self._link
+        """Send a message. While disconnected, QoS 1 and 2 are queued and QoS 0 is dropped.
+
+        All messages wait for the first attempt to connect, which those sent at startup may outrun.
+        """
+        link, early = self._link, self._early
+        if link is None and early is not None and len(early) < WAITING_LIMIT:
+            early.append((message, done))
+            return
+        if link is None:
+            self._publish_early()
         packet = self._session.outbox.publish(message, done, connected=link is not None)
         if link is not None:
             if packet is not None:
                 link.write(packet)
             elif self._takes_more:
                 self._update_pressure()
+
+    def _publish_early(self) -> None:
+        early, self._early = self._early, None
+        for message, done in early or ():
+            self.publish(message, done)
 
     def on_room(self, call: Callable[[bool], None]) -> None:
         """Set the back-pressure callback: False to pause publishing, True to resume."""
@@ -156,6 +170,7 @@ class ReconnectingClient:
         self._task.cancel()
         with contextlib.suppress(asyncio.CancelledError):
             await self._task
+        self._publish_early()
         self._session.outbox.give_up()
 
     # the connection
@@ -175,6 +190,7 @@ class ReconnectingClient:
                 self._listener.failed(str(error) or type(error).__name__)
             else:
                 await self._serve(link, resumed=resumed)
+            self._publish_early()
             if not self._closing:
                 await asyncio.sleep(self._options.reconnect_s)
 
@@ -203,6 +219,7 @@ class ReconnectingClient:
             link.read(on=self._reads)
             for packet in in_flight:
                 link.write(packet)
+            self._publish_early()
             self._update_pressure()
             reason = await link.lost
             if link.cut and not self._closing:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import datetime
 import itertools
+import json
 import math
 from collections import deque
 from collections.abc import Iterable, Mapping
@@ -21,6 +22,7 @@ import msgpack
 
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.js.kinds import (
+    ArrayValue,
     BigInt,
     ErrorValue,
     FunctionValue,
@@ -65,6 +67,7 @@ class Form(IntEnum):
     INSTANCE = 22  # Node.js's number, name of the class, properties
     LENT = 23  # Node.js's number, typeof, text
     HELD = 24  # Python's number, name of the class, properties or nil
+    ARRAY = 25  # length, properties; for an array with holes or named keys
 
 
 _MARKS = {form: msgpack.ExtType(form, b"") for form in Form}
@@ -137,6 +140,8 @@ class Codec:
             return Form.ERROR, (), value
         if isinstance(value, HttpRequest):
             return Form.HELD, self._hold(value), value
+        if isinstance(value, ArrayValue):
+            return Form.ARRAY, (len(value),), value.properties()
         if isinstance(value, (dict, list, tuple)):
             return None, (), value
         if isinstance(value, (set, frozenset)):
@@ -169,6 +174,10 @@ class Codec:
         match code:
             case Atom.UNDEFINED:
                 return UNDEFINED
+            case Atom.DATE if data.startswith(b"["):  # one that Python lacks
+                date, (ms, *texts) = ObjectValue("date"), json.loads(data)
+                date.held = [float(ms), *texts]
+                return date
             case Atom.DATE:
                 return _EPOCH + int(data) * _MILLISECOND
             case Atom.BIGINT:
@@ -200,7 +209,9 @@ class Codec:
         form, *head, parts = value
         target = self._shell(form, head, parts)
         seen.append(target)
-        if isinstance(parts, dict):
+        if form is Form.ARRAY:
+            target.fill(head[0], self._filled({}, parts, seen))
+        elif isinstance(parts, dict):
             properties = self._filled({}, parts, seen)
             target.clear()
             target.update(properties)
@@ -215,6 +226,8 @@ class Codec:
         match form:
             case Form.ERROR:
                 return ErrorValue("")
+            case Form.ARRAY:
+                return ArrayValue()
             case Form.TYPED:
                 return ObjectValue.array(head[0], parts)
             case Form.HELD:
@@ -277,6 +290,8 @@ def _atom(value: Any) -> Any:
         return value
     if value is UNDEFINED:
         return msgpack.ExtType(Atom.UNDEFINED, b"")
+    if isinstance(value, ObjectValue) and value.kind == "date":
+        return msgpack.ExtType(Atom.DATE, to_text(value.held[0]).encode())
     if isinstance(value, (dict, list)):
         return NotImplemented
     if (own := native_value(value)) is not value:

@@ -4,6 +4,7 @@ import type { CSSProperties, JSX } from 'react';
 import { packageOf } from '../../model/packages.js';
 import { OverrideBadge } from '../changes/Overrides.js';
 import { useEditor, useLive, useServices } from '../context.js';
+import { engineText } from '../EngineBadge.js';
 import { untouchedNodes } from '../form/untouched.js';
 import { FreshnessBadge } from './Freshness.js';
 import { countText, percentText } from './format.js';
@@ -22,6 +23,7 @@ export function NodeBadges(props: BadgesProps): JSX.Element {
       <span className="vgd-badges">
         <OverrideBadge id={id} />
         <FreshnessBadge id={id} />
+        <Engine id={id} />
         <Count id={id} />
         <Problems {...props} />
       </span>
@@ -30,6 +32,15 @@ export function NodeBadges(props: BadgesProps): JSX.Element {
 }
 
 /** Shown from two messages on. A table passes each step as one. */
+function Engine({ id }: { id: string }): JSX.Element | null {
+  const engine = useLive(useServices().live, store => store.engines(), 'engines').get(id);
+  return engine ? (
+    <span className="vgd-badge" title={engineText(engine)} data-testid={`engine-${id}`}>
+      {engine.name}
+    </span>
+  ) : null;
+}
+
 function Count({ id }: { id: string }): JSX.Element | null {
   const node = useLive(useServices().live, store => store.node(id), `node:${id}`);
   const count = Math.max(

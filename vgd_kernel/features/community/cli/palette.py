@@ -1,8 +1,9 @@
-"""``vgd palette search|add|list|remove``: packages of community nodes from npm."""
+"""``vgd palette search|add|list|remove|runtime``: packages of community nodes from npm."""
 
 from __future__ import annotations
 
 import argparse
+import json
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -18,7 +19,7 @@ NAME = "palette"
 HELP = "search, install, list and remove community node packages from npm"
 PERMISSION = {
     "search": "palette:read", "add": "palette:change", "list": "palette:read",
-    "remove": "palette:change",
+    "remove": "palette:change", "runtime": "",
 }  # fmt: skip
 
 Json = dict[str, Any]
@@ -40,6 +41,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--scripts", action="store_true", help="run the packages' install scripts without prompting"
     )
     verbs.add_parser("list", help="list the installed packages")
+    verbs.add_parser("runtime", help="install Node-RED's runtime on this machine")
     remove = verbs.add_parser("remove", help="remove packages")
     remove.add_argument("packages", nargs="+", metavar="PACKAGE", help="name of the package")
     for verb in (add, remove):
@@ -49,6 +51,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb. Returns 1 if a package was not installed."""
+    if arguments.verb == "runtime":
+        return _install_runtime(arguments)
     with _manager(arguments.space) as ask:
         match arguments.verb:
             case "search":
@@ -61,6 +65,16 @@ def run(arguments: argparse.Namespace) -> int:
                 for name in arguments.packages:
                     ask("remove", {"name": name})
         _show_installed(ask("list", {})["packages"], as_json=arguments.json)
+    return 0
+
+
+def _install_runtime(arguments: argparse.Namespace) -> int:
+    from vgd_kernel.features.community.installed import community_types
+
+    if arguments.space:
+        raise PackageError("The runtime is installed per machine. Run this without --space.")
+    folder = str(community_types().installation.ensure_runtime())
+    print(json.dumps({"folder": folder}) if arguments.json else f"Installed in {folder}")
     return 0
 
 

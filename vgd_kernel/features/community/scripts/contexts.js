@@ -52,6 +52,13 @@ const probe = new (class extends codec.Packer {
 
 const isObject = value => typeof value === 'object' && value !== null;
 
+/** Return a digest of what Python sees of a value, and its size in bytes. */
+function digestOf(value) {
+  probe.at = 0;
+  probe.frame(value);
+  return { digest: hash('sha256', probe.bytes.subarray(0, probe.at)), size: probe.at };
+}
+
 /** One top-level key. `isAway`: Python has it, and what is here may be out of date. */
 class Key {
   size = 0;
@@ -282,6 +289,7 @@ function configure(settings, fromRuntime, journalFile) {
 
 module.exports = {
   configure,
+  digestOf,
   recall,
   remove: (...place) => removed.push(place),
   saveAll,

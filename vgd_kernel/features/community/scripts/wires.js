@@ -11,6 +11,7 @@ const codec = require('../../../services/nodejs/scripts/codec');
 const contexts = require('./contexts');
 const core = require('./core');
 const nextTurn = require('./turns');
+const originals = require('./originals');
 const web = require('./web');
 const { HopTracker, Hop, openCount } = require('./deliveries');
 
@@ -44,9 +45,10 @@ function outgoing(msg) {
 }
 
 /** Send a message to Python. One that cannot be serialized becomes an error of the node. */
-function cross(node, notify, call, msg) {
+function cross(node, notify, call, msg, receivers = []) {
   try {
     notify(...call, outgoing(msg));
+    if (receivers.length) originals.remember(msg, receivers);
   } catch (error) {
     node.error(error, { _msgid: msg._msgid });
   }
@@ -192,6 +194,7 @@ function run(hop) {
 
 /** Take a message from Python. */
 function deliver(number, node, msg) {
+  originals.restore(msg, node.id);
   Object.assign(msg, requests.get(msg.res));
   if (node.type === 'inject' && msg[GIVEN_KEY]) {
     const overrides = msg[GIVEN_KEY];
@@ -214,10 +217,18 @@ function carry({ source, destination, msg }) {
   if (!wired || !port) return false;
   if (port.level === STEPS) {
     if (destination.id === firstRunning(source.node, source.port))
-      cross(source.node, border.notify, ['send', source.id, source.port, causeNumber()], msg);
+      cross(source.node, border.notify, ['send', source.id, source.port, causeNumber()], msg, [
+        destination.id
+      ]);
   } else if (wired.isRemote) {
     const notify = wired.canWait ? border.notifyLater : border.notify;
-    cross(source.node, notify, ['pass', source.id, destination.id], msg);
+    cross(
+      source.node,
+      notify,
+      ['pass', source.id, destination.id],
+      msg,
+      destination.node.wires.flat()
+    );
   } else nextTurn(run, new Hop(wired, msg, cause?.msg && cause.delivery));
   return true;
 }

@@ -6,8 +6,9 @@ import argparse
 
 from vgd_kernel.cli import durations
 from vgd_kernel.cli.remote import server
+from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.deployments.cli.rollout import explain_timeout, print_deployment
-from vgd_kernel.model.telemetry.faults import shown
+from vgd_kernel.model.telemetry.faults import START_LIMIT_S, shown
 
 NAME = "start"
 HELP = "restart a stopped deployment from its last revision"
@@ -20,12 +21,25 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--wait", type=durations.seconds, default=10.0, metavar="S",
         help="seconds to wait for a worker to run it (default: 10); 0 returns immediately",
     )  # fmt: skip
+    parser.add_argument(
+        "--clear-context", nargs="*", metavar="KEY",
+        help="delete these context values, or all of them, and restart the deployment's nodes",
+    )  # fmt: skip
 
 
 def run(arguments: argparse.Namespace) -> int:
     """Start the deployment, wait, and print its status. Return 1 if it is failed or degraded."""
     with server() as client:
         client.start(arguments.name)
+        if arguments.clear_context is not None:
+            client.settle(arguments.name, timeout_s=max(arguments.wait, START_LIMIT_S))
+            keys = client.ask(
+                arguments.name, "", "context.clear", {"keys": arguments.clear_context}
+            )
+            say(f"Deleted from the context: {', '.join(keys) or 'nothing'}", error=True)
+            client.stop(arguments.name)  # On Start code runs again, and timers end
+            client.settle(arguments.name, timeout_s=START_LIMIT_S)
+            client.start(arguments.name)
         deployment = client.settle(arguments.name, timeout_s=arguments.wait)
     print_deployment(deployment, ("name", "revision", "state", "reason"), as_json=arguments.json)
     if arguments.wait > 0:

@@ -69,7 +69,9 @@ class QuestionsHandler(VGDHandler):
         body = self.body(QuestionBody)
         is_marked = wants_marked_numbers(self)
         deployments = (await self.platform())[Deployments]
-        if not body.node and body.question.startswith(("calls.", "graph.", "person.")):
+        if not body.node and body.question.startswith(
+            ("calls.", "graph.", "person.", "context.clear")
+        ):
             value = await deployments.ask(name, body.question, body.args)
         else:
             node = await deployments.node_id(name, body.node)

@@ -17,13 +17,12 @@ from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.lifecycle.deployment import Deployed
 from vgd_kernel.engine.planning.compile import NodePlan, Plan, compile_flow
 from vgd_kernel.engine.planning.differences import DeployKind, References, differences
-from vgd_kernel.engine.planning.islands import Guarantees, find_islands
+from vgd_kernel.engine.planning.islands import Guarantees, choose_engines
 from vgd_kernel.engine.state.contexts import GLOBAL
 from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.features.nodered.processes.child import Child
 from vgd_kernel.features.nodered.processes.planner import MAIN, ProcessPlan, plan_processes
 from vgd_kernel.features.nodered.processes.values import Value, owners_of, park, put, take
-from vgd_kernel.model.catalog.community import NodeRedDemand
 from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.errors import FlowError, FlowInvalidError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
@@ -251,8 +250,7 @@ class SpreadRun:
         return whole
 
     def _islands(self, whole: Plan) -> Collection[str]:
-        demand = self._options.services.get(NodeRedDemand)
-        return find_islands(whole, Guarantees(), demand.reason).reasons if demand else ()
+        return choose_engines(whole, Guarantees(), self._options.services).reasons
 
     def _adopt(self, whole: Plan, plan: ProcessPlan) -> None:
         self._whole, self._plan, self._owners = whole, plan, owners_of(whole.flow)

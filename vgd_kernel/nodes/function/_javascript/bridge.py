@@ -1,7 +1,8 @@
 """Serializes values as JSON between Python and a JavaScript engine.
 
 Values that JSON cannot express are ``{"$vgd": kind, ...}``: ``b`` bytes (base64), ``d`` date (ms),
-``n`` non-finite number (string), ``h`` handle of an object that stays in Python, ``o`` the first
+``n`` non-finite number or -0 (string), ``a`` array with holes or named keys,
+ ``h`` handle of an object that stays in Python, ``o`` the first
 and ``r`` each later occurrence of a shared object, ``u`` undefined, ``e`` an Error, ``i`` a BigInt,
 ``l`` and ``k`` other values of `model.js.kinds`, ``q`` an HTTP request that the host owns, ``m``
 the changes to a partially sent message, ``p`` the changes to its request, ``x`` a function of
@@ -26,6 +27,7 @@ import msgspec
 from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.context import Scope
 from vgd_kernel.model.js.kinds import (
+    ArrayValue,
     BigInt,
     ErrorValue,
     FunctionValue,
@@ -179,7 +181,8 @@ class Bridge:
             return None
         if isinstance(value, ErrorValue):
             held = {key: self._packed(item, counts, ids) for key, item in value.items()}
-            return {"$vgd": "e", "v": held}
+            is_own = value.lent is not None and value.lent in self.lent
+            return {"$vgd": "e", "v": held, "i": value.lent.number if value.lent and is_own else 0}
         if isinstance(value, HttpRequest):
             self._requests[id(value)] = value
             items = {key: self._packed(item, counts, ids) for key, item in value.items()}
@@ -205,11 +208,14 @@ class Bridge:
         if shared:
             ids[id(value)] = len(ids)
         packed: Any
-        if isinstance(value, dict):
+        if isinstance(value, (dict, ArrayValue)):
+            properties = value.properties() if isinstance(value, ArrayValue) else value
             packed = {
                 str(key): {"$vgd": "u"} if item is UNDEFINED else self._packed(item, counts, ids)
-                for key, item in value.items()
+                for key, item in properties.items()
             }
+            if isinstance(value, ArrayValue):
+                return {"$vgd": "a", "i": ids.get(id(value)), "v": packed, "n": len(value)}
         else:
             packed = [
                 {"$vgd": "u"} if item is UNDEFINED else self._packed(item, counts, ids)
@@ -258,14 +264,21 @@ class Bridge:
             case "d":
                 return utc_datetime((value["v"] or 0) / 1000)
             case "n":
-                return whole(float(value["v"].replace("Infinity", "inf")))
+                return whole(number) if (number := float(value["v"])) else number
             case "h":
-                number = value["v"]
-                return self._handles.get(number) if number >= 0 else self._responses.get(number)
+                handle = value["v"]
+                return self._handles.get(handle) if handle >= 0 else self._responses.get(handle)
             case "u":
                 return UNDEFINED
             case "e":
-                return ErrorValue(value["v"].pop("message"), **value["v"])
+                error = ErrorValue("")
+                error.update(value["v"])
+                error.lent = self.borrow(Lent, value["i"]) if value.get("i") else None
+                return error
+            case "a":
+                array = known[value.get("i")] = ArrayValue()
+                array.fill(value["n"], self._revived(value["v"], known))
+                return array
             case "q":
                 return self._request(value["i"], self._revived(value["v"], known))
             case "p":

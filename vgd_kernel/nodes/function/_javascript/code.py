@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError
 from vgd_kernel.model.js.libraries import engine_for
-from vgd_kernel.model.js.sidecar import FALLBACK_MODULES, Sidecars
+from vgd_kernel.model.js.sidecar import FALLBACK_MODULES, ISOLATE_MODULES, Sidecars
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.security.module_rules import module_rules
 from vgd_kernel.model.services import JavaScript, JavaScriptFactory, limits_of
@@ -30,9 +30,6 @@ _PARAMETERS = (
 _FILE_MODULES = frozenset({"child_process", "fs", "fs/promises"})
 """Modules with file access, which the ``code_files`` setting can disable."""
 
-_IN_ISOLATE = frozenset({"buffer", "perf_hooks", "timers", "timers/promises", "util"})
-"""Modules that every isolate has: they contain only the standard globals and a clock."""
-
 _MODULE = re.compile(r"(node:|@[\w.~-]+/)?[\w~-][\w.~-]*(/.+)?")
 
 CODES = ("func", "initialize", "finalize")
@@ -47,7 +44,7 @@ LOAD_S = 60.0
 def modules_to_load(libs: Sequence[Library]) -> list[str]:
     """Return the modules that an isolate does not have from the start."""
     names = (library.module.removeprefix("node:") for library in libs)
-    return [name for name in names if name not in _IN_ISOLATE]
+    return [name for name in names if name not in ISOLATE_MODULES]
 
 
 def runs_in_nodejs(libs: Sequence[Library], service: FindService, *, confined: bool) -> bool:

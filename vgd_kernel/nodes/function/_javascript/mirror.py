@@ -128,6 +128,10 @@ class ScopeMirror:
             except VgdError as error:
                 logger.error("Using an earlier version of the context value %r: %s", each, error)
 
+    def exact(self, key: Any, copy: Any) -> Any:
+        """Return an engine's version of a value if the store's copy lacks something of it."""
+        return next((each.exact(key) for each in self.replicas if each.is_live(key)), copy)
+
     def expose(self) -> None:
         """Synchronize, and expect that top-level values are replaced without notice."""
         self.synchronize()

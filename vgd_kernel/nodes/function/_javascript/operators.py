@@ -1,7 +1,7 @@
 """Python versions of JavaScript's operators and built-ins, for values where they match V8.
 
 Integers are exact below 2^53, and integral results are ints, as they are from the isolate. Negative
-zero is observable only through division by zero, which is left to V8.
+zero is left to V8.
 """
 
 from __future__ import annotations
@@ -45,18 +45,21 @@ def number(value: Any) -> int | float:
         if -_SAFE < value < _SAFE:
             return value  # type: ignore[no-any-return]  # it is an int
     elif kind is float:
-        return value  # type: ignore[no-any-return]  # likewise
+        if value or math.copysign(1, value) > 0:
+            return value  # type: ignore[no-any-return]  # likewise
     elif kind is bool or value is None:
         return int(bool(value))
     elif value is UNDEFINED:
         return math.nan
     elif kind is str and _NUMERAL.match(value):
-        return whole(float(value))
+        return whole(number(float(value)))
     raise UncertainError
 
 
-def result(value: int | float) -> int | float:
-    """Return a computed number, or raise if it may be inexact."""
+def result(value: int | float, left: float = 0, right: float = 0) -> int | float:
+    """Return a computed number, or raise if it may be inexact, or be -0 given its operands."""
+    if not value and (left < 0 or right < 0):
+        raise UncertainError
     if value.__class__ is float:
         value = whole(value)
     if value.__class__ is int and not -_SAFE < value < _SAFE:
@@ -98,17 +101,17 @@ def minus(left: Any, right: Any) -> int | float:
 
 def times(left: Any, right: Any) -> int | float:
     """Return ``left * right``."""
-    return result(number(left) * number(right))
+    return result((left := number(left)) * (right := number(right)), left, right)
 
 
 def over(left: Any, right: Any) -> int | float:
     """Return ``left / right``."""
-    return result(number(left) / number(right))
+    return result((left := number(left)) / (right := number(right)), left, right)
 
 
 def remainder(left: Any, right: Any) -> int | float:
     """Return ``left % right``, which has the sign of the left one."""
-    return result(math.fmod(number(left), number(right)))
+    return result(math.fmod(left := number(left), number(right)), left)
 
 
 def same(left: Any, right: Any) -> bool:
@@ -303,7 +306,7 @@ def _now() -> int:
 def _round(value: Any) -> int | float:
     parsed = number(value)
     below = math.floor(parsed)
-    return result(below + (parsed - below >= 0.5))
+    return result(below + (parsed - below >= 0.5), parsed)
 
 
 def _extreme(find: Callable[[list[Any]], Any]) -> Callable[..., Any]:
@@ -326,7 +329,7 @@ def _parse_int(value: Any, base: Any = 10) -> int | float:
     parsed = _parse_float(value)
     if base != 10 or (parsed.__class__ is float and abs(parsed) < 1e-6):  # that one is "1e-7"
         raise UncertainError
-    return result(math.trunc(parsed))
+    return result(math.trunc(parsed), parsed)
 
 
 def _is_array(value: Any) -> bool:
@@ -366,13 +369,13 @@ FUNCTIONS = {
     "Boolean": Callee(truthy),
     "Date.now": Callee(_now, 0, 0),
     "Math.abs": Callee(lambda value: result(abs(number(value)))),
-    "Math.ceil": Callee(lambda value: result(math.ceil(number(value)))),
+    "Math.ceil": Callee(lambda value: result(math.ceil(value := number(value)), value)),
     "Math.floor": Callee(lambda value: result(math.floor(number(value)))),
     "Math.max": Callee(_extreme(max), 1, _MAX_ARGUMENTS),
     "Math.min": Callee(_extreme(min), 1, _MAX_ARGUMENTS),
     "Math.round": Callee(_round),
     "Math.sqrt": Callee(lambda value: result(math.sqrt(number(value)))),
-    "Math.trunc": Callee(lambda value: result(math.trunc(number(value)))),
+    "Math.trunc": Callee(lambda value: result(math.trunc(value := number(value)), value)),
     "Number": Callee(number),
     "String": Callee(text),
     "isNaN": Callee(lambda value: math.isnan(number(value))),

@@ -7,13 +7,15 @@ import json
 import logging
 import re
 from collections.abc import Collection, Sequence
+from contextlib import suppress
 from time import thread_time
 from typing import TYPE_CHECKING, Any, cast
 
 import msgspec
 
 from vgd_kernel.model import UNDEFINED, Context
-from vgd_kernel.model.errors import ExpressionError, NodeMemoryError
+from vgd_kernel.model.errors import ExpressionError, NodeMemoryError, VgdError
+from vgd_kernel.model.js.kinds import ArrayValue, ObjectValue
 from vgd_kernel.model.message import clone_value
 from vgd_kernel.model.runtime.context_stores import MirroredScope
 from vgd_kernel.model.services import JavaScript
@@ -130,8 +132,7 @@ class Replica:
         for other in self.mirror.replicas:
             is_isolate = other.engine.bridge is self.engine.bridge.isolate
             if is_isolate and key in other.lossy and key not in self.lossy:
-                other.refresh((key,))
-                return other.engine.value_of(other._request("exact", key))
+                return other.exact(key)
         return value
 
     def patch(self, key: Any, patches: list[list[Any]]) -> None:
@@ -194,6 +195,7 @@ class Replica:
             self.engine.contend(key)
         elif kind in ("scalar", "delete"):
             self._collections.discard(key)
+            self.lossy.discard(key)
             if kind == "delete":
                 self.linked.discard(key)
             mirror.replace(self, key, arguments[0] if arguments else UNDEFINED)
@@ -235,7 +237,19 @@ class Replica:
     def has_live_values(self) -> bool:
         """Return whether closing it would reduce a Map, an instance or a function to plain data."""
         self.mirror.synchronize()
-        return any(key in self.mirror.shared and key not in self.stale for key in self.lossy)
+        return any(map(self.is_live, self.lossy))
+
+    def is_live(self, key: Any) -> bool:
+        """Return whether only this engine has the exact version of a value."""
+        return key in self.lossy and key in self.mirror.shared and key not in self.stale
+
+    def exact(self, key: Any) -> Any:
+        """Return a value with its types; if they cannot be fetched, one that no store accepts."""
+        with suppress(VgdError):
+            self.refresh((key,))
+            if self.engine.isolates and (text := self._request("exact", key)):
+                return self.engine.value_of(text)
+        return ObjectValue("instance", name="Map, Set or similar")
 
     def close(self) -> None:
         """Fetch what only the engine has, and leave the mirror."""
@@ -243,6 +257,8 @@ class Replica:
         for key in [key for key, leader in mirror.ahead.items() if leader is self]:
             mirror.synchronize(key)
             mirror.ahead.pop(key, None)
+        for key in filter(self.is_live, tuple(self.lossy)):
+            mirror.store.originals[mirror.scope, key] = mirror.shared[key], self.exact(key)
         mirror.replicas.remove(self)
         self.engine.linking.discard(self)
         if not mirror.replicas:
@@ -446,11 +462,11 @@ def _mark(keys: set[Any], key: Any, is_member: bool) -> None:
 
 
 def _has_string_keys(value: Any) -> bool:
-    """Return whether JavaScript's paths fit a value: it has no tuples, and only strings as keys."""
+    """Return whether JavaScript's paths fit a value: only lists, and dicts with string keys."""
     waiting, seen = [value], set()
     while waiting:
         item = waiting.pop()
-        if isinstance(item, tuple):
+        if isinstance(item, (tuple, ObjectValue, ArrayValue)):
             return False
         if isinstance(item, (dict, list)) and id(item) not in seen:
             seen.add(id(item))

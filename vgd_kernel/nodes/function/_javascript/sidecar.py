@@ -21,7 +21,7 @@ from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError
 from vgd_kernel.model.js.libraries import engine_for
 from vgd_kernel.model.js.sidecar import CompanionEndedError, Sidecar, Sidecars
 from vgd_kernel.model.python.code_analysis import quoted_paths
-from vgd_kernel.model.runtime.folders import NO_FOLDER, folder_of
+from vgd_kernel.model.runtime.folders import NO_FOLDER, folder_of, module_folder
 from vgd_kernel.model.services import FlowLimits, JavaScript, JavaScriptFactory, limits_of
 from vgd_kernel.nodes.function._javascript.analysis import undeclared_names, without_comments
 from vgd_kernel.nodes.function._javascript.bridge import Bridge, bridge_of
@@ -41,12 +41,9 @@ def code_limits(ctx: Context, code: str = "") -> FlowLimits:
     limits, folder = limits_of(ctx.service), folder_of(ctx.service)
     if folder is NO_FOLDER or not folder.path.is_dir():
         return limits
-    modules = folder.path
-    if not any((place / "node_modules").is_dir() for place in (modules, *modules.parents)):
-        modules = folder.for_code([("node_modules", "read")]).directory
     return replace(
         limits,
-        module_folder=limits.module_folder or str(modules),
+        module_folder=limits.module_folder or module_folder(folder),
         code_folder=str(folder.for_code(quoted_paths(code)).directory),
     )
 

@@ -93,7 +93,7 @@ OPERATIONS = {
 """Templates for the operators that do not short-circuit. The functions are in `operators`."""
 
 _ARITHMETIC = frozenset("+-*/%")
-_SIGNS = {"!": "(not true({}))", "-": "minus(0, {})", "+": "number({})", "typeof": "kind({})"}
+_SIGNS = {"!": "(not true({}))", "-": "times(-1, {})", "+": "number({})", "typeof": "kind({})"}
 _CONSTANTS = {"undefined": "UNDEFINED", "null": "None", "true": "True", "false": "False"}
 _INHERITED = {"constructor", "hasOwnProperty", "isPrototypeOf", "propertyIsEnumerable"}
 _INHERITED |= {"prototype", "toLocaleString", "toString", "valueOf", "$vgd"}

@@ -18,28 +18,23 @@ from vgd_kernel.services.javascript.modules.system import SYSTEM_NAMES, system
 
 Functions = Mapping[str, Callable[..., Any]]
 
-_FOLDERS = {
-    "crypto": ("crypto", "webcrypto"),
-    "fs": ("url", "stream", "fs"),
-    "os": ("os",),
-    "readline": ("stream",),
-    "stream": ("stream",),
-    "url": ("url",),
-    "zlib": ("stream", "zlib"),
+_PARTS = {
+    "assert": ("url", "inspect", "modules"),
+    "crypto": ("crypto/", "webcrypto/"),
+    "events": ("modules",),
+    "fs": ("url", "url/", "modules", "fs/"),
+    "os": ("os/",),
+    "path": ("modules",),
+    "readline": ("modules", "readline/"),
+    "stream": ("modules",),
+    "url": ("url", "url/"),
+    "zlib": ("modules", "zlib/"),
 }
-"""The folders that each module needs besides ``base`` and ``library``, in load order."""
-
-_BUNDLES = {"assert": ("url", "inspect"), "fs": ("url",), "url": ("url",)}
 
 
-def bundles_of(module: str) -> tuple[str, ...]:
-    """Return the bundled parts of Node.js's library that a module builds on."""
-    return _BUNDLES.get(module.partition("/")[0], ())
-
-
-def folders_of(module: str) -> tuple[str, ...]:
-    """Return the folders to load for a module or a submodule, such as ``fs/promises``."""
-    return ("base", "library", *_FOLDERS.get(module.partition("/")[0], ()))
+def parts_of(module: str) -> tuple[str, ...]:
+    """Return the bundles and, with a slash, the folders that a module needs, in load order."""
+    return ("base/", "library/", *_PARTS.get(module.partition("/")[0], ()))
 
 
 def script(folder: str) -> str:

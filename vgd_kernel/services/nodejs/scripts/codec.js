@@ -6,8 +6,8 @@ const { isDeepStrictEqual, types } = require('node:util');
 const { Reader, Writer } = require('./msgpack');
 
 const [UNDEFINED, DATE, BIGINT, UTF16] = [1, 2, 3, 4];
-const [AGAIN, ERROR, SET, MAP, REGEXP, TYPED, INSTANCE, LENT, HELD] = [
-  16, 17, 18, 19, 20, 21, 22, 23, 24
+const [AGAIN, ERROR, SET, MAP, REGEXP, TYPED, INSTANCE, LENT, HELD, ARRAY] = [
+  16, 17, 18, 19, 20, 21, 22, 23, 24, 25
 ];
 const MAX_DEPTH = 200;
 const MAX_BYTES = 256 * 2 ** 20;
@@ -33,11 +33,17 @@ const tooMuch = (seen, limit) =>
 
 const isScalar = value => typeof value === 'string' || typeof value === 'boolean';
 
+/** Whether an array has holes or named keys; `items` refuses one that is too long. */
+function isIrregular(array) {
+  const keys = Object.keys(array);
+  const isDense = keys.length === array.length && (keys.at(-1) ?? '-1') === `${keys.length - 1}`;
+  return !isDense && array.length <= MAX_BYTES;
+}
+
 const staysWhole = value =>
   value instanceof EventEmitter ||
   value instanceof EventTarget ||
   typeof value.hasRef === 'function' ||
-  types.isDate(value) ||
   types.isPromise(value) ||
   types.isAnyArrayBuffer(value) ||
   types.isDataView(value) ||
@@ -90,13 +96,19 @@ class Packer extends Writer {
     if (Buffer.isBuffer(value)) return this.binary(value);
     const prototype = Object.getPrototypeOf(value);
     const isPlain = prototype === null || Object.getPrototypeOf(prototype) === null;
-    if (!isPlain && types.isDate(value) && value >= FIRST_MS && value <= LAST_MS)
-      return this.extension(DATE, Buffer.from(String(value.getTime())));
+    if (!isPlain && types.isDate(value)) {
+      const ms = value.getTime();
+      const parts = ms >= FIRST_MS && ms <= LAST_MS ? ms : [`${ms}`, `${value}`, value];
+      return this.extension(DATE, Buffer.from(JSON.stringify(parts)));
+    }
     if (this.seen.has(value)) return this.form(AGAIN).number(this.seen.get(value));
     if (depth > MAX_DEPTH) throw tooMuch('is nested too deeply', `${MAX_DEPTH} levels`);
     this.seen.set(value, this.seen.size);
     if (typeof value !== 'object') return this.whole(value, String(value).slice(0, 1000));
-    if (Array.isArray(value)) return this.items(value, depth);
+    if (Array.isArray(value))
+      return isIrregular(value)
+        ? this.form(ARRAY, value.length).properties(value, depth)
+        : this.items(value, depth);
     if (value[TICKET]) return this.held(value, depth);
     return isPlain ? this.properties(value, depth) : this.special(value, depth);
   }
@@ -221,6 +233,8 @@ class Unpacker extends Reader {
         for (let left = this.count(); left; left -= 2) map.set(this.value(), this.value());
         return map;
       }
+      case ARRAY:
+        return this.fill(this.note(Object.assign([], { length: this.value() })));
       case REGEXP:
         return this.note(new RegExp(...this.items()));
       case TYPED:

@@ -47,12 +47,19 @@ const plain = v =>
   v === null ||
   typeof v === 'string' ||
   typeof v === 'boolean' ||
-  (typeof v === 'number' && Number.isFinite(v)) ||
+  (Number.isFinite(v) && !Object.is(v, -0)) ||
   v === undefined;
 const isPlain = value => {
   const proto = Object.getPrototypeOf(value);
   return proto === Object.prototype || proto === null || Object.getPrototypeOf(proto) === null;
 };
+// An array with holes or named keys, such as the result of `match`.
+function isIrregular(array) {
+  const keys = Object.keys(array);
+  return keys.length !== array.length || (keys.length > 0 && keys.at(-1) !== `${keys.length - 1}`);
+}
+// A date that is invalid, or outside Python's years 1 to 9999.
+const isOddDate = value => isDate(value) && !(value > -62135510400000 && value < 253402214400000);
 function simple(value, seen) {
   if (plain(value)) return true;
   if (
@@ -67,7 +74,7 @@ function simple(value, seen) {
   seen.add(value);
   if (Array.isArray(value)) {
     for (const item of value) if (item === undefined || !simple(item, seen)) return false;
-    return true;
+    return !isIrregular(value);
   }
   for (const key of Object.keys(value))
     if (key === '$vgd' || value[key] === undefined || !simple(value[key], seen)) return false;
@@ -83,7 +90,7 @@ function flat(msg) {
       case 'boolean':
         break;
       case 'number':
-        if (value - value !== 0) return false;
+        if (value - value !== 0 || Object.is(value, -0)) return false;
         break;
       default:
         return false;
@@ -149,9 +156,11 @@ const kindOf = value =>
         ? 'regexp'
         : Object.hasOwn(TYPED, typedName(value))
           ? typedName(value)
-          : Array.isArray(value) || isPlain(value)
-            ? null
-            : 'instance';
+          : isDate(value)
+            ? 'date'
+            : Array.isArray(value) || isPlain(value)
+              ? null
+              : 'instance';
 // Packs a special object: its contents (h), and its class (c, i) or, if it cannot be copied, a
 // handle to the object itself (w, i).
 function special(value, kind, seen, ids) {
@@ -168,7 +177,8 @@ function special(value, kind, seen, ids) {
       isOpaque(value) ||
       Object.getOwnPropertySymbols(value).length > 0;
     out.i = lend(out.w ? value : Object.getPrototypeOf(value));
-  } else
+  } else if (kind === 'date') out.h = [inner(value.getTime()), String(value), value.toJSON()];
+  else
     out.h =
       kind === 'regexp'
         ? [value.source, value.flags]
@@ -192,7 +202,9 @@ function specialBack(encoded, known) {
           ? new RegExp(...held)
           : kind === 'instance'
             ? Object.create(lent.get(encoded.i) ?? Object.prototype)
-            : new TYPED[kind](held.map(inner));
+            : kind === 'date'
+              ? new Date(inner(held[0]))
+              : new TYPED[kind](held.map(inner));
   if (encoded.n !== undefined) known.set(encoded.n, made);
   if (kind === 'map') for (const pair of held) made.set(...pair.map(inner));
   else if (kind === 'set') for (const item of held) made.add(inner(item));
@@ -207,11 +219,16 @@ function dataOf(value, levels = 5) {
   const data = Object.entries(value).map(([key, item]) => [key, dataOf(item, levels - 1)]);
   return Object.fromEntries(data.filter(([, item]) => item !== undefined));
 }
+const fieldsOf = error => ({
+  name: String(error.name),
+  message: String(error.message),
+  ...dataOf({ ...error, code: error.code })
+});
 function packed(value, seen, ids) {
   if (plain(value)) return value;
   switch (typeof value) {
     case 'number':
-      return { $vgd: 'n', v: String(value) };
+      return { $vgd: 'n', v: value === 0 ? '-0' : String(value) };
     case 'bigint':
       return { $vgd: ids.lossy ? 'n' : 'i', v: String(value) };
     case 'function':
@@ -222,20 +239,13 @@ function packed(value, seen, ids) {
         : { $vgd: 'l', k: typeof value, i: lend(value), d: String(value) };
   }
   value = rawOf(value);
+  if (isOddDate(value)) return ids.lossy ? null : special(value, 'date', seen, ids);
   if (isDate(value)) return { $vgd: 'd', v: value.getTime() };
   if (value instanceof Buffer || (ids.lossy && isBytes(value)))
     return { $vgd: 'b', v: base64Of(value) };
   if (value instanceof HostObject) return { $vgd: 'h', v: value.number };
   if (isError(value))
-    return {
-      $vgd: 'e',
-      v: {
-        ...dataOf({ ...value }),
-        name: String(value.name),
-        message: String(value.message),
-        ...(value.code !== undefined ? { code: String(value.code) } : {})
-      }
-    };
+    return { $vgd: 'e', v: fieldsOf(value), i: ids.lossy ? undefined : lend(value) };
   if (requests.has(value)) {
     const v = {};
     for (const key of Object.keys(value)) v[key] = packed(value[key], seen, ids);
@@ -255,8 +265,9 @@ function packed(value, seen, ids) {
   const shared = seen.get(value) > 1;
   if (shared) ids.set(value, ids.size);
   const held = container(value);
+  const hasKeys = !ids.lossy && Array.isArray(value) && isIrregular(value);
   let out;
-  if (Array.isArray(held))
+  if (Array.isArray(held) && !hasKeys)
     out = Array.from(held, item =>
       item === undefined ? { $vgd: 'u' } : (packed(item, seen, ids) ?? null)
     );
@@ -267,6 +278,7 @@ function packed(value, seen, ids) {
       if (item !== undefined) out[key] = item;
     }
   }
+  if (hasKeys) return { $vgd: 'a', i: ids.get(value), v: out, n: value.length };
   return shared ? { $vgd: 'o', i: ids.get(value), v: out } : out;
 }
 // The original JSON of each partially sent request, for detecting changes.
@@ -335,11 +347,17 @@ function revive(value, known) {
       return request;
     }
     case 'e': {
-      const { name, message, ...own } = value.v;
+      const { name, message, ...own } = value.v,
+        original = lent.get(value.i);
+      if (original && JSON.stringify(fieldsOf(original)) === JSON.stringify(value.v))
+        return original;
       const error = Object.assign(new Error(message), revive(own, known));
       const hidden = { value: name, configurable: true, writable: true };
       return Object.defineProperty(error, 'name', hidden);
     }
+    case 'a':
+      known.set(value.i, Object.assign([], { length: value.n }));
+      return Object.assign(known.get(value.i), revive(value.v, known));
     case 'r':
       return known.get(value.i);
     case 'o': {

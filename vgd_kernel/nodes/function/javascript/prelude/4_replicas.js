@@ -20,11 +20,12 @@ function loses(value, seen = new Set()) {
   seen.add(value);
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length; i++)
-      if (value[i] === undefined || (!plain(value[i]) && loses(value[i], seen))) return true;
-    return false;
+      if (!plain(value[i]) && loses(value[i], seen)) return true;
+    return isIrregular(value);
   }
   if (isPlain(value)) return Object.values(value).some(item => !plain(item) && loses(item, seen));
-  return !(isDate(value) || isBytes(value) || value instanceof HostObject);
+  if (isDate(value)) return isOddDate(value);
+  return !(value instanceof Buffer || value instanceof HostObject);
 }
 const lossOf = value => (isMap(value) || isSet(value) ? 'collection' : loses(value));
 

@@ -26,6 +26,7 @@ class Timeout {
   #id;
   #begin;
   #holds = true;
+  [Symbol('timer')] = true; // as in Node.js; this makes it cross as a handle, not as a copy
   constructor(id, begin) {
     this.#id = id;
     this.#begin = begin;

@@ -24,6 +24,12 @@ const encoded = args => args.map((value, index) => plain.call(args, index, value
 
 Object.assign(parts, {
   unsupported,
+  // What the bundled packages need of Node.js's `process`.
+  process: {
+    env: {},
+    cwd: () => parts.ask('cwd'),
+    nextTick: (call, ...args) => parts.soon(() => call(...args))
+  },
   askPython(kind, ...args) {
     const question = '@' + JSON.stringify([kind, encoded(args)], plain);
     const { value, error } = JSON.parse(String(__host.ask(question)), revived);

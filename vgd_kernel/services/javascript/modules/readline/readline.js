@@ -1,5 +1,7 @@
 // The readline module: reads a stream line by line.
 
+const { events: EventEmitter, string_decoder } = globalThis.__parts.modules;
+
 class Interface extends EventEmitter {
   #rest = '';
   #lines = [];
@@ -9,7 +11,7 @@ class Interface extends EventEmitter {
   constructor({ input }) {
     super();
     this.#input = input;
-    const decoder = new StringDecoder('utf8');
+    const decoder = new string_decoder.StringDecoder('utf8');
     input.on('data', bytes => {
       const lines = (this.#rest + (typeof bytes === 'string' ? bytes : decoder.write(bytes))).split(
         /\r?\n/
@@ -54,8 +56,6 @@ class Interface extends EventEmitter {
   }
 }
 return {
-  stream: Stream,
-  'stream/promises': promises,
   readline: {
     Interface,
     createInterface: options => new Interface(options.input ? options : { input: options })

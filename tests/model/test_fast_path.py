@@ -1,0 +1,69 @@
+"""Which functions leave the Python engine, and which stay."""
+
+import pytest
+from nodered.function_bodies import ORDINARY
+
+from vgd_kernel.model.js.fast_path import differences
+
+LOAD = {"type": "change", "rules": [{"t": "set", "p": "m", "pt": "msg", "to": "m", "tot": "flow"}]}
+NESTED = {"type": "change", "rules": [{"t": "set", "p": "m.n", "to": "1", "tot": "num"}]}
+
+
+def tab(*nodes, z="t"):
+    entries = [{"type": "function", "func": n} if isinstance(n, str) else n for n in nodes]
+    return [{"id": f"{z}{number}", "z": z, **entry} for number, entry in enumerate(entries)]
+
+
+@pytest.mark.parametrize(
+    "nodes",
+    [
+        list(ORDINARY),
+        ["let n = context.get('n') || 0\nn += 1\ncontext.set('n', n)\nmsg.payload.n = n"],
+        ["flow.set('last', msg.payload)", "msg.payload = flow.get('last'); return msg"],
+        ["const all = flow.get('all'); all[msg.topic].seen++; flow.set('all', all); return msg"],
+        ["if (msg.payload.t > flow.get('limit')) msg.payload.alarm = true; return msg"],
+        ["// this class\nmsg.a = 'this' + `class ${msg.b.toString()}` + /this/.source"],
+        ["context.set('timer', setInterval(() => node.send({}), 5)); return null"],
+        ["msg.payload = {class: 1, at: new Date().toJSON()}; return msg"],
+    ],
+)
+def test_code_that_cannot_tell_a_copy_from_the_original_stays(nodes):
+    assert differences(tab(*nodes)) == {}
+
+
+@pytest.mark.parametrize(
+    "nodes",
+    [
+        [LOAD, "try { msg.m.kwh += 1 } catch (e) {}"],
+        [LOAD, "const {m} = msg; m['kwh']++"],
+        [LOAD, "delete msg.m.kwh"],
+        [LOAD, "msg.same = msg.m === flow.get('m')"],
+        ["msg.m = flow.get('m') || {}", NESTED],
+        ["const m = context.get('m')\nconst out = {\n  payload: m\n}\nm.n = 1\nreturn out"],
+        ["flow.set('x', msg.payload)", "msg.payload.n = 1", "msg.n = flow.get('x').n + 1"],
+        ["flow.set('x', msg.payload)", "msg.payload.n = 1", "node.warn(flow.get('x.n'))"],
+        ["flow.set('x', msg.payload)", "msg.payload.n = 1", "msg.n = flow.get('x.n') + 1"],
+        ["flow.set('x', msg); return msg", "msg.n = 1", "msg.n = `${flow.get('x').n}`"],
+        ["flow.get('all').forEach(each => {\n  node.send({each}, false)\n})", "msg.each.n--"],
+        ["flow.get('m', (error, m) => { msg.m = m })", "Object.assign(msg.m, {})"],
+        ["const o = msg.payload; setTimeout(() => o.n++, 1); return msg"],
+        ["global.get('log')(this)"],
+        ["msg.payload = {toJSON() { return 1 }}"],
+        ["msg.payload = {get n() { return 1 }}"],
+        ["msg.payload = Object.freeze({})"],
+        ["msg.url = new URL(msg.url)"],
+        [{"type": "function", "func": "msg.t = m()", "libs": [{"var": "m", "module": "moment"}]}],
+    ],
+)
+def test_identity_behavior_and_the_sandbox_are_differences(nodes):
+    assert differences(tab(*nodes))
+
+
+def test_tabs_count_together_only_if_something_connects_them():
+    loads, changes = tab(LOAD, z="a"), tab("msg.m.n++", z="b")
+    assert differences(loads + changes) == {}
+    links = [
+        {"id": "out", "z": "a", "type": "link out", "links": ["in"]},
+        {"id": "in", "z": "b", "type": "link in"},
+    ]
+    assert list(differences(loads + changes + links)) == ["b0"]

@@ -1,0 +1,233 @@
+"""Generated flows give Node-RED's answers on every path: translated, V8, Node.js, and restarted.
+
+``python tests/nodered/test_differential.py`` records the answers anew, from a real Node-RED.
+"""
+
+import asyncio
+import json
+import random
+import re
+import sys
+from pathlib import Path
+
+import pytest
+
+from vgd_kernel.engine import RunOptions, start
+from vgd_kernel.equipment import make_services
+from vgd_kernel.model import FlowDocument, installed
+from vgd_kernel.model.catalog.community import NodeRedDemand, NodeRedRuntime
+from vgd_kernel.model.telemetry.events import LogRecord
+from vgd_kernel.services.contexts.persistence import FilePersister
+from vgd_kernel.settings import Settings, process_environment
+
+RECORDED = Path(__file__).with_name("differential.json")
+SEEDS = range(92)
+
+# An expression, what is asked of the value `v`, and a change to `msg.v` (None: it is a scalar).
+DATA = [
+    ("{kwh: 0}", "v", "msg.v.kwh += 1"),
+    ("{a: {b: [1]}, u: undefined}", "v", "msg.v.a.b.push(2)"),
+    ("[3, 1]", "v", "msg.v.unshift(0)"),
+    ("[1, , 3]", "v", "delete msg.v[0]"),
+    ("Object.assign([], {pump: 'on'})", "v", "msg.v.pump += '!'"),
+    ("'t=21'.match(/t=(?<n>\\d+)/)", "[v.index, v.groups?.n, v[1]]", "msg.v[1] += 0"),
+    ("new Date(86400000)", "v", "msg.v.setTime(msg.v.getTime() + 1)"),
+    ("new Date('no time')", "[isNaN(v), v]", "msg.v.setTime(NaN)"),
+    ("new Date(8e15)", "v", "msg.v.setTime(msg.v.getTime() + 1)"),
+    ("new Map([[1, {a: 1}]])", "v", "msg.v.set(msg.v.size + 1, 0)"),
+    ("{seen: new Set(['a'])}", "v", "msg.v.seen.add(msg.v.seen.size)"),
+    ("Buffer.from('ab')", "[Buffer.isBuffer(v), ...v]", "msg.v[0]++"),
+    ("new Float32Array([0.5])", "v", "msg.v[0]++"),
+    (
+        "Object.assign(new TypeError('busy'), {code: 6})",
+        "[v.name, v.message, v.code]",
+        "msg.v.code++",
+    ),
+    ("0 * -1", "v", None),
+    ("Math.round(-0.2)", "v", None),
+    ("0 / 0", "v", None),
+    ("'text'", "v", None),
+]
+# Values that do not outlive their process.
+LIVE = [
+    ("{raw: 5, toJSON() { return this.raw / 10; }}", "JSON.stringify(v)", "msg.v.raw++"),
+    ("{n: 1, get twice() { return this.n * 2; }}", "v.twice", "msg.v.n++"),
+    ("new (class Meter { n = 1; read() { return this.n; } })()", "v.read()", "msg.v.n++"),
+    ("{f: x => x + 1, n: 1}", "v.f(v.n)", "msg.v.n++"),
+    ("setTimeout(() => {}, 1)", "[clearTimeout(v), typeof v.hasRef()]", None),
+]
+
+
+def change(to, to_type, target="v", target_type="msg"):
+    rule = {"t": "set", "p": target, "pt": target_type, "to": to, "tot": to_type}
+    return {"type": "change", "rules": [rule]}
+
+
+CORE = [
+    {"type": "switch", "property": "v", "propertyType": "msg", "rules": [{"t": "else"}]},
+    change("x", "str", "topic"),
+    {"type": "delay", "pauseType": "delay", "timeout": "1", "timeoutUnits": "milliseconds"},
+    {"type": "template", "field": "text", "syntax": "mustache", "template": "{{{v}}}"},
+]
+AS_JSON = [change("v", "msg", "json"), {"type": "json", "property": "json", "action": "str"}]
+
+
+def steps_of(seed):
+    """Return the functions and core nodes of a chain, and whether its value survives a restart."""
+    rng = random.Random(seed)
+    value = (DATA + LIVE)[seed % len(DATA + LIVE)]
+    make, ask, mutate = value
+    scope = rng.choice(["flow", "global"])
+    get, put = f"{scope}.get('k{seed}')", f"{scope}.set('k{seed}', "
+    fill = f"if ({get} === undefined) {put}{make});"
+    steps, read = rng.choice([
+        ([f"msg.v = {make};"], "msg.v"),
+        ([f"msg.v = {make};"], "msg.v"),
+        ([f"{fill} msg.v = {get};"], get),
+        ([fill, change(f"k{seed}", scope)], get),
+        ([f"msg.v = {make}; {put}msg.v);"], get),
+        ([f"msg.v = {make};", change("v", "msg", f"k{seed}", scope)], get),
+        ([f"{fill} const held = {{v: {get}}}; {(mutate or '').replace('msg', 'held')};"], get),
+    ])  # fmt: skip
+    if "held" not in str(steps):
+        steps += rng.sample(CORE, rng.randint(1, 2))
+        steps += [f"{mutate};", rng.choice(CORE)] if mutate and rng.random() < 0.7 else []
+        steps += AS_JSON if "Timeout" not in make and rng.random() < 0.3 else []
+    is_local = "Timeout" in make or "Date(8" in make  # the text has an ID, or the time zone
+    text = "typeof msg.text" if is_local else "msg.text"
+    shown = f"util.inspect([{ask}, {text}, msg.json], {{depth: 5}})"
+    report = f"const v = {read}; node.warn('={seed} ' + {shown}.replace(/\\s+/g, ' '));"
+    return [*steps, report], value in DATA
+
+
+def flow_of(seeds, *, translated=True):
+    entries = []
+    for seed in seeds:
+        entries.append({"id": f"t{seed}", "type": "tab", "label": str(seed)})
+        steps = [{"type": "inject", "props": []}, *steps_of(seed)[0]]
+        for number, step in enumerate(steps):
+            if isinstance(step, str):
+                code = step if translated else f"try {{ {step} }} finally {{}}"
+                step = {"type": "function", "func": f"{code}\nreturn msg;", "outputs": 1}
+            wires = [[f"n{seed}-{number + 1}"] if number + 1 < len(steps) else []]
+            place = {"id": f"n{seed}-{number}", "z": f"t{seed}", "x": 0, "y": 0, "wires": wires}
+            entries.append(place | step)
+    return entries
+
+
+def answers_in(lines, seeds):
+    answers = {str(seed): [] for seed in seeds}
+    for match in filter(None, (re.search(r"(?:^| )=(\d+) (.*)", line) for line in lines)):
+        answers[match[1]].append(match[2])
+    return answers
+
+
+def ask_node_red(seeds):
+    from nodered.install import install
+    from nodered.runtimes import NodeRed
+
+    with NodeRed(flow_of(seeds), install()) as runtime:
+        for seed in [*seeds, *seeds]:
+            runtime.logs(f"={seed} ", after=lambda seed=seed: runtime.inject(f"n{seed}-0"))
+        return answers_in(runtime.lines(), seeds)
+
+
+async def play(seeds, services=(), *, presses=2, translated=True, state=None):
+    """Return the log of a run, and the seeds whose nodes have a warning."""
+    log = []
+    options = RunOptions(
+        services={**make_services(Settings()), **dict(services)},
+        observer=lambda event: isinstance(event, LogRecord) and log.append(event.text),
+        environment=process_environment(),
+        persister=state and FilePersister(state),
+    )
+    run = await start(FlowDocument(flow_of(seeds, translated=translated)), installed(), options)
+    try:
+        for _ in range(presses):
+            for seed in seeds:
+                run.inject(f"n{seed}-0", {})
+            assert await run.idle(120)
+        return log, {problem.node[1:].partition("-")[0] for problem in run.problems}
+    finally:
+        await run.stop()
+
+
+def compare(answers, expected):
+    wrong = {
+        seed: (steps_of(int(seed))[0], answers[seed], expected[seed])
+        for seed in answers
+        if answers[seed] != expected[seed]
+    }
+    assert not wrong, "\n".join(f"{seed}: {each}" for seed, each in wrong.items())
+
+
+def apart(seeds):
+    """Split off the seeds that use the global context, which would all join one island."""
+    shared = [seed for seed in seeds if "global" in str(steps_of(seed)[0])]
+    return [seed for seed in seeds if seed not in shared], shared
+
+
+async def as_written(seeds, expected, folder, caplog):
+    compare(answers_in((await play(seeds))[0], seeds), expected)
+
+
+async def untranslated(seeds, expected, folder, caplog):
+    compare(answers_in((await play(seeds, translated=False))[0], seeds), expected)
+
+
+async def all_in_node_red(seeds, expected, folder, caplog):
+    log, _ = await play(seeds, {NodeRedDemand: NodeRedDemand(lambda entry: "Asked for.")})
+    compare(answers_in(log, seeds), expected)
+
+
+async def without_nodejs(seeds, expected, folder, caplog):
+    """A function gives the right answer, or has a warning."""
+    for part in apart(seeds):
+        for translated in (True, False):
+            missing = {NodeRedRuntime: NodeRedRuntime(lambda: "No Node.js.")}
+            log, warned = await play(part, missing, translated=translated)
+            answers = answers_in(log, part)
+            assert len(warned) < len(part)
+            compare({seed: answers[seed] for seed in answers.keys() - warned}, expected)
+
+
+async def restarted(seeds, expected, folder, caplog):
+    """Data continues where it was. Anything else starts anew, and the log names its key."""
+    seeds = [
+        seed for seed in seeds if "get twice" not in str(steps_of(seed))
+    ]  # it is saved as data
+    log = []
+    for _ in range(2):
+        log += (await play(seeds, presses=1, state=folder / "state.sqlite"))[0]
+    expected = dict(expected)
+    for seed in seeds:
+        steps, survives = steps_of(seed)
+        if not survives and f"k{seed}" in str(steps):
+            expected[str(seed)] = expected[str(seed)][:1] * 2
+            assert f"Could not save 'k{seed}'" in caplog.text
+    compare(answers_in(log, seeds), expected)
+
+
+PATHS = [as_written, untranslated, all_in_node_red, without_nodejs, restarted]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("path", PATHS)
+def test_every_path_gives_the_recorded_answers(path, tmp_path, caplog):
+    asyncio.run(path(SEEDS, json.loads(RECORDED.read_text("utf-8")), tmp_path, caplog))
+
+
+@pytest.mark.long
+@pytest.mark.timeout(1200)
+def test_every_path_agrees_with_node_red_on_new_seeds(tmp_path, caplog):
+    first = random.SystemRandom().randrange(10**6)
+    seeds = range(first, first + 500)
+    expected = ask_node_red(seeds)
+    for path in PATHS:
+        asyncio.run(path(seeds, expected, tmp_path, caplog))
+
+
+if __name__ == "__main__":
+    sys.path += [str(Path(__file__).parents[1] / name) for name in ("bench", "tools")]
+    rows = (f"{json.dumps(k)}: {json.dumps(v)}" for k, v in ask_node_red(SEEDS).items())
+    RECORDED.write_text("{\n" + ",\n".join(rows) + "\n}\n", "utf-8")

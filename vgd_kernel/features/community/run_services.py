@@ -1,0 +1,25 @@
+"""Lets runs give function nodes to Node-RED's runtime."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from vgd_kernel.model.catalog.community import NodeRedRuntime
+from vgd_kernel.settings import Settings
+
+
+def services(settings: Settings) -> dict[type, object]:
+    return {NodeRedRuntime: NodeRedRuntime(partial(_obstacle, settings))}
+
+
+def _obstacle(settings: Settings) -> str:
+    from vgd_kernel.features.community.installed import installation  # few flows need it
+
+    if not (settings.flows.code_files and settings.flows.code_network):
+        return "Node-RED's runtime is not used while code_files or code_network is off."
+    if installation(settings).is_ready():
+        return ""
+    return (
+        "To run it in Node-RED's runtime, install Node.js 22.9 or later (pip install "
+        '"visualgriddev[nodejs]"), then run: vgd palette runtime'
+    )
