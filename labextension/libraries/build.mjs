@@ -25,8 +25,8 @@ const shims = {
     build.onResolve({ filter: /^abort-controller$/ }, () => ({
       path: resolve('node_modules/abort-controller/dist/abort-controller.js') // not the browser's
     }));
-    build.onResolve({ filter: /^(buffer|process|string_decoder|util)\/?$/ }, ({ importer }) =>
-      /node_modules.(assert|readable-stream)/.test(importer)
+    build.onResolve({ filter: /^(buffer|process|string_decoder|util|\.\/validators\.js)\/?$/ }, ({ importer }) =>
+      /node_modules.(assert|path-unified|readable-stream)/.test(importer)
         ? { path: resolve(`${SOURCES}/shims/provided.cjs`) }
         : undefined
     );

@@ -187,7 +187,7 @@ async def without_nodejs(seeds, expected, folder, caplog):
             missing = {NodeRedRuntime: NodeRedRuntime(lambda: "No Node.js.")}
             log, warned = await play(part, missing, translated=translated)
             answers = answers_in(log, part)
-            assert len(warned) < len(part)
+            assert 0 < len(warned) < len(part)
             compare({seed: answers[seed] for seed in answers.keys() - warned}, expected)
 
 

@@ -21,8 +21,9 @@ from vgd_kernel.engine.state.custody import Custody
 from vgd_kernel.engine.state.snapshot import HELD, fingerprint, make_snapshot
 from vgd_kernel.model.context import DEFAULT_STORE, Scope
 from vgd_kernel.model.document.expand import Expanded
+from vgd_kernel.model.js.kinds import exact_copy
 from vgd_kernel.model.llm.questions import DURABLE_PREFIX
-from vgd_kernel.model.message import UNDEFINED, clone_value
+from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.runtime.buffering import group_in, message_in
 from vgd_kernel.model.runtime.context_stores import REPLICATED, ContextBackend, ScopeId, is_declared
 
@@ -69,7 +70,7 @@ class Contexts:
             default: The name of the default store; the first one if empty.
             warn: Logs a warning for the flow's author.
         """
-        saved = clone_value(dict(snapshot or {}))
+        saved = exact_copy(dict(snapshot or {}))
         backends = backends or {MEMORY: None}
         if is_declared(container.entry for container in flow.containers.values()):
             backends = {**backends, REPLICATED: backends.get(REPLICATED)}

@@ -16,7 +16,8 @@ import logging
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.model.message import UNDEFINED, clone_value
+from vgd_kernel.model.js.kinds import exact_copy
+from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.values.table_values import native_value
 
 logger = logging.getLogger(__name__)
@@ -65,9 +66,9 @@ def _plain(where: str, values: Mapping[Any, Any]) -> dict[Any, Any]:
     copies = {}
     for key, value in values.items():
         if is_plain(value):
-            copies[key] = native_value(clone_value(value), zone=None)
+            copies[key] = native_value(exact_copy(value), zone=None)
         elif isinstance(value, list) and key == HELD:
-            copies[key] = [clone_value(piece) for piece in value if is_plain(piece)]
+            copies[key] = [exact_copy(piece) for piece in value if is_plain(piece)]
             left_out = len(value) - len(copies[key])
             logger.warning(
                 "%s: %d buffered messages are not serializable and were omitted", where, left_out

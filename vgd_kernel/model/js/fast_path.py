@@ -56,9 +56,14 @@ class _Use(NamedTuple):
         changes = self.changes or other.changes
         return _Use(self.reads | other.reads, self.shares | other.shares, changes)
 
-    def shows_copies(self) -> bool:
-        is_same_key = "" in self.reads | self.shares or not self.reads.isdisjoint(self.shares)
-        return bool(self.changes and self.reads and self.shares and is_same_key)
+    def shows_copies(self, total: _Use) -> bool:
+        """Return whether it uses a key under which the connected nodes could notice a copy."""
+        keys = _common(total.reads, total.shares)
+        return total.changes and bool(_common(keys, self.reads | self.shares))
+
+
+def _common(one: frozenset[str], other: frozenset[str]) -> frozenset[str]:
+    return frozenset(key for key in one | other if {key, ""} & one and {key, ""} & other)
 
 
 _ANY = frozenset({""})
@@ -127,7 +132,8 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
         group = tabs.find(str(entry.get("z")))
         totals[group] = use.joined(totals.get(group, use))
     for id, (entry, use, _) in functions.items():
-        if any(use) and totals[tabs.find(str(entry.get("z")))].shows_copies():
+        total = totals[tabs.find(str(entry.get("z")))]
+        if use.shows_copies(total) or (use.changes and total.shows_copies(total)):
             result.setdefault(id, _SHARED)
     return result
 

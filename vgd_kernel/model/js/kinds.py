@@ -133,6 +133,15 @@ class ObjectValue(dict[str, Any]):
         return {"map": "[object Map]", "set": "[object Set]"}.get(self.kind)
 
 
+_EXACT = 0
+"""A key in a copy's memo that is no object's ID."""
+
+
+def exact_copy(value: Any) -> Any:
+    """Return a deep copy that, unlike a message's clone, keeps holes and named keys of arrays."""
+    return clone_value(value, {_EXACT: True})
+
+
 class ArrayValue(list[Any]):
     """An array with holes, whose items are UNDEFINED, or with named keys, as ``match`` returns.
 
@@ -160,8 +169,11 @@ class ArrayValue(list[Any]):
         return own | self.named
 
     def __deepcopy__(self, memo: dict[int, Any]) -> ArrayValue:
-        """Return a copy of the items and of a match's position, as Node-RED does."""
+        """Copy the items and a match's position, as Node-RED does; see `exact_copy`."""
         result = memo[id(self)] = ArrayValue()
+        if _EXACT in memo:
+            result.fill(len(self), {k: clone_value(v, memo) for k, v in self.properties().items()})
+            return result
         result.extend(clone_value(item, memo) for item in self)
         result.named = {key: self.named[key] for key in ("index", "input") if key in self.named}
         return result

@@ -22,6 +22,7 @@ function outcomeOf(work) {
     return JSON.stringify({ error: String(error?.message ?? error) });
   }
 }
+const printed = value => (isDate(value) ? (value.toJSON() ?? String(value)) : textOf(value));
 // All functions share an isolate's modules, which act for the function that is running.
 const current = () => running?.self ?? [...nodes.values()].at(-1);
 parts.nextTurn = call => timer(current(), call, 0, [], false);
@@ -49,7 +50,7 @@ const vgd = (globalThis.__vgd = {
     const print =
       level =>
       (...args) =>
-        self.op('l', level, args.map(textOf).join(' '));
+        self.op('l', level, args.map(printed).join(' '));
     self.node = {
       id: spec.id,
       name: spec.name,
