@@ -25,10 +25,12 @@ const shims = {
     build.onResolve({ filter: /^abort-controller$/ }, () => ({
       path: resolve('node_modules/abort-controller/dist/abort-controller.js') // not the browser's
     }));
-    build.onResolve({ filter: /^(buffer|process|string_decoder|util|\.\/validators\.js)\/?$/ }, ({ importer }) =>
-      /node_modules.(assert|path-unified|readable-stream)/.test(importer)
-        ? { path: resolve(`${SOURCES}/shims/provided.cjs`) }
-        : undefined
+    build.onResolve(
+      { filter: /^(buffer|process|string_decoder|util|\.\/validators\.js)\/?$/ },
+      ({ importer }) =>
+        /node_modules.(assert|path-unified|readable-stream)/.test(importer)
+          ? { path: resolve(`${SOURCES}/shims/provided.cjs`) }
+          : undefined
     );
   }
 };

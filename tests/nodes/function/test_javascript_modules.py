@@ -24,6 +24,16 @@ MISSING = "no-such-node"
 EXTRA = 'pip install "visualgriddev[nodejs]"'
 EXPRESSIONS = (Path(__file__).parent / "module_expressions.js").read_text("utf-8")
 MODULES = ("crypto", "node:path", "os", "node:querystring")
+OLDER_WORDING = {
+    "  }\n [ERR_ASSERTION]": "  } [ERR_ASSERTION]",
+    "type function. Received type number (5) [ERR_INVALID_ARG_TYPE]": (
+        "type Function. Received type number"
+    ),
+    '"chunk" argument must be of type string or an instance of Buffer, TypedArray, or DataView': (
+        '"chunk" argument must be of type string or an instance of Buffer or Uint8Array'
+    ),
+}
+"""Messages of Node.js 24, and those of the npm packages assert, events and readable-stream."""
 
 
 async def play(
@@ -168,6 +178,9 @@ def test_cases_recorded_from_node_red_pass_without_nodejs(monkeypatch):
         and {name.removeprefix("node:") for name in modules} <= FALLBACK_MODULES
         and case["name"] != "function-errors-name-their-code"  # it is about the global URL too
     ]
-    verdicts = run_cases(cases, built_only=False, raw=None, together=32)
+    text = json.dumps(cases)
+    for theirs, ours in OLDER_WORDING.items():
+        text = text.replace(json.dumps(theirs)[1:-1], json.dumps(ours)[1:-1])
+    verdicts = run_cases(json.loads(text), built_only=False, raw=None, together=32)
     assert len(verdicts) > 15
     assert {each.name: each.why for each in verdicts if each.outcome != "passed"} == {}

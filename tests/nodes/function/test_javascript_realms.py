@@ -11,6 +11,13 @@ from fallbacks import use_posted_v8
 from vgd_kernel import Flow
 
 
+@pytest.fixture(autouse=True)
+def in_the_isolate(monkeypatch):
+    """Keep these functions where they run on a machine without Node.js."""
+    for module in ("engine.planning.islands", "app"):
+        monkeypatch.setattr(f"vgd_kernel.{module}.differences", lambda entries: {})
+
+
 def chain(*functions):
     """Send a message through some functions twice; return the payloads and the errors."""
     flow = Flow()

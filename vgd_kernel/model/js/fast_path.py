@@ -36,6 +36,9 @@ _BEHAVIOR = Difference(
 _FOREIGN = Difference(
     "may send an object of a module's class", "other nodes get a copy without its behavior"
 )
+_UNTYPED = Difference(
+    "imports a module and may store a Map, Set or typed array", "the stored copy lacks that type"
+)
 _SANDBOX = Difference("uses `this` or its global object", "that object lacks msg, node and env")
 
 
@@ -66,6 +69,7 @@ def _common(one: frozenset[str], other: frozenset[str]) -> frozenset[str]:
     return frozenset(key for key in one | other if {key, ""} & one and {key, ""} & other)
 
 
+_Modules = tuple[tuple[str, str], ...]
 _ANY = frozenset({""})
 _LITERAL = re.compile(
     r"""//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`"""
@@ -85,12 +89,12 @@ _CONSTANT = r"""(?:-?\d[\w.]*|""|(?:null|undefined|true|false)\b)"""
 _NAME = r"(?<![\w$])(?<![^.]\.)[A-Za-z_$][\w$]*+"
 _MEMBER = r"(?:\??\.[\w$]++|\[[^\[\]]*\])"
 _ASSIGNS = r"\s*(?:(?:[-+*/%&|^?<>]{2,3}|[-+*/%&|^])?=(?![=>])|\+\+|--)"
+_COLLECTION = r"\bnew\s+(?:Map|Set|\w+Array)\b"
 _CHANGES = re.compile(
     rf"(?:(?<!\bmsg)(?<!\.)\.[\w$]+|(?<!\bmsg)\[[^\[\]]*\]|\]\]){_ASSIGNS}"
     rf"|(?:\bdelete\b|\+\+|--)\s*(?!msg{_MEMBER}(?![.\[]))[\w$]+[.\[]"
     r"|\.(?:push|pop|shift|unshift|splice|sort|reverse|fill|copy\w*|add|delete|clear|assign|is"
-    r"|(?:set|write|swap)\w*)\s*\(|\bnew\s+(?:Map|Set|\w+Array)\b"
-    r"|\$store_\w*\([^;\n]*\bmsg\b(?![.\[])"
+    r"|(?:set|write|swap)\w*)\s*\(|" + _COLLECTION + r"|\$store_\w*\([^;\n]*\bmsg\b(?![.\[])"
 )
 _COMPARES = re.compile(rf"(?<![\s\d\"=!])\s*[=!]==?(?!=|\s*{_CONSTANT})")
 _MAKES_SCALAR = re.compile(
@@ -196,19 +200,20 @@ def _is_javascript(entry: Entry) -> bool:
     return entry["type"] == "function" and entry.get("language") != "python"
 
 
-def _code(entry: Entry) -> tuple[str, tuple[str, ...]]:
-    """Return all code of a function, and the variables that hold packages."""
-    libs, own = entry.get("libs"), FALLBACK_MODULES | ISOLATE_MODULES
-    packages = tuple(
-        str(lib.get("var"))
+def _code(entry: Entry) -> tuple[str, _Modules]:
+    """Return all code of a function, and the variable and name of each module that it loads."""
+    libs = entry.get("libs")
+    modules = tuple(
+        (str(lib.get("var")), module)
         for lib in (libs if isinstance(libs, list) else ())
-        if isinstance(lib, dict) and str(lib.get("module")).removeprefix("node:") not in own
+        if isinstance(lib, dict)
+        and (module := str(lib.get("module")).removeprefix("node:")) not in ISOLATE_MODULES
     )
-    return ";".join(f"{entry.get(k) or ''}\n" for k in ("func", "initialize", "finalize")), packages
+    return ";".join(f"{entry.get(k) or ''}\n" for k in ("func", "initialize", "finalize")), modules
 
 
 @lru_cache(4096)
-def _analyze(source: str, packages: tuple[str, ...]) -> tuple[_Use, Difference | None]:
+def _analyze(source: str, modules: _Modules) -> tuple[_Use, Difference | None]:
     code = _simplified(source)
     values = re.sub(rf"(?:\|\||\?\?)\s*{_CONSTANT}", "", code)
     values = re.sub(rf"(?<![\w$)\]])\(\s*({_READ})\s*\)", r"\1", values)
@@ -238,6 +243,9 @@ def _analyze(source: str, packages: tuple[str, ...]) -> tuple[_Use, Difference |
         return use, _BEHAVIOR
     if _SEES_SANDBOX.search(code):
         return use, _SANDBOX
+    if modules and "$store" in code and re.search(_COLLECTION, code):
+        return use, _UNTYPED
+    packages = [name for name, module in modules if module not in FALLBACK_MODULES]
     is_foreign = any(names.has(name, "msg") for name in (*packages, "URL", "URLSearchParams"))
     return use, _FOREIGN if is_foreign else None
 

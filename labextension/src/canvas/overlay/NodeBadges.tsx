@@ -31,7 +31,6 @@ export function NodeBadges(props: BadgesProps): JSX.Element {
   );
 }
 
-/** Shown from two messages on. A table passes each step as one. */
 function Engine({ id }: { id: string }): JSX.Element | null {
   const engine = useLive(useServices().live, store => store.engines(), 'engines').get(id);
   return engine ? (
@@ -41,6 +40,7 @@ function Engine({ id }: { id: string }): JSX.Element | null {
   ) : null;
 }
 
+/** Shown from two messages on. A table passes each step as one. */
 function Count({ id }: { id: string }): JSX.Element | null {
   const node = useLive(useServices().live, store => store.node(id), `node:${id}`);
   const count = Math.max(

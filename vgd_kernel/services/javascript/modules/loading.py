@@ -21,7 +21,7 @@ Functions = Mapping[str, Callable[..., Any]]
 _PARTS = {
     "assert": ("url", "inspect", "modules"),
     "crypto": ("crypto/", "webcrypto/"),
-    "events": ("modules",),
+    "events": ("url", "inspect", "modules"),
     "fs": ("url", "url/", "modules", "fs/"),
     "os": ("os/",),
     "path": ("modules",),

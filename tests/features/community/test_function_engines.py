@@ -1,0 +1,46 @@
+"""What users are told about the engine of a function, and how they repair a stored context."""
+
+import json
+
+import pytest
+
+from vgd_kernel.cli.main import main
+from vgd_kernel.engine.debugging.buffers import ValueCache
+from vgd_kernel.engine.measurement.live_frames import LiveFrames
+from vgd_kernel.services.inspection.contexts import context_questions
+
+pytestmark = pytest.mark.integration
+
+CODE = """const seen = flow.get('seen') || new Map();
+flow.set('seen', seen.set(seen.size, 0));
+return {payload: [seen.size, flow.get('total'), this.msg.topic]};"""
+FUNCTION = {"id": "f", "type": "function", "func": CODE, "wires": [["out"]]}
+
+
+def test_check_names_the_engine_and_the_reason(tmp_path, capsys):
+    entries = [{"id": "t", "type": "tab", "label": "Pumps"}, FUNCTION | {"z": "t", "wires": [[]]}]
+    (tmp_path / "a.json").write_text(json.dumps(entries))
+    assert main(["check", str(tmp_path / "a.json")]) == 0
+    note = """The tab "Pumps" runs in Node-RED's runtime. The node "f" (function) uses `this`"""
+    assert note in capsys.readouterr().out
+
+
+@pytest.mark.asyncio
+async def test_without_nodejs_the_function_runs_with_a_warning(make_palette):
+    async with make_palette(node="no-such-node").run([FUNCTION]) as flow:
+        (warning,) = [each for each in flow.run.problems if each.code == "engine"]
+        assert (warning.severity, warning.node) == ("warning", "f")
+        assert "lacks msg, node and env" in warning.finding
+        assert "vgd palette runtime" in warning.finding
+        assert flow.log == [warning.finding]
+
+
+@pytest.mark.asyncio
+async def test_clearing_a_key_repairs_a_map_that_was_saved_as_an_object(make_palette):
+    saved = {"version": 2, "contexts": {"memory": {"t": {"seen": {"0": 0}, "total": 7}}}}
+    async with make_palette().run([FUNCTION], snapshot=saved) as flow:
+        assert LiveFrames(flow.run, ValueCache()).next_frame()["engines"]["f"]["reason"]
+        assert "is not a function" in (await flow.ask("f"))[0]["error"]["message"]
+        clear = context_questions(lambda: flow.run, ValueCache())["context.clear"]
+        assert clear(["seen"]) == ["seen"]
+        assert (await flow.ask("f", topic="a"))[0]["payload"] == [1, 7, "a"]
