@@ -30,7 +30,7 @@ Object.assign(path, {
 });
 Object.assign(events, {
   getEventListeners: (emitter, event) => emitter.listeners?.(event) ?? [],
-  getMaxListeners: emitter => emitter.getMaxListeners?.() ?? EventEmitter.defaultMaxListeners,
+  getMaxListeners: emitter => emitter.getMaxListeners?.() ?? events.defaultMaxListeners,
   setMaxListeners: (count, ...emitters) => emitters.forEach(one => one.setMaxListeners?.(count)),
   addAbortListener(signal, call) {
     signal.addEventListener('abort', call, { once: true });

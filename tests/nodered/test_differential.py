@@ -161,12 +161,6 @@ def compare(answers, expected):
     assert not wrong, "\n".join(f"{seed}: {each}" for seed, each in wrong.items())
 
 
-def apart(seeds):
-    """Split off the seeds that use the global context, which would all join one island."""
-    shared = [seed for seed in seeds if "global" in str(steps_of(seed)[0])]
-    return [seed for seed in seeds if seed not in shared], shared
-
-
 async def as_written(seeds, expected, folder, caplog):
     compare(answers_in((await play(seeds))[0], seeds), expected)
 
@@ -182,13 +176,12 @@ async def all_in_node_red(seeds, expected, folder, caplog):
 
 async def without_nodejs(seeds, expected, folder, caplog):
     """A function gives the right answer, or has a warning."""
-    for part in apart(seeds):
-        for translated in (True, False):
-            missing = {NodeRedRuntime: NodeRedRuntime(lambda: "No Node.js.")}
-            log, warned = await play(part, missing, translated=translated)
-            answers = answers_in(log, part)
-            assert 0 < len(warned) < len(part)
-            compare({seed: answers[seed] for seed in answers.keys() - warned}, expected)
+    for translated in (True, False):
+        missing = {NodeRedRuntime: NodeRedRuntime(lambda: "No Node.js.")}
+        log, warned = await play(seeds, missing, translated=translated)
+        answers = answers_in(log, seeds)
+        assert 0 < len(warned) < len(seeds)
+        compare({seed: answers[seed] for seed in answers.keys() - warned}, expected)
 
 
 async def restarted(seeds, expected, folder, caplog):

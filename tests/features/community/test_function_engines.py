@@ -7,6 +7,7 @@ import pytest
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.measurement.live_frames import LiveFrames
+from vgd_kernel.services.contexts.persistence import FilePersister
 from vgd_kernel.services.inspection.contexts import context_questions
 
 pytestmark = pytest.mark.integration
@@ -44,3 +45,20 @@ async def test_clearing_a_key_repairs_a_map_that_was_saved_as_an_object(make_pal
         clear = context_questions(lambda: flow.run, ValueCache())["context.clear"]
         assert clear(["seen"]) == ["seen"]
         assert (await flow.ask("f", topic="a"))[0]["payload"] == [1, 7, "a"]
+
+
+@pytest.mark.asyncio
+async def test_the_isolate_restores_types_and_leaves_out_timers(make_palette, tmp_path, caplog):
+    code = """const kinds = flow.get('kinds') ??
+        {map: new Map(), set: new Set(), i: new Int8Array(1)};
+      for (let i = 0; i < 50; i++) kinds.map.set(kinds.map.size, new Date(0));
+      kinds.set.add(kinds.i[0]++);
+      flow.set('kinds', kinds);
+      const had = typeof context.get('timer');
+      context.set('timer', setTimeout(() => {}, 1));
+      return {payload: [kinds.map.size, kinds.map.get(0).getTime(), kinds.set.size, had]};"""
+    palette, entries = make_palette(node="no-such-node"), [FUNCTION | {"func": code}]
+    for n in (1, 2, 3):
+        async with palette.run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+            assert (await flow.ask("f"))[0]["payload"] == [50 * n, 0, n, "undefined"]
+    assert "Could not save 'timer'" in caplog.text
