@@ -1,11 +1,11 @@
 // Node.js's `assert`, `events`, `path` and `stream`, for function nodes on a machine without it.
 import assert from 'assert';
 import events from 'events';
-import paths from 'path-unified';
+import path from 'path-unified';
 import stream from 'readable-stream';
 
 const { fault, isError, modules, util } = globalThis.__parts;
-const { posix: path, win32 } = paths;
+const { win32 } = path;
 
 // What Node.js has gained since these packages were taken from it.
 stream.Stream.setDefaultHighWaterMark(false, 65536);

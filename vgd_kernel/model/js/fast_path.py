@@ -13,8 +13,7 @@ from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import NamedTuple
 
-from vgd_kernel.model.distribution.shared_state import texts_in, uses_global
-from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.distribution.shared_state import Entry, texts_in, uses_global
 from vgd_kernel.model.js.sidecar import FALLBACK_MODULES, ISOLATE_MODULES
 
 

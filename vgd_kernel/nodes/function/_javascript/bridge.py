@@ -276,7 +276,7 @@ class Bridge:
                 error.lent = self.borrow(Lent, value["i"]) if value.get("i") else None
                 return error
             case "a":
-                array = known[value.get("i")] = ArrayValue()
+                array = known[value.get("i", -1)] = ArrayValue()
                 array.fill(value["n"], self._revived(value["v"], known))
                 return array
             case "q":
