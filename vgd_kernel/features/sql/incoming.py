@@ -222,8 +222,8 @@ def _arrays(table: Any) -> dict[str, Any]:
                 'with "clean table".'
             ) from None
         if re.search(r"pandas\.(period|interval)", str(array.type)):  # else March 2026 is 674
-            labels = (array.to_pandas() if is_arrow else cells).astype(object)
-            array = pyarrow.array(labels.astype("string"), pyarrow.string())
+            labels: Any = array.to_pandas() if is_arrow else cells
+            array = pyarrow.array(labels.astype(object).astype("string"), pyarrow.string())
         if pyarrow.types.is_dictionary(array.type):
             array = array.cast(array.type.value_type)
         arrays[str(name)] = array

@@ -71,7 +71,7 @@ _IS_TEXT = "This server reads {} as text. Write `name` for a column, and 'text' 
 _IS_ESCAPE = "This server reads {} in a string as an escape. For a backslash, write two."
 _IS_OR = "This server reads || as OR. To join text, use CONCAT()."
 _IS_CLOCK = 'This server calculates with "{}" as digits (1:30:00 is 13000). Use TIME_TO_SEC().'
-_IS_ROUNDED = "This server rounds avg() and / to 4 more decimal places. CAST the input AS DOUBLE."
+_IS_ROUNDED = 'Column "{}" may be rounded: here, / and avg() add 4 digits. CAST inputs AS DOUBLE.'
 _FIRST_RESULT = "The procedure returned several results. Only the first one is sent on."
 _SETTING = re.compile(
     r"(?is)\A(\s|--[^\n]*\n|/\*.*?\*/)*+"
@@ -253,9 +253,10 @@ class ServerDriver:
                         fetched.warnings.add(_FIRST_RESULT)
                 fetched.declared = list(_odd_types(description, fetched.rows, is_mysql=is_mysql))
         if is_mysql and re.search(r"(?i)\bavg\s*\(|(?<!\*)/(?!\*)", statement.text):
-            decimals = (x for row in fetched.rows for x in row if type(x) is Decimal)
-            if any(re.search(r"\.\d{3,}[1-9]$", f"{x:f}") for x in decimals):
-                fetched.warnings.add(_IS_ROUNDED)
+            for at, name in enumerate(fetched.columns):
+                decimals = (row[at] for row in fetched.rows if type(row[at]) is Decimal)
+                if any(re.search(r"\.\d{3,11}[1-9]$", f"{x:f}") for x in decimals):
+                    fetched.warnings.add(_IS_ROUNDED.format(name))
         # SHOW WARNINGS would reset the counts; only PyMySQL says whether there are any
         may_warn = is_mysql and getattr(result.context.cursor, "warning_count", True)
         if may_warn and not statement.precedes_count:

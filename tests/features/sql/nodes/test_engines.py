@@ -779,8 +779,9 @@ def test_a_special_type_that_changes_a_value_is_named(desk, type, kept, changed,
 @only("duckdb", POSTGRESQL, MARIADB)
 def test_a_decimal_that_loses_digits_is_named(desk):
     query = "SELECT CAST('123456789012345678.91' AS DECIMAL(20, 2)) AS v, 1.5 AS w, 1.0 / 3 AS x"
-    assert [warning.split('"')[1] for warning in warnings_of(desk, query)[1]] == ["v"]
-    assert warnings_of(desk, query, output="dataframe")[1] == []
+    rounded = ["x"] * (desk.engine == "mariadb")  # it is 0.33333 there
+    for output, names in (("rows", [*rounded, "v"]), ("dataframe", rounded)):
+        assert [x.split('"')[1] for x in warnings_of(desk, query, output=output)[1]] == names
 
 
 @only(MARIADB)
