@@ -129,7 +129,7 @@ def _made_up(dtype: Any, has_gap: bool) -> pd.Series[Any]:
 
 
 def _column(values: Any, dtype: Any, has_gap: bool) -> pd.Series[Any]:
-    column = pd.Series(values, dtype=dtype)
+    column: pd.Series[Any] = pd.Series(values, dtype=dtype)
     if has_gap:
         column.iloc[-1] = None
     return column
