@@ -60,3 +60,12 @@ async def test_a_variable_that_a_tab_overrides_is_reported(tmp_path):
         )
     [warning] = deployed["warnings"]
     assert 'A has no effect in tab "t"' in warning
+
+
+async def test_a_partition_key_without_effect_is_reported(tmp_path):
+    entries = [{"id": "t", "type": "tab"}, {"id": "i", "type": "inject", "z": "t", "wires": []}]
+    async with run_platform(tmp_path, cluster={"workers": 0}) as platform:
+        placement = Placement(replicas=2, partition_key="session")
+        deployed = await platform.deployments.put("one", entries, placement=placement)
+        assert deployed["warnings"][0].startswith("partition_key has no effect")
+        assert "warnings" not in await platform.deployments.scale("one", "main", 1)

@@ -253,3 +253,29 @@ def test_an_answer_keeps_row_labels_and_says_what_is_missing(flow):
     with pytest.raises(CallError, match="empty answer"):
         chat.ask("nothing")
     assert sum("empty answer" in log.text for log in flow.live.logs()) == 1
+
+
+def test_the_models_of_a_drawn_graph_and_its_tools_are_counted_once(flow, model, server):
+    tool = flow.add("tool", name="ask", parameters=[{"name": "message"}])
+    tool.change(payload="Total?").chat(model=model).link_out(mode="return")
+    graph, agent = flow.add("langgraph"), flow.add("agent", model=model, tools=[tool.id])
+    second = flow.add("chat", model=model)
+    flow.add("chat in") >> graph >> agent >> second
+    flow.group(graph, agent, second)
+    second.chat(model=model).chat_out()
+    server.script([Say("Wait"), Call("ask", message="?")], "a", Say("b", finish="length"), "c", "d")
+    reply = flow.chat().ask("Go")
+    assert (reply.answer, reply.is_truncated) == ("d", True)
+    assert reply.usage["output_tokens"] == 6
+
+
+def test_a_cut_answer_on_a_side_branch_does_not_mark_the_answer(flow, model, server):
+    start = flow.add("chat in")
+    start.chat(model=model).debug()
+    start >> flow.add("ask a person") >> flow.add("chat out")
+    server.script(Say("half", finish="length"))
+    chat = flow.chat()
+    chat.ask("Hi")
+    assert flow.live.wait()
+    reply = chat.reply("yes")
+    assert (reply.state, reply.is_truncated, reply.usage["output_tokens"]) == ("done", False, 1)

@@ -197,3 +197,9 @@ def test_a_chat_model_reads_an_attachment_whole_if_that_is_enabled(
     chat.ask("When is lunch?", document=folder / "house.md")
     chat.ask("Where do I park?")
     assert [json.dumps(each).count("level 2") for each in server.requests] == [1, 1]
+
+
+def test_a_chat_counts_the_rewrite_whichever_model_follows(products, chat_with, server, model):
+    server.script("Salt water.", "Weight of Heron", "14 kg.")
+    _, chat = chat_with(("retrieve", {"model": "m"}), ("chat", {"model": "m"}), m=model)
+    assert [chat.ask(text).usage["output_tokens"] for text in (HERON, WEIGHT)] == [2, 5]

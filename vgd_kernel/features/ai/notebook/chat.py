@@ -44,6 +44,7 @@ class ChatReply:
         rating: 1 for thumbs up, -1 for thumbs down, else 0.
         document: The name of the attached document.
         gaps: The parts of that document that could not be read.
+        is_truncated: The answer, or one that led to it, was cut off at a model's token limit.
     """
 
     id: str
@@ -59,6 +60,7 @@ class ChatReply:
     rating: int
     document: str = ""
     gaps: str = ""
+    is_truncated: bool = False
 
     @classmethod
     def of(cls, turn: Mapping[str, Any]) -> ChatReply:
@@ -75,6 +77,7 @@ class ChatReply:
                     *(f"[tool {call['name']}]" for call in self.tools),
                     *(f"[asks: {q['text']} {q['answer'] or '(open)'}]" for q in self.questions),
                     self.answer,
+                    "[cut off at the token limit]" if self.is_truncated else "",
                     *(f"[{source['number']}] {source['title']}" for source in self.sources),
                     self.error and f"[failed: {self.error}]",
                 ],
