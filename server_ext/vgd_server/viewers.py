@@ -84,11 +84,13 @@ class Mask:
         try:
             text = content.decode()
         except UnicodeDecodeError:
+            text = "\0"
+        if "\0" in text:
             if self.known(text := _text_in(content)) != text:
                 raise HiddenFileError(
                     "This file contains a secret, so only users who can edit may download it. Ask "
                     "its owner to remove the secret."
-                ) from None
+                )
             return content
         try:
             data = json.loads(text)
@@ -138,7 +140,8 @@ def _text_in(content: bytes) -> str:
             content = b"".join(map(archive.read, archive.namelist()))
     with contextlib.suppress(zlib.error):
         content = zlib.decompress(content, wbits=47)
-    return content.decode(errors="replace")
+    encodings = ("utf-8", "cp1252", "utf-16-le", "utf-16-be")
+    return "\n".join(content.decode(encoding, "replace") for encoding in encodings)
 
 
 async def mask_of(handler: Any) -> Mask:

@@ -1,13 +1,18 @@
 """Viewers get no header value, query value or notification path, unless it is harmless."""
 
 import base64
+import html
 import json
 import re
 
+import nbformat
+import pandas as pd
 import pytest
+from nbformat.v4 import new_code_cell, new_notebook
 from plain_values import PLAIN, typed_everywhere
-from vgd_server.viewers import Mask
+from vgd_server.viewers import HiddenFileError, Mask
 
+from vgd_kernel.features.hub.extension import code_in, steps_of
 from vgd_kernel.model.security.hidden_values import likely_secrets, map_values, masked_value
 
 HEADER = {"keyType": "other", "keyValue": "Tenant", "valueType": "other"}
@@ -103,3 +108,24 @@ def test_a_downloaded_flow_hides_the_query_in_a_name():
 def test_a_secret_in_code_is_listed_under_its_own_name():
     code = 'api_key = "c0deFunc99KeyZz1"\nconnect("mysql://ada:tiger@plant")'
     assert likely_secrets(code) == {"c0deFunc99KeyZz1": "api_key", "tiger": "a password or key"}
+
+
+@pytest.mark.parametrize(
+    "secret", ['Wq02/ware+house=&"x\\y', "Wq03grüße'ключ/7", "Wq96a&b<c/d+e77"]
+)
+def test_a_secret_is_hidden_however_data_quotes_it(secret):
+    (mask := Mask()).learn([{"password": secret}])
+    frame, body = pd.DataFrame({"v": [secret]}), json.dumps({"v": secret})
+    for text in (frame.to_csv(), frame.to_json(), json.dumps([body]), repr([body])):
+        for page in (text, html.escape(text), html.escape(html.escape(text, quote=False))):
+            assert b"Wq" not in mask.content(f"cell: {page}".encode()), page
+    for encoding in ("utf-16", "utf-16-be"):
+        with pytest.raises(HiddenFileError):
+            mask.content(frame.to_csv().encode(encoding))
+
+
+def test_the_modules_of_a_notebook_are_searched_for_secrets(tmp_path):
+    (tmp_path / "helper.py").write_text('API_KEY = "Wq83helperKey55"')
+    text = nbformat.writes(new_notebook(cells=[new_code_cell("import helper")]))
+    (module,) = steps_of(tmp_path / "a.ipynb", text, tmp_path)
+    assert list(likely_secrets(code_in(module))) == ["Wq83helperKey55"]

@@ -64,25 +64,31 @@ def _definitions(
         yield (row.name, row.created, row.revision), partial(revisions, row.name)
     jobs = [row.job for row in platform.store[JobTable].all()]
     files = targets = frozenset(platform.root / job.target for job in jobs)
+    last = runs.last()
+    latest = {platform.root / job.target: last.get(job.id) for job in jobs}
     named = [run for name in names if (run := runs.get(name) or runs.last_of(name))]
     for text in (each.model_dump_json() for each in (*jobs, *named)):
         yield hash(text), partial(json.loads, f"[{text}]")
     files |= {file for run in named if run.folder for file in copies(run.folder)}
     for file in files:
         with contextlib.suppress(OSError):
-            yield (file, file.stat().st_mtime_ns), partial(with_steps, file)
+            run_id = run.id if (run := latest.get(file)) else ""  # its modules may have changed
+            yield (file, file.stat().st_mtime_ns, run_id), partial(with_steps, file)
 
 
 def steps_of(file: Path, text: str, root: Path) -> list[Path]:
-    """Return the notebooks and flows below a root folder that a file with this text runs."""
-    used = (path for path in used_files(file, text, root) if path.suffix in (".ipynb", ".json"))
+    """Return the notebooks, flows and modules below a root that a file with this text runs."""
+    suffixes = (".ipynb", ".json", ".py")
+    used = (path for path in used_files(file, text, root) if path.suffix in suffixes)
     return sorted(path for path in used if path.resolve().is_relative_to(root.resolve()))
 
 
 def code_in(file: Path) -> list[Any]:
-    """Return the entries of a flow or run history, or the source of each cell of a notebook."""
+    """Return the entries of a flow or run history, or the source of a module or of each cell."""
     with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
         content = file.read_bytes()
+        if file.suffix == ".py":
+            return [content.decode(errors="replace")]
         if file.suffix == ".ipynb":
             return ["".join(cell["source"]) for cell in json.loads(content)["cells"]]
         is_history = file.name == INDEX and HISTORY in file.parts

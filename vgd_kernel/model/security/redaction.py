@@ -15,7 +15,6 @@ from base64 import b64encode
 from collections import deque
 from collections.abc import Iterable, Iterator
 from contextvars import ContextVar
-from itertools import islice
 from urllib.parse import quote, quote_plus
 
 REDACTED = "[secret]"
@@ -31,7 +30,7 @@ MAX_SECRETS = 1000
 
 PATH_CHARACTERS = "/?&=:@+%,;"  # not encoded in a secret that is part of a URL's path
 
-_known: dict[str, None] = {}
+_known: dict[str, set[str]] = {}
 _forms: list[str] = []
 
 in_code: deque[str] = deque(maxlen=10 * MAX_SECRETS)
@@ -49,10 +48,10 @@ def conceal(text: str) -> None:
     """
     if len(text) < SHORTEST or text in _known:
         return
-    _known[text] = None
+    _known[text] = {form for form in encoded_forms(text) if len(form) >= SHORTEST}
     while len(_known) > MAX_SECRETS:
         del _known[next(iter(_known))]
-    forms = {form for known in _known for form in encoded_forms(known) if len(form) >= SHORTEST}
+    forms = {form for own in _known.values() for form in own}
     _forms[:] = sorted(forms, key=len, reverse=True)
 
 
@@ -73,10 +72,8 @@ def redact(text: str) -> str:
 
 def redact_code(text: str) -> str:
     """Redact text that quotes a node's fields, where a secret may be escaped twice."""
-    forms = {*_known, *in_code.copy()}
-    for _ in range(2):
-        forms |= {e for f in forms for e in (repr(f'"{f}')[2:-1], *islice(encoded_forms(f), 4))}
-    return without(text, forms)
+    secrets = {*_known, *in_code.copy()}
+    return without(text, {form for secret in secrets for form in escaped_forms(secret)})
 
 
 def without(text: str, forms: Iterable[str]) -> str:
@@ -97,13 +94,21 @@ def without(text: str, forms: Iterable[str]) -> str:
     return text
 
 
+def escaped_forms(secret: str) -> set[str]:
+    """Return a secret as Python, JSON or CSV quote it, also inside another such string."""
+    forms = {secret}
+    for _ in range(2 if re.search(r"[^\w-]", secret, re.ASCII) else 0):
+        for form in tuple(forms):
+            texts = {json.dumps(form, ensure_ascii=only)[1:-1] for only in (True, False)}
+            forms |= texts | {text.replace("/", r"\/") for text in texts}
+            forms |= {repr(form)[1:-1], repr(f'"{form}')[2:-1], form.replace('"', '""')}
+    return forms
+
+
 def encoded_forms(secret: str) -> Iterator[str]:
-    """Yield the forms of a secret: plain, escaped for JSON or HTML, URL-encoded and in Base64."""
-    yield secret
-    yield repr(secret)[1:-1]
-    yield json.dumps(secret)[1:-1]
-    yield json.dumps(secret, ensure_ascii=False)[1:-1]
-    for text in (secret, repr(secret)[1:-1]):  # libraries differ in how they escape quotes
+    """Yield the forms of a secret: plain, escaped, as HTML, URL-encoded and in Base64."""
+    for text in escaped_forms(secret):  # libraries differ in how they escape quotes
+        yield text
         yield (escaped := html.escape(text, quote=False))
         yield escaped.replace('"', "&quot;")
         yield escaped.replace('"', "&quot;").replace("'", "&#39;")

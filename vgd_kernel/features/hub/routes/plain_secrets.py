@@ -116,8 +116,9 @@ class PlainSecretsHandler(VGDHandler):
 
 def _in_steps(file: Path, text: str, root: Path) -> list[dict[str, Any]]:
     return [
-        {"place": f"the code in the step {step.name}", "name": name, "is_movable": False}
+        {"place": f"the code in the {kind} {step.name}", "name": name, "is_movable": False}
         for step in steps_of(file, text, root)
+        for kind in ["module" if step.suffix == ".py" else "step"]
         for name in dict.fromkeys(likely_secrets(code_in(step)).values())
     ]
 
