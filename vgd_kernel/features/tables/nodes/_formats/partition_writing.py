@@ -23,6 +23,7 @@ from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, partitio
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.nodes._table import Table, kind_of
 from vgd_kernel.model.values.table_values import native_value
+from vgd_kernel.system.files import replace_file
 
 
 def write_partitions(
@@ -58,7 +59,7 @@ def write_partitions(
                 targets[target] = Path(drafts, f"{len(targets)}{suffix}")
                 warnings += write(rows, str(targets[target]), own, publishing, options)
             for target, draft in targets.items():
-                draft.replace(target)
+                replace_file(draft, target)
         for stale in () if style.appends else old - targets.keys():
             options.guard.check_path(stale, write=True)
             stale.unlink()
