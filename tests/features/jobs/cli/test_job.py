@@ -298,4 +298,4 @@ def test_only_the_secrets_moved_out_of_the_flow_that_the_server_lacks_are_sent(
     file.write_text(json.dumps([typed, new, known]))
     server.secrets = lambda: [{"node": place_of(known), "names": ["url"]}]
     assert main(["job", "add", str(file)]) == 0
-    assert server.asked[:-1] == [("set_secrets", place_of(new), {"url": "new"})]
+    assert server.asked[:-1] == [("set_secrets", place_of(new), {"$exact": "", "url": "new"})]

@@ -6,7 +6,6 @@ import bz2
 import glob
 import gzip
 import lzma
-import os
 import posixpath
 import re
 import zipfile
@@ -32,6 +31,7 @@ from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
 from vgd_kernel.model.security.guard import Guard
 from vgd_kernel.system.http import httpx_tls, limited
 from vgd_kernel.system.live_files import first_bytes, is_side_file
+from vgd_kernel.system.paths import relative_path
 
 SUFFIXES: dict[str, Format] = {
     **dict.fromkeys((".csv", ".tsv", ".tab", ".txt"), "csv"),
@@ -144,7 +144,7 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
         raise _not_found(location, path, guard)
     for name in names:  # a table without one of its files would be a wrong result
         guard.check_path(name)
-    described = _described([os.path.relpath(name, base) for name in names])
+    described = _described([relative_path(name, base) for name in names])
     return [
         Source(label, Path(name), name, constants)
         for name, (label, constants) in zip(names, described, strict=True)
@@ -265,7 +265,7 @@ def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterato
         if not (names := _remote_names(system, path)):
             raise FileNotFoundError(path)
         base = re.sub(r"[^/]*[*?[].*", "", path) if names != [path] else posixpath.dirname(path)
-        described = _described([posixpath.relpath(name, base or ".") for name in names])
+        described = _described([relative_path(name, base or ".") for name in names])
         for name, (label, constants) in zip(names, described, strict=True):
             with system.open(name, "rb") as file:
                 origin = system.unstrip_protocol(name)
@@ -288,7 +288,7 @@ def _remote_names(system: Any, path: str) -> list[str]:
         if not is_folder:
             return [path]
         return _tables(system.find(path, maxdepth=1)) or _tables(
-            name for name in system.find(path) if is_partitioned(posixpath.relpath(name, path))
+            name for name in system.find(path) if is_partitioned(relative_path(name, path))
         )
     parents = filter(glob.has_magic, map(str, PurePosixPath(path).parents))
     base = next(filter(system.isdir, parents), "")
