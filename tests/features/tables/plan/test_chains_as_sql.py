@@ -1,9 +1,11 @@
 """Random chains of nodes answer as the same question in SQL does on DuckDB.
 
-Every link keeps the columns id (unique), city, n and price, so that any link can follow any other.
+Every link keeps the columns id (unique), city, n, price and day, so any link can follow any other.
 """
 
 import random
+from contextlib import suppress
+from datetime import date
 
 import duckdb
 import pandas as pd
@@ -30,6 +32,7 @@ def replacing(column, sql):
 def keep(pick):
     condition = pick([
         "n > 0", "price <= 2.5 or n = 3", "city in ('bonn', 'lyon')", "n < price and city = 'oslo'",
+        "day >= '2024-01-01'", "year(day) = 1969 or price > 0",
     ])  # fmt: skip
     action, test = pick([("keep", "IS"), ("drop", "IS NOT")])
     step = node("filter rows", action=action, mode="expression", expression=condition)
@@ -58,9 +61,10 @@ def group(pick):
     ])  # fmt: skip
     summaries = [
         {"function": function, "column": name, "name": name, "fraction": 0.75}
-        for name, function in {"id": "min", "n": of_n, "price": of_price}.items()
+        for name, function in {"id": "min", "n": of_n, "price": of_price, "day": "max"}.items()
     ]
-    sql = f"SELECT min(id) id, city, {sql_n} n, {sql_price} price FROM t GROUP BY city"
+    columns = f"min(id) id, city, {sql_n} n, {sql_price} price, max(day) AS day"
+    sql = f"SELECT {columns} FROM t GROUP BY city"
     return [node("group rows", by="city", summaries=summaries)], sql
 
 
@@ -89,30 +93,39 @@ def join(pick):
         node("add column", column="n", left="n", right="rate"),
         node("select columns", action="drop", columns="rate"),
     )
-    return [step, *rest], f"SELECT id, city, n * rate n, price FROM t {clause}"
+    return [step, *rest], f"SELECT id, city, n * rate n, price, day FROM t {clause}"
 
 
 def top(pick):
-    column, (order, sql) = pick(["city", "n"]), pick([("ascending", ""), ("descending", "DESC")])
+    column, (order, sql) = (
+        pick(["city", "n", "price", "day"]),
+        pick([("ascending", ""), ("descending", "DESC")]),
+    )
     step = node("sort rows", by=[{"column": column, "order": order}, {"column": "id"}], limit=15)
     return [step], f"SELECT * FROM t ORDER BY {column} {sql}, id LIMIT 15"
 
 
 def unique(pick):
-    columns = pick(["n", "city, n"])
+    columns = pick(["n", "city, n", "day"])
     steps = [node("sort rows", by=[{"column": "id"}]), node("unique rows", columns=columns)]
     return steps, f"SELECT DISTINCT ON ({columns}) * FROM t ORDER BY id"
 
 
-def test_both_executors_answer_as_duckdb():
+@pytest.mark.parametrize("seeds", [range(40), pytest.param(range(40, 500), marks=pytest.mark.long)])
+def test_both_executors_answer_as_duckdb(seeds):
     types = {"id": "Int64", "city": "string", "n": "Int64", "price": "float64"}
     values = {"city": ["bonn", "lyon", "oslo"], "n": [-2, 0, 1, 3, 7], "price": [-2, 0.25, 2.5, 10]}
+    values["day"] = [date(1969, 12, 31), date(2024, 1, 1), date(2024, 2, 29)]
+    types["day"] = "datetime64[us]"
+    declared = {"price": pd.ArrowDtype(pa.decimal128(9, 2)), "day": pd.ArrowDtype(pa.date32())}
     with duckdb.connect() as database:
         database.register("rates", pa.table(RATES))
-        for seed in range(40):
+        for seed in seeds:
             rng = random.Random(seed)
             cells = {name: rng.choices([*each, None], k=40) for name, each in values.items()}
             table = eager = pd.DataFrame({"id": rng.sample(range(99), 40), **cells}).astype(types)
+            if seed % 2:
+                table = eager = table.astype(declared)
             database.register("source", pa.table(table))
             links, sql = [], "SELECT * FROM source"
             for kind in [
@@ -124,6 +137,9 @@ def test_both_executors_answer_as_duckdb():
             for step, others in links:
                 eager = step.apply(eager, *others)[0]
             expected = database.sql(sql).df().astype(types)
-            for result in (eager, lowering.collect(query_of(table, links), run).frame):
+            results = [eager]
+            with suppress(*[lowering.NotLowered] * (seed % 2)):  # these types may need pandas
+                results.append(lowering.collect(query_of(table, links), run).frame)
+            for result in results:
                 ours = result[list(types)].astype(types).reset_index(drop=True)
                 pd.testing.assert_frame_equal(ours, expected, rtol=1e-12, atol=1e-12, obj=sql)

@@ -11,8 +11,10 @@ from unittest.mock import Mock
 
 import numpy as np
 import pandas as pd
+import pyarrow as pa
 import pytest
 from pandas.testing import assert_frame_equal
+from pyarrow import parquet
 from waiting import wait_until
 
 from vgd_kernel import Flow
@@ -93,6 +95,42 @@ def both_ways(monkeypatch):
         return lazy
 
     return compare
+
+
+@pytest.mark.parametrize(("lazy_rows", "is_loaded"), [(0, False), (1000, False), (1000, True)])
+def test_unchanged_columns_keep_nan_and_their_string_type(monkeypatch, lazy_rows, is_loaded):
+    configure(monkeypatch, table_lazy_rows=lazy_rows)
+    floats, words = [1.5, None, float("nan")] * 10_000, SALES["city"].tolist()
+    columns = {"double": floats, "float": pa.array(floats, "f4"), "string": words}
+    source = pa.table({**columns, "large": pa.array(words, pa.large_string())})
+    parquet.write_table(source, "in.parquet")
+    lookup = pa.table({"string": words[:3], "other": floats[:3], "word": words[:3]})
+    parquet.write_table(lookup, "lookup.parquet")
+    flow = Flow("copy")
+    last = flow.read_table("in.parquet").join_tables(flow.read_table("lookup.parquet"))
+    if is_loaded:
+        last >> (last := flow.add("junction"))
+    last.write_table("out.parquet")
+    assert not problems(finished(flow))
+    copy = parquet.read_table("out.parquet")
+    assert copy.schema.types == [*source.schema.types, *lookup.schema.types[1:]]
+    for name in ("double", "float", "other"):
+        assert repr(copy[name].to_pylist()) == repr(floats), name
+
+
+@pytest.mark.parametrize("condition", ['city = "Bern"', "shop < 3 and price > 0"])
+def test_a_filter_skips_partitions(condition):
+    rows = SALES.assign(price=0.5, kind=pd.Categorical(["a"] * ROWS)).set_axis(NUMBERS[::-1] ** 2)
+    rows.to_parquet("parts", partition_cols=["city", "shop"])
+    flow = Flow("partitions")
+    flow.read_table("parts").filter_rows(condition).debug()
+    expected = finished(flow).values()[0]
+    (path,) = Path("parts/city=Rome/shop=6").iterdir()
+    at = parquet.read_metadata(path).row_group(0).column(0).data_page_offset
+    path.write_bytes((data := path.read_bytes())[:at] + bytes(20) + data[at + 20 :])
+    assert not problems(run := finished(flow))
+    assert_frame_equal(run.values()[0], expected)
+    assert len(expected) == len(rows.query(condition.replace(" = ", " == ")))
 
 
 @pytest.mark.parametrize("path", ["sales.parquet", "sales.csv"])

@@ -8,10 +8,12 @@ import pyarrow as pa
 import pytest
 from pandas.testing import assert_frame_equal
 from pyarrow import parquet
+from table_chains import run
 
 from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.sources import local_files
+from vgd_kernel.features.tables.nodes.filter_rows import FilterRows
 from vgd_kernel.features.tables.plan import delimited, lowering
 from vgd_kernel.features.tables.plan.delimited import RegularShapes, distinct_shapes
 from vgd_kernel.features.tables.plan.files import NotScannedError
@@ -156,6 +158,12 @@ def test_usual_dialects_are_scanned(tmp_path, style):
     assert is_scanned(tmp_path)
 
 
+@pytest.mark.parametrize("at", [3, HIDDEN_ROW, len(LINES)])
+def test_quotes_that_spark_has_escaped_are_scanned(tmp_path, at):
+    assert is_scanned(with_row(tmp_path, r'1,2.25,"a \"b\", c\\",2024-01-01,true,00001', at))
+    assert read_table(str(tmp_path), Options()).frame["city"][at] == 'a "b", c\\'
+
+
 def test_several_files_are_scanned_if_their_types_agree(tmp_path):
     (with_cell(tmp_path, "n", "") / "t.csv").rename(tmp_path / "u[1].csv")
     assert is_scanned(with_cell(tmp_path, "n", "1"), file_column="file")
@@ -203,6 +211,17 @@ def test_partitions_are_scanned_with_their_columns(tmp_path, keys):
     parquet.write_to_dataset(pa.table(table), tmp_path, keys)
     assert is_scanned(tmp_path)
     assert is_scanned(tmp_path, file_column="file")
+
+
+def test_a_filter_skips_partitions(tmp_path):
+    parquet.write_to_dataset(pa.table({"v": [1, 2, 3], "region": [*"NSW"]}), tmp_path, ["region"])
+    paths = local_files(str(tmp_path), Options().guard)
+    table = plan_source(str(tmp_path), paths, "parquet", Options(), Work(TableSettings()))
+    query = lowering.lower(FilterRows(mode="expression", expression='region = "S"'), [table.query])
+    content = paths[2].read_bytes()
+    paths[2].write_bytes(content[:4] + bytes(40) + content[44:])  # the rows, but not the footer
+    frame = lowering.collect(query, run).frame
+    assert frame["v"].to_dict() == {1: 2}
 
 
 @pytest.mark.parametrize("at", [3, HIDDEN_ROW])

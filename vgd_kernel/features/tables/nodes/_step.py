@@ -171,6 +171,7 @@ class TableStep(Node):
         code = self.to_pandas(tables, tables[0].name)
         assert code.frame is not None, "known tables have a known result"
         frame = code.frame.copy(deep=False) if code.frame is values[0] else code.frame
+        functions()["with_string_types"](frame, [each.frame for each in tables])
         return frame, tables[0].warnings, "\n".join(code.lines)
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:

@@ -25,7 +25,7 @@ from vgd_kernel.features.tables.nodes.write_table import WriteTable
 from vgd_kernel.features.tables.plan import sinks
 from vgd_kernel.features.tables.plan.cluster.tasks import ClusterError
 from vgd_kernel.features.tables.plan.lowering import NotLowered
-from vgd_kernel.features.tables.plan.lowering.query import visible
+from vgd_kernel.features.tables.plan.lowering.query import hidden
 from vgd_kernel.features.tables.plan.table import (
     LazyTable,
     SourceTable,
@@ -227,7 +227,10 @@ class Link:
         guard, warnings = guard_of(ctx.service), list[str]()
 
         def stream(work: Work) -> int | None:
-            with contextlib.suppress(NotLowered), table.spooled(work, visible) as result:
+            with (
+                contextlib.suppress(NotLowered),
+                table.spooled(work, lambda x: x.drop(hidden())) as result,
+            ):
                 if result is not None:
                     rows, warnings[:] = sinks.stream(result, path, style, publishing, work, guard)
                     table.count(rows)

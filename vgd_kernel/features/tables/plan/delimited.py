@@ -10,11 +10,10 @@ from __future__ import annotations
 
 import re
 import zlib
-from bisect import bisect_right
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import islice
 from pathlib import Path
 from typing import Any
 
@@ -26,7 +25,6 @@ from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Column
 from vgd_kernel.features.tables.nodes._formats.columns import (
     SAME_NUMBER,
     TRIM,
-    likely_kind,
     type_column,
 )
 from vgd_kernel.features.tables.nodes._formats.dates import UTC
@@ -34,8 +32,10 @@ from vgd_kernel.features.tables.nodes._formats.delimited import (
     NOT_A_NUMBER,
     SAMPLE_BYTES,
     TAIL_BYTES,
+    escaped_line,
 )
 from vgd_kernel.features.tables.nodes._formats.files import read_file
+from vgd_kernel.features.tables.nodes._formats.kinds import kind_counts, likely_kind
 from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, Rule, quoted
 from vgd_kernel.features.tables.nodes._formats.reader import joined
 from vgd_kernel.features.tables.nodes._formats.script_reading import (
@@ -45,6 +45,7 @@ from vgd_kernel.features.tables.nodes._formats.script_reading import (
 from vgd_kernel.features.tables.nodes._formats.sources import Source
 from vgd_kernel.features.tables.nodes._table import is_code_name
 from vgd_kernel.features.tables.plan.delimited_warnings import row_warnings
+from vgd_kernel.features.tables.plan.escaped import scan_escaped, unescaped
 from vgd_kernel.features.tables.plan.files import SAMPLE_ROWS, File, NotScannedError, Scan
 from vgd_kernel.features.tables.plan.lowering.query import visible
 from vgd_kernel.features.tables.plan.work import Work
@@ -86,6 +87,7 @@ class _Layout:
         cells: The pattern of a filled cell, by column.
         conversions: Trim text, and parse the dates, which are scanned as text.
         gaps: The columns in which an empty cell was found.
+        has_escapes: In quoted cells, a backslash escapes a quote or a backslash.
     """
 
     separator: str
@@ -96,6 +98,7 @@ class _Layout:
     conversions: list[pl.Expr] = field(default_factory=list)
     has_dates: bool = False
     gaps: set[str] = field(default_factory=set)
+    has_escapes: bool = False
 
     def row(self, *, allows_gaps: bool = False) -> str:
         cells = (
@@ -106,12 +109,21 @@ class _Layout:
 
     def scan(self, source: Path | bytes) -> pl.LazyFrame:
         """Return the rows of a file, or those in some of its lines."""
-        frame = pl.scan_csv(
-            source, has_header=False, separator=self.separator, schema=self.schema, glob=False,
-            skip_lines=self.header_lines if isinstance(source, Path) else 0,
-            decimal_comma=self.decimal == ",", null_values=[""] if self.gaps else None,
-        )  # fmt: skip
+        arguments: dict[str, Any] = {
+            "has_header": False, "separator": self.separator, "schema": self.schema,
+            "decimal_comma": self.decimal == ",", "null_values": [""] if self.gaps else None,
+        }  # fmt: skip
+        if isinstance(source, bytes):
+            frame = pl.scan_csv(self.unescaped(source), **arguments)
+        elif self.has_escapes:
+            frame = scan_escaped(source, self.header_lines, arguments)
+        else:
+            frame = pl.scan_csv(source, glob=False, skip_lines=self.header_lines, **arguments)
         return frame.with_columns(self.conversions)
+
+    def unescaped(self, lines: bytes) -> bytes:
+        """Return regular rows with doubled quotes."""
+        return unescaped(lines) if self.has_escapes else lines
 
 
 def scan_delimited(files: Sequence[File], options: Options, scratch: Path, work: Work) -> Scan:
@@ -171,7 +183,7 @@ def _scan_file(
     )
     numbers = [layout.header_lines + rows + 1 for rows, _ in index]
     reading.warnings += row_warnings(
-        lambda: zip(numbers, _blocks(file.path, index[0][1]), strict=False),
+        lambda: zip(numbers, map(layout.unescaped, _blocks(file.path, index[0][1])), strict=False),
         lambda block: as_texts.scan(block).collect(),
         reading,
         options,
@@ -189,6 +201,8 @@ def _ends(path: Path) -> bytes:
     with path.open("rb") as file:
         head = file.read(SAMPLE_BYTES) + file.readline(_MAX_ROW_BYTES)
         if (tail_start := path.stat().st_size - 2 * TAIL_BYTES) > len(head):
+            with pa.OSFile(str(path)) as whole:
+                head += b"" if b'\\"' in head else escaped_line(whole)
             file.seek(tail_start)
             file.readline()
         return head + file.read()
@@ -202,7 +216,7 @@ def _layout(reading: Reading) -> _Layout:
     guesses = reading.guesses
     if guesses["format"] != "csv" or not guesses["encoding"].startswith("utf-8"):
         raise NotScannedError("the text is not UTF-8 CSV")
-    unusual = reading.arguments.keys() & {"quotechar", "quoting", "escapechar"}
+    unusual = reading.arguments.keys() & {"quotechar", "quoting"}
     if unusual or guesses["separator"] not in (",", ";", "\t", "|"):
         raise NotScannedError("cells are separated or quoted in an unusual way")
     if reading.warnings or reading.frame.empty:
@@ -210,6 +224,7 @@ def _layout(reading: Reading) -> _Layout:
     if int(guesses["footerRows"]):
         raise NotScannedError("there is a footer below the table")
     layout = _Layout(guesses["separator"], guesses.get("decimal", "."), _header_lines(reading))
+    layout.has_escapes = "escapechar" in reading.arguments
     for name in reading.frame.columns:
         _add_column(layout, name, reading.rules[name], reading.frame[name].dtype)
     return layout
@@ -222,6 +237,8 @@ def _add_column(layout: _Layout, name: str, rule: Rule, dtype: Any) -> None:
     )
     if rule.kind == "text" and rule.steps in ([], [TRIM]):
         bare, enclosed = _text(layout.separator, ""), _text("", '|""')
+        if layout.has_escapes:
+            bare, enclosed = _text(rf"{layout.separator}\\", ""), _text(r"\\", r'|\\["\\]')
         layout.cells[name] = f'{bare}|"{enclosed}"'
         layout.conversions.append(column.str.strip_chars(" "))
         return
@@ -331,20 +348,19 @@ def _check_texts(
     options: Options,
     work: Work,
 ) -> None:
-    """Prove that columns stay text; the reader decides that by rows from all over the file."""
-    rows, lines = index[-1][0], list[bytes]()
-    with file.path.open("rb") as source:
-        for start in range(0, rows, max(50, rows // 8)):
-            before, offset = index[bisect_right(index, start, key=lambda each: each[0]) - 1]
-            source.seek(offset)
-            lines += islice(source, start - before, start - before + 50)
-    sample = layout.scan(b"".join(lines)).collect()
-    for name in names:
-        cells = sample[name].drop_nulls().to_list()
-        is_clear = len(cells) > 50 and likely_kind(cells) == "text"
-        is_clear |= options.types.get(name) == "text"
-        if is_clear:
-            continue
+    """Prove that columns stay text; usually, half of the rows settle that."""
+    rows, counts = index[-1][0], {x: Counter[str]() for x in names if not options.types.get(x)}
+    for (done, _), block in zip(index[1:], _blocks(file.path, index[0][1]), strict=False):
+        if not counts:
+            break
+        for cells in layout.scan(block).select(pl.selectors.by_name(*counts)).collect():
+            counts[cells.name] += kind_counts(cells.to_arrow())
+            rest = Counter(
+                dict.fromkeys(("filled", "date", "number", "boolean", "duration"), rows - done)
+            )
+            if likely_kind(counts[cells.name] + rest) == "text":
+                del counts[cells.name]
+    for name in counts:
         work.need(rows * 40)
         options.progress(f"checking {file.name}: {name}")
         column = pl.selectors.by_name(name)

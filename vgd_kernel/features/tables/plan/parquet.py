@@ -57,19 +57,17 @@ def scan_parquet(files: Sequence[File], options: Options, scratch: Path) -> Scan
                 excerpts[pattern] = excerpt, read_file(excerpt, options)
             rows += count
     names = [name for name, _ in columns or ()]
+    stored = pl.scan_parquet(files[0].path, glob=False, hive_partitioning=False).collect_schema()
 
     def scan(paths: list[Path], hive: Mapping[str, pl.DataType]) -> pl.LazyFrame:
-        frame = pl.scan_parquet(
+        return pl.scan_parquet(
             paths,
             glob=False,
+            schema={name: stored[name] for name in names},  # a selection would prevent skipping
             hive_partitioning=bool(hive),
             hive_schema=dict(hive) or None,
             extra_columns="ignore",
-            missing_columns="insert",
         )
-        if frame.collect_schema().names() == [*names, *hive]:
-            return frame  # after a selection, row labels would keep filters from skipping files
-        return frame.select(pl.selectors.by_name([*names, *hive]))
 
     whole = scan([file.path for file in files], _hive_schema(files, names))
     parts = [scan([file.path], {}) for file in files]

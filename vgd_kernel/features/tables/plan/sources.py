@@ -75,7 +75,7 @@ def _with_constants(
         columns |= {options.file_column: pa.scalar(file.name)} if options.file_column else {}
         row = pl.DataFrame(pa.table({name: [cell] for name, cell in columns.items()}))
         parts.append(part.with_columns(pl.lit(x[0], x.dtype).alias(x.name) for x in row))
-    is_complete = scan.frame.collect_schema() == parts[0].collect_schema()
+    is_complete = scan.frame.clone().collect_schema() == parts[0].collect_schema()
     return scan.frame if is_complete else pl.concat(parts), replace(scan, parts=parts)
 
 

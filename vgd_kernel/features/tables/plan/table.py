@@ -26,6 +26,7 @@ from vgd_kernel.features.tables.nodes._formats.files import read_file
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.reader import joined, read_table
 from vgd_kernel.features.tables.nodes._formats.sources import local_files
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import STORED_NAN, with_string_types
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.nodes.select_columns import SelectColumns
@@ -70,11 +71,13 @@ class Spooled:
 
     Attributes:
         group_keys: The rows are groups that `load` has yet to sort by these; never set for a view.
+        origins: Some rows of each source.
     """
 
     path: Path
     dtypes: dict[Any, Any]
     group_keys: Sequence[str]
+    origins: Sequence[pd.DataFrame]
 
     def load(self, work: Work) -> pd.DataFrame:
         """Return all rows, in memory that is independent of the file."""
@@ -91,7 +94,7 @@ class Spooled:
                     columns[name] = pd.Series(pd.array(column, dtype), copy=False)
                 else:
                     columns[name] = copy_of_arrow(name, column, dtype)
-            frame = pd.DataFrame(columns, copy=False)
+            frame = with_string_types(pd.DataFrame(columns, copy=False), self.origins)
             if LABEL in names:
                 labels = pl.DataFrame(table.select([LABEL])).with_columns(any=True)
                 frame.index = lowering.to_pandas(labels, {}).index.copy(deep=True)
@@ -109,10 +112,14 @@ class Spooled:
             for number in range(reader.num_record_batches):
                 for part in pl.DataFrame(reader.get_batch(number)).iter_slices(rows):
                     if sum(map(len, held)) >= rows:
-                        yield lowering.to_pandas(pl.concat(held), self.dtypes)
+                        yield self._converted(pl.concat(held))
                         held.clear()
                     held.append(part)
-        yield lowering.to_pandas(pl.concat(held) if held else pl.read_ipc(self.path), self.dtypes)
+        yield self._converted(pl.concat(held) if held else pl.read_ipc(self.path))
+
+    def _converted(self, rows: pl.DataFrame) -> pd.DataFrame:
+        frame: pd.DataFrame = with_string_types(lowering.to_pandas(rows, self.dtypes), self.origins)
+        return frame
 
 
 def _load(path: Path, work: Work) -> pl.DataFrame:
@@ -217,7 +224,9 @@ class LazyTable(Deferred):
             return [*(_load(path, work) for path in results), pl.DataFrame()][: len(frames)]
 
         _, verdict = lowering.execute(query, output, run)
-        return Spooled(paths[0], verdict.dtypes, keys), verdict.warnings
+        inputs = (each for table in self.walk() for each in table.inputs or [table.first_rows])
+        origins = [each for each in inputs if isinstance(each, pd.DataFrame)]
+        return Spooled(paths[0], verdict.dtypes, keys, origins), verdict.warnings
 
     def _distributed(self, scratch: Path, work: Work) -> Query:
         """Return the query, after the cluster has computed its share if it is to be used."""
@@ -236,7 +245,13 @@ class LazyTable(Deferred):
             return self.query
         for each in self.steps():
             each.why_local = why_local(each.query, each.step)
-        scans = {each.query: [*zip(each.files, each.scan.parts, strict=True)] for each in sources}
+        scans = {
+            each.query: [
+                (x, y.with_columns(**_nan_marks(y, self.query)))
+                for x, y in zip(each.files, each.scan.parts, strict=True)
+            ]
+            for each in sources
+        }
         return distribute(self.query, scans, client, scratch, work)
 
     def _queried(self, work: Work, view: View | None = None) -> pd.DataFrame | None:
@@ -463,18 +478,27 @@ class StepTable(LazyTable):
         return frame
 
 
+def _nan_marks(frame: pl.LazyFrame, result: Query) -> dict[str, pl.Expr]:
+    """Mark the NaNs in those columns of a source that reach a result, as the reader does."""
+    floats = (name for name, kind in frame.collect_schema().items() if kind.is_float())
+    return {name: pl.col(name).fill_nan(STORED_NAN) for name in floats if name in result.sample}
+
+
 def _with_stored_tables(query: Query, scratch: Path) -> Query:
     """Put the used columns of tables in memory into files; in a plan they would cost far more."""
     needed = needed_columns(query)
 
     def changes(part: Query) -> dict[str, Any]:
+        if not (part.is_in_memory or part.inputs):
+            return {"conversions": {**_nan_marks(part.operation(), query), **part.conversions}}
         if not part.is_in_memory:
             return {}
         used, path = needed[part], scratch / f"{id(part)}.arrow"
         columns = part.frame.collect_schema().names()
         names = [name for name in columns if used is None or name in used] or columns[:1]
         part.build().select(names).collect().write_ipc(path)
-        return {"operation": partial(pl.scan_ipc, path, glob=False, hive_partitioning=False)}
+        scan = partial(pl.scan_ipc, path, glob=False, hive_partitioning=False)
+        return {"operation": scan, "conversions": {}}
 
     return copies_of(query, changes)[query]
 

@@ -34,8 +34,8 @@ def test_arrow_formats_keep_the_schema(module, seeds, tmp_path):
             Options(),
         )
         copy = module.read_table(second)
-        kinds = [pa.string() if kind == pa.large_string() else kind for kind in copy.schema.types]
-        assert (kinds, copy.to_pylist()) == (table.schema.types, table.to_pylist()), seed
+        assert copy.schema.types == table.schema.types, seed
+        assert copy.to_pylist() == table.to_pylist(), seed
 
 
 @pytest.mark.parametrize("seeds", SEEDS)

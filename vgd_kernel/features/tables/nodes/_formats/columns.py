@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import unicodedata
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -16,13 +15,12 @@ import pyarrow.compute as pc
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Cells, Column, text_of
 from vgd_kernel.features.tables.nodes._formats.dates import (
     MixedDatesError,
-    looks_like_date,
     read_dates,
 )
+from vgd_kernel.features.tables.nodes._formats.kinds import FALSE, TRUE, kind_counts, likely_kind
 from vgd_kernel.features.tables.nodes._formats.numbers import (
     NotNumbersError,
     count,
-    looks_like_number,
     matches,
     plain_integers,
     read_numbers,
@@ -49,8 +47,6 @@ from vgd_kernel.features.tables.nodes._table import is_code_name
 from vgd_kernel.model.errors import BadRows
 from vgd_kernel.model.units.times import zone_name
 
-TRUE = ("true", "wahr", "vrai", "verdadero", "vero", "waar")
-FALSE = ("false", "falsch", "faux", "falso", "onwaar")
 _YES, _NO = ("yes", "y", "ja", "oui", "sí", "si", "1", "x"), ("no", "n", "nein", "non", "nee", "0")
 
 TRIM = (r"^\s+|\s+$", "")
@@ -282,8 +278,18 @@ def type_column(column: Column, options: Options) -> TypedColumn:
         return typed
     if column.texts is None or (own_kind and column.texts.null_count == len(column.texts)):
         return TypedColumn(column.values, Rule("native"))
-    sample = _sample(column.texts)
-    kind = forced or own_kind or likely_kind(sample)
+    if kind := forced or own_kind:
+        return _as_kind(column, kind, options)
+    kind = likely_kind(kind_counts(sample := _sample(column.texts)))
+    typed = _as_kind(column, kind, options)  # a conversion succeeds only if all cells agree
+    if typed.rule.kind == "text" and len(sample) < len(column.texts) - column.texts.null_count:
+        exact = likely_kind(kind_counts(column.texts))
+        return typed if exact == kind else _as_kind(column, exact, options)
+    return typed
+
+
+def _as_kind(column: Column, kind: str, options: Options) -> TypedColumn:
+    forced, own_kind = options.types.get(column.name), _kind_of(column.values)
     if kind == "duration" and not (forced or own_kind or count(matches(column.texts, DURATION))):
         kind = "text"  # times of day
     if kind == "text":
@@ -291,7 +297,7 @@ def type_column(column: Column, options: Options) -> TypedColumn:
     if kind == "number" and not own_kind and (whole := plain_integers(column.texts)) is not None:
         return TypedColumn(whole, Rule("number"))
     try:
-        return _converted(column, kind, options, sample)
+        return _converted(column, kind, options)
     except (NotNumbersError, MixedDatesError) as reason:
         return replace(_as_text(column), remark=str(reason))
 
@@ -326,7 +332,7 @@ def _serial_days(column: Column) -> TypedColumn | None:
     return typed if ends["min"] and 10_000 <= ends["min"] <= ends["max"] < 80_000 else None
 
 
-def _converted(column: Column, kind: str, options: Options, sample: list[str]) -> TypedColumn:
+def _converted(column: Column, kind: str, options: Options) -> TypedColumn:
     is_forced = bool(options.types.get(column.name))
     texts = pc.utf8_trim_whitespace(column.texts)
     is_trimmed = not texts.equals(column.texts)
@@ -348,7 +354,7 @@ def _converted(column: Column, kind: str, options: Options, sample: list[str]) -
     else:
         values, rule = _booleans(texts, is_forced=is_forced)
     if values is None:
-        example = texts.filter(matches(texts, r"\d[-/.,]\d"))[:1].to_pylist() or sample
+        example = texts.filter(matches(texts, r"\d[-/.,]\d"))[:1] or texts.drop_null()
         text = _as_text(column)
         text.rule.doubt, text.remark = rule.doubt, _ADVICE[rule.doubt].format(quoted(example[0]))
         return text
@@ -408,29 +414,12 @@ def _kind_of(values: Any) -> str:
     return "date" if pa.types.is_temporal(values.type) else "number"
 
 
-def _sample(texts: Any) -> list[str]:
-    """Return some cells from all parts of a column."""
-    if len(texts) <= 400:
-        return list(texts.drop_null().to_pylist())
+def _sample(texts: Any) -> Any:
+    """Return some cells from all parts of a column, to choose the conversion to try first."""
+    if len(texts := texts.drop_null()) <= 400:
+        return texts
     starts = range(0, len(texts), len(texts) // 8)
-    sample = [cell for at in starts for cell in texts[at : at + 50].drop_null().to_pylist()]
-    return sample if len(sample) > 50 or not texts.null_count else _sample(texts.drop_null())
-
-
-def likely_kind(sample: list[str]) -> str:
-    if not "".join(sample).isascii():
-        sample = [unicodedata.normalize("NFKC", cell) for cell in sample]
-    blanks = NULL_MARKERS | ERROR_MARKERS
-    cells = [cell for cell in map(str.strip, sample) if cell and cell.lower() not in blanks]
-    if cells and all(cell.lower() in TRUE + FALSE for cell in cells):
-        return "boolean"
-    cells = cells[:: len(cells) // 60 + 1]
-    if cells and all(re.match(rf"{DURATION}|-?\d+:\d\d:\d\d[.\d]*$", cell) for cell in cells):
-        return "duration"
-    for kind, fits in (("date", looks_like_date), ("number", looks_like_number)):
-        if 2 * sum(map(fits, cells)) >= len(cells) > 0:
-            return kind
-    return "text" if cells or not sample else "number"  # values may follow further down
+    return pa.chunked_array([x for at in starts for x in texts[at : at + 8].chunks], texts.type)
 
 
 def _booleans(texts: Any, *, is_forced: bool) -> tuple[Any, Rule]:

@@ -14,10 +14,10 @@ from vgd_kernel.features.tables.nodes._formats.options import DateOrder, Rule
 from vgd_kernel.features.tables.nodes._formats.script_reading import local_times
 from vgd_kernel.features.tables.nodes._helpers.times import zone_of
 
-MAX_FORMATS = 8
-"""Most date formats in one column."""
-
 UTC = "Z|[+]00(?::?00)?"
+
+SAME_DIGITS = bytes.maketrans(b"0123456789", b"3" * 10)
+"""Gives the shape of a cell, which decides whether it looks like a number or a date."""
 
 _MONTH_NAMES = (
     "january januar jänner janvier enero gennaio januari janeiro",
@@ -43,6 +43,8 @@ _MONTHS = {
     if name[:length] != "jui"  # June or July
 }
 _WEEKDAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
+
+DATE_WORDS = (*_MONTHS, *_WEEKDAYS, *(day[:3] for day in _WEEKDAYS), "de|st|nd|rd|th|er|am|utc|gmt")
 
 _TIME = re.compile(
     r"(?P<gap>T|,? +)\d{1,2}:\d\d(?P<seconds>:\d\d(?:(?P<mark>[.,])\d{1,9})?)?"
@@ -165,11 +167,13 @@ def _parse(
     formats: list[str] = []
     parts = []
     rest = cells[~cells.isin(("now", "today"))]  # pandas takes them for dates in any format
-    while len(formats) < MAX_FORMATS:
-        candidates = (_format_of(cell, order, is_forced=is_forced) for cell in rest.iloc[:1000])
-        format = next((each for each in candidates if each and each not in formats), "")
-        if not format:
+    shapes = dict.fromkeys(cell.encode().translate(SAME_DIGITS) for cell in rest)
+    for shape in shapes:
+        format = _format_of(shape.decode(), order, is_forced=is_forced)
+        if not len(rest):
             break
+        if not format or format in formats:
+            continue
         formats.append(format)
         is_utc = format.endswith(("%z", "UTC", "GMT"))
         dates = pd.to_datetime(rest, format=format, errors="coerce", utc=is_utc)

@@ -190,8 +190,11 @@ def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> 
     text = decoded(head, "utf-8", is_whole=False)
     _refuse_binary(text[:8192])
     dialect = dialect_of(text, options)
-    if '\\"' in text and not (dialect := split(text[: text.rfind("\n")], dialect)[1]).escape:
-        return None
+    if '\\"' in text:
+        if not (dialect := split(text[: text.rfind("\n")], dialect)[1]).escape:
+            return None
+    elif line := escaped_line(file):
+        dialect = split(line.decode(errors="replace"), dialect)[1]
     rows, lines = first_rows(text, dialect, (options.header_row or 0) + 3 * END_ROWS)
     if dialect.is_padded or not dialect.separator.isascii() or len(rows) < 5:
         return None
@@ -238,6 +241,15 @@ def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> 
     if lines[-1] > len(rows):  # cells span lines
         _count_line_breaks(cells, lines[header.end - 1] - header.end if header.end else 0)
     return cells
+
+
+def escaped_line(file: Any) -> bytes:
+    """Return the first line of an Arrow file that may have a quote escaped as Spark does it."""
+    for start, end in _chunk_ranges(file, 0, file.size()):
+        lines = file.read_at(end - start, start)
+        if b"\\" in lines and (at := lines.find(b'\\"')) >= 0:  # one byte is found faster
+            return bytes(lines[lines.rfind(b"\n", 0, at) + 1 :].partition(b"\n")[0] + b"\n")
+    return b""
 
 
 def _parse(

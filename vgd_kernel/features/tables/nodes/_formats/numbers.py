@@ -32,7 +32,6 @@ _SET_TYPE = "Set the column type to text or number"
 _LARGE = 1e13
 """From here on, a float may not hold the cents."""
 
-_CHECKED_CELLS = 1000
 _BARE_EXPONENT = r"^\d+[eE]\d+$"
 """``12E3`` may be a code. Programs write a sign or a fraction: ``1.2E4``, ``12E+03``."""
 
@@ -120,11 +119,12 @@ def _rounded_cell(texts: Any, values: Any) -> str:
         suspects.append(large.filter(matches(large, r"(?:\d\.?){16}")))
     if count(is_long := pc.greater(pc.binary_length(texts), 19)):
         long = texts.filter(is_long)
-        long = long.filter(matches(long, r"^[-0.]*[1-9](?:\.?\d){17}"))
-        suspects.append(long.take(pc.top_k_unstable(long, _CHECKED_CELLS)) if len(long) else long)
+        suspects.append(long.filter(matches(long, r"^[-0.]*[1-9](?:\.?\d){17}")))
     for cells in suspects:
-        for cell in cells.cast(pa.large_string()).to_pylist():
-            exact, number = Decimal(cell), float(cell)
+        for cell in cells.cast(pa.large_string()).unique().to_pylist():
+            if cell == f"{(number := float(cell)):.18e}":  # as NumPy writes it
+                continue
+            exact = Decimal(cell)
             places = max(len(exact.as_tuple().digits) - 1, 0)
             if exact not in (Decimal(repr(number)), Decimal(f"{number:.{places}e}")):
                 return str(cell)

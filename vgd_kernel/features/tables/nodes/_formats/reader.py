@@ -25,7 +25,7 @@ from vgd_kernel.features.tables.nodes._formats.options import (
 from vgd_kernel.features.tables.nodes._formats.script_reading import stacked
 from vgd_kernel.features.tables.nodes._formats.sources import Source, sources_of, without_secrets
 from vgd_kernel.features.tables.nodes._formats.workbooks import filled_sheets
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow, with_string_types
 from vgd_kernel.features.tables.nodes._table import kind_of, no_column
 from vgd_kernel.features.tables.nodes._warnings import pattern_of, summarize
 
@@ -175,6 +175,7 @@ def joined(parts: list[Part], options: Options) -> Reading:
     without_zone = align_zones(frames) if frames[1:] else []
     combined.lines = () if frames[1:] else combined.lines
     combined.frame = stacked(frames) if frames[1:] else frames[0]
+    with_string_types(combined.frame, [part.frame for _, part in parts])
     if first.sheet:
         combined.guesses = {**combined.guesses, "sheet": "*"}
     for at, name in enumerate(options.types):

@@ -13,6 +13,11 @@ import numpy as np
 import pandas as pd
 
 ARROW_TYPES = "arrow_types"
+STRING_TYPES = "string_types"
+"""The key in ``attrs`` for JSON that says which of Arrow's string types each column had."""
+
+STORED_NAN = np.array(0x7FFC << 48).view("float64").item()
+"""A NaN that a file had as a value. As in R, only its bits differ from those of an empty cell."""
 
 
 def is_held(kind: Any) -> bool:
@@ -37,7 +42,37 @@ def from_arrow(table: Any) -> Any:
             nullable = kind.replace("u", "U").replace("i", "I").replace("bool", "boolean")
             types = {cells.type: pd.api.types.pandas_dtype(nullable)}
             frame[name] = cells.to_pandas(types_mapper=types.get).array
+        elif name in frame and frame[name].dtype.name in ("float32", "float64"):
+            is_nan = frame[name].isna().to_numpy()
+            if is_nan.sum() > cells.null_count:
+                is_stored = is_nan & np.array(cells.is_valid())
+                frame[name] = np.where(is_stored, STORED_NAN, frame[name].to_numpy())
+    if strings := {x.name: str(x.type) for x in table.schema if x.type in _string_types()}:
+        frame.attrs[STRING_TYPES] = json.dumps(strings)
     return frame
+
+
+def _string_types() -> Any:
+    import pyarrow as pa
+
+    return pa.string(), pa.large_string()
+
+
+def with_string_types(frame: Any, sources: Any) -> Any:
+    """Return a table after noting the string types of the tables that it was made from."""
+    notes = [json.loads(text) for each in sources if (text := each.attrs.get(STRING_TYPES))]
+    if notes:
+        frame.attrs[STRING_TYPES] = json.dumps({k: x[k] for x in reversed(notes) for k in x})
+    return frame
+
+
+def stored_nans(column: Any) -> Any:
+    """Return a mask of the cells that are `STORED_NAN`, or None if there is none."""
+    if column.dtype.name not in ("float32", "float64"):
+        return None
+    bits = f"u{column.dtype.itemsize}"
+    mask = column.to_numpy().view(bits) == np.array(STORED_NAN, column.dtype).view(bits)
+    return mask if mask.any() else None
 
 
 def to_arrow(frame: Any, schema: Any = None) -> Any:
@@ -46,11 +81,19 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
 
     frame = frame.copy(deep=False)
     frame.attrs.pop(ARROW_TYPES, None)
+    strings = json.loads(frame.attrs.pop(STRING_TYPES, "{}"))
     table = pa.Table.from_pandas(frame, schema, preserve_index=False)
-    for at, kind in enumerate(table.schema.types):
-        if pa.types.is_decimal128(kind) and frame.iloc[:, at].dtype == object:
-            wide = table[at].cast(pa.decimal128(38, kind.scale))
-            table = table.set_column(at, table.field(at).with_type(wide.type), wide)
+    for at, field in enumerate(table.schema):
+        column = frame.iloc[:, at]
+        if pa.types.is_decimal128(field.type) and column.dtype == object:
+            cells = table[at].cast(pa.decimal128(38, field.type.scale))
+        elif (is_stored := stored_nans(column)) is not None:
+            cells = pa.array(column.to_numpy(), mask=column.isna().to_numpy() & ~is_stored)
+        elif field.name in strings and field.type in _string_types() and table[at].nbytes < 2**31:
+            cells = table[at].cast(strings[field.name])
+        else:
+            continue
+        table = table.set_column(at, field.with_type(cells.type), cells)
     notes = table.schema.pandas_metadata
     for at in held_columns(frame):  # pandas cannot parse the names of these dtypes
         notes["columns"][at]["numpy_type"] = "object"
@@ -102,4 +145,4 @@ def as_declared(frame: Any, *sources: Any) -> Any:
     return result
 
 
-__all__ = ("as_declared", "as_objects", "held_columns")
+__all__ = ("as_declared", "as_objects", "held_columns", "with_string_types")

@@ -13,6 +13,7 @@ import pandas as pd
 import polars as pl
 import pyarrow as pa
 
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import stored_nans, to_arrow
 from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps
 from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 from vgd_kernel.features.tables.nodes._table import kind_of
@@ -151,7 +152,9 @@ def from_pandas(frame: pd.DataFrame) -> pl.DataFrame:
     for name, column in frame.items():
         kind = pd.api.types.infer_dtype(column) if column.dtype == object else ""
         try:
-            if kind in ("", "string", "date", "boolean", "integer", "floating"):
+            if stored_nans(column) is not None:
+                columns.append(pl.DataFrame(to_arrow(column.to_frame())).to_series())
+            elif kind in ("", "string", "date", "boolean", "integer", "floating"):
                 columns.append(pl.from_pandas(column.to_frame()).to_series())
             elif kind_of(column) in ("number", "date"):
                 raise TypeError(kind)

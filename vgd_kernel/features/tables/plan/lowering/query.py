@@ -128,6 +128,8 @@ class Query:
         rows: On a source, the number of rows.
         is_in_memory: It is a source without files.
         labels: On such a source, its index, unless that is the default one.
+        conversions: On a source, columns that are replaced after its rows get their labels.
+            Before that, they would keep filters from skipping files.
         needs_rows: The positions of the inputs without whose rows the output has none.
     """
 
@@ -150,6 +152,7 @@ class Query:
     rows: int = 0
     is_in_memory: bool = False
     labels: pl.Series | None = None
+    conversions: Mapping[str, pl.Expr] = field(default_factory=dict)
     needs_rows: Sequence[int] = (0,)
     _built: dict[bool, Sequence[pl.LazyFrame]] = field(default_factory=dict, init=False, repr=False)
 
@@ -175,8 +178,10 @@ class Query:
             return self.computed if has_labels else self.computed.drop(LABEL)
         frame = self.frames(has_labels=has_labels)[0]
         if has_labels and self.labels is not None:
-            return frame.with_columns(self.labels.alias(LABEL))
-        return frame.with_row_index(LABEL) if has_labels and self.renumbers else frame
+            frame = frame.with_columns(self.labels.alias(LABEL))
+        elif has_labels and self.renumbers:
+            frame = frame.with_row_index(LABEL)
+        return frame.with_columns(self.conversions.values()) if self.conversions else frame
 
     def frames(self, *, has_labels: bool) -> Sequence[pl.LazyFrame]:
         """Return the output and the inputs, which the query shares with its checks.

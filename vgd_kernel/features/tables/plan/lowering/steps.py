@@ -70,14 +70,16 @@ def scan(frame: pl.LazyFrame, sample: pd.DataFrame, rows: int = 0) -> Query:
     """
     _check_names(sample)
     casts = {}
-    for name, kind in frame.collect_schema().items():
+    # a scan whose schema was collected no longer numbers its own rows, and then skips no files
+    for name, kind in frame.clone().collect_schema().items():
         is_category = isinstance(kind, pl.Categorical | pl.Enum)
         target = pl.String() if is_category else polars_type(sample[name].dtype)
         if target is not None and target != kind:
-            casts[name] = target
-    typed = frame.cast(pl.Schema(casts)) if casts else frame
+            casts[name] = pl.selectors.by_name(name).cast(target)
     probes = Probes(make_probe(sample), make_probe(sample, sample.columns))
-    return Query(lambda: typed, renumbers=True, probes=probes, rows=rows or len(sample))
+    return Query(
+        frame.clone, renumbers=True, probes=probes, rows=rows or len(sample), conversions=casts
+    )
 
 
 def lower(step: TableStep, inputs: Sequence[Query]) -> Query:
