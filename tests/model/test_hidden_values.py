@@ -3,6 +3,7 @@
 import base64
 import html
 import json
+import pprint
 import re
 
 import nbformat
@@ -90,6 +91,16 @@ def test_the_sources_of_header_and_query_values_are_likely_secrets():
 def test_words_and_dates_are_no_likely_secrets():
     url = "/a?state=succeeded&from=2026-01-01&lat=52.520008&q=New+Amsterdam&sid=4f9a1c77"
     assert likely_secrets(url) == {"4f9a1c77": "sid"}
+
+
+def test_a_passphrase_is_hidden_where_output_repeats_wraps_or_misreads_it():
+    phrase = "apple banana cherry damson elder figtree grape hazel iris juniper kiwi lemon"
+    headers = {"X-Tenant": "tnt-lowercase-zebra", "X-Supplier": "Sup1old/Kéy88"}
+    (mask := Mask()).learn([{"headers": headers | {"X-Recovery": phrase}}])
+    assert mask.known("tnt-lowercase-zebra Sup1old/KÃ©y88") == "[secret] [secret]"
+    text = pprint.pformat({"settings": {"recovery": phrase}})
+    for page in (text, html.escape(text)):
+        assert "kiwi" not in mask.known(page)
 
 
 def test_no_field_of_any_node_type_shows_a_query_value_or_a_header():

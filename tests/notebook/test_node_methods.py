@@ -604,7 +604,7 @@ def test_table_methods_take_frames_types_and_columns() -> None:
     assert list(table(lambda rows: rows.join_tables(managers, on="region"))["manager"]) == [*"AABB"]
     flow = Flow()
     types = flow.read_table("sales.csv", types={"units": str, "price": float}).entry["types"]
-    assert [row["type"] for row in types] == ["text", "number"]
+    assert [row["type"] for row in types] == ["text", "float"]
     plot = flow.plot(x=col("a"), y=[col("b"), "c"]).entry
     assert (plot["xColumn"], plot["yColumns"]) == ("a", "b,c")
     with pytest.raises(FlowError, match="not the expression"):

@@ -37,7 +37,9 @@ _HARMLESS = re.compile(
 _TEMPLATE = re.compile(r"\[secret\]|\$\{[\w:.-]+\}|\{\{+ ?[\w.]+ ?\}\}+|\{[A-Za-z_.]+\}")
 _VARIABLE = re.compile(r"\$\{(\w+)\}")
 _PROBE = "probe0value"
-_WORDS = re.compile(r"(?:[A-Za-z][a-z]{0,14}(?![a-z])[\W_]*)*|\d{4}-\d\d-[\d:.TZ+-]+|-?\d+\.\d+")
+_WORDS = re.compile(  # three words may be a passphrase
+    r"(?:[A-Za-z][a-z]{0,14}(?![a-z])[\W_]*){0,2}|\d{4}-\d\d-[\d:.TZ+-]+|-?\d+\.\d+"
+)
 _FAILS_CLOSED = re.compile(r"(?:headers|cookies)(?:$|[.\[])|(?:^|\.)query[.\[]", re.IGNORECASE)
 _MIXED = r"(?=\w*[a-z])(?=\w*[A-Z])(?=\w*\d)[^\W_]{12,}"
 _KEY = re.compile(_MIXED)

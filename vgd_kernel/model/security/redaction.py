@@ -30,6 +30,9 @@ MAX_SECRETS = 1000
 
 PATH_CHARACTERS = "/?&=:@+%,;"  # not encoded in a secret that is part of a URL's path
 
+_WRAPPED = r"""\s+(?:(?:['"]|&[\w#;]{3,9})\s+(?:['"]|&[\w#;]{3,9}?;))?"""
+"""A space at which a long line may have been broken, also by `pprint` and in HTML."""
+
 _known: dict[str, set[str]] = {}
 _forms: list[str] = []
 
@@ -87,6 +90,8 @@ def without(text: str, forms: Iterable[str]) -> str:
     found = (form for form in forms if len(form) >= SHORTEST and form[:SHORTEST] in text)
     for form in (longest_first := sorted(found, key=len, reverse=True)):
         text = text.replace(form, REDACTED)
+        if " " in form:
+            text = re.sub(_WRAPPED.join(map(re.escape, form.split(" "))), REDACTED, text)
     for form in longest_first:
         cut = rf"{re.escape(form[:SHORTEST])}.{{0,{len(form) - SHORTEST}}}?(?=\.\.\.|…)"
         for start in filter(form.startswith, sorted(set(re.findall(cut, text)), reverse=True)):
@@ -96,7 +101,7 @@ def without(text: str, forms: Iterable[str]) -> str:
 
 def escaped_forms(secret: str) -> set[str]:
     """Return a secret as Python, JSON or CSV quote it, also inside another such string."""
-    forms = {secret}
+    forms = {secret, secret.encode(errors="replace").decode("latin-1")}  # as an HTTP header is read
     for _ in range(2 if re.search(r"[^\w-]", secret, re.ASCII) else 0):
         for form in tuple(forms):
             texts = {json.dumps(form, ensure_ascii=only)[1:-1] for only in (True, False)}
