@@ -11,7 +11,7 @@ from vgd_kernel.features.hub.routes.plain_secrets import _moved
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.security.redaction import in_code, without
+from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.intake import EXACT, Intake
 
@@ -101,7 +101,7 @@ def test_an_entered_value_arrives_from_a_url(entered, value):
     filled_url, names = entered(value, "http request", url=url)["url"], {}
     assert unquote(urlsplit(filled_url).password) == value
     assert parse_qs(urlsplit(filled_url).query) == {"key": [value], "again": [value], "page": ["2"]}
-    assert "Zq7" not in without(filled_url, in_code)
+    assert "Zq7" not in redact(filled_url)
     exec(entered(value, "python", code=f"url = '{url}'; header = 'REF'")["code"], names)
     assert (names["url"], names["header"]) == (filled_url, value)
 
