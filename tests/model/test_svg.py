@@ -29,6 +29,16 @@ def test_every_node_and_every_wire_is_drawn() -> None:
     assert [r.get("stroke-dasharray") for r in root.iter(f"{SVG}rect")].count("5 4") == 1
 
 
+def test_a_wire_passes_above_a_node_in_its_way() -> None:
+    nodes = [
+        {"id": id, "type": "python", "z": "t", "x": x, "y": 100, "wires": [targets]}
+        for id, x, targets in (("a", 100, ["c"]), ("b", 300, []), ("c", 500, []))
+    ]
+    root = ET.fromstring(draw(FlowDocument([{"id": "t", "type": "tab"}, *nodes]), installed()))
+    [wire] = root.iter(f"{SVG}path")
+    assert min(float(corner.split()[1]) for corner in wire.get("d").split("L")) < 80
+
+
 def test_an_empty_flow_is_a_picture_that_says_so() -> None:
     assert "empty flow" in draw(FlowDocument(), Registry())
 

@@ -26,7 +26,7 @@ def test_the_reader_and_a_later_step_name_the_same_line(tmp_path, more):
         )
     table.filter_rows(col("id") > 0).group_rows("note", total=col("fare").sum())
     texts = {each.name: each.text for each in logs_of(flow) if "4O.10" in each.text}
-    assert '"4O.10" in row 7 (index 2)' in texts.pop("group by note")
+    assert '"4O.10" in row 7.' in texts.pop("group by note")
     assert [text.split(",")[0] for text in texts.values()] == ["fares.csv: Row 7"]
 
 

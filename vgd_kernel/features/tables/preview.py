@@ -29,11 +29,13 @@ class Arrival:
         name: The sender's name or label.
         msg: The message; read-only. After a previewed step, it is that step's first input message
             with the step's result as ``payload``.
+        lines: See `Preview.lines`.
     """
 
     node: str
     name: str
     msg: Mapping[str, Any]
+    lines: Sequence[int] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +65,7 @@ class Preview:
         offers: Choices by field, such as the sheets of a workbook.
         notes: Warnings for the user, one sentence each.
         is_cut: The input was truncated; see `PREVIEW_ROWS`.
+        lines: The line in its file of each row that was read.
     """
 
     table: pd.DataFrame | None = None
@@ -72,6 +75,7 @@ class Preview:
     offers: Mapping[str, Sequence[str]] = field(default_factory=dict)
     notes: Sequence[str] = ()
     is_cut: bool = False
+    lines: Sequence[int] = ()
 
 
 class FieldError(ExpressionError):

@@ -213,7 +213,7 @@ def _draw_tab(document: FlowDocument, boxes: list[_Box], title: str) -> tuple[st
     height = max(box.y + box.height / 2 for box in boxes) + _MARGIN - top
     at = {box.id: box for box in boxes}
     wires = [
-        _wire(at[source.id].port(port), target)
+        _wire(at[source.id].port(port), target, boxes)
         for source in boxes
         for port, target_id in wires_of(document.entry(source.id))
         if (target := at.get(target_id)) is not None
@@ -226,7 +226,7 @@ def _draw_tab(document: FlowDocument, boxes: list[_Box], title: str) -> tuple[st
     return (heading if title else "") + moved, width, height
 
 
-def _wire(start: tuple[float, float], target: _Box) -> str:
+def _wire(start: tuple[float, float], target: _Box, boxes: Sequence[_Box]) -> str:
     x1, y1 = start
     x2, y2 = target.x - target.width / 2, target.y
     reach = max(40.0, abs(x2 - x1) / 2)
@@ -234,7 +234,24 @@ def _wire(start: tuple[float, float], target: _Box) -> str:
         f"M{_number(x1)} {_number(y1)}C{_number(x1 + reach)} {_number(y1)} "
         f"{_number(x2 - reach)} {_number(y2)} {_number(x2)} {_number(y2)}"
     )
+    if (lane := _lane(start, (x2, y2), boxes)) is not None:
+        corners = [(x1 + 10, y1), (x1 + 10, lane), (x2 - 10, lane), (x2 - 10, y2), (x2, y2)]
+        curve = "M" + "L".join(f"{_number(x)} {_number(y)}" for x, y in [start, *corners])
     return f'<path d="{curve}" fill="none" stroke="#999" stroke-width="2.5"/>'
+
+
+def _lane(
+    start: tuple[float, float], end: tuple[float, float], boxes: Sequence[_Box]
+) -> float | None:
+    """Return the height at which a wire passes above the nodes in its way; None if none is."""
+    (x1, y1), (x2, y2) = start, end
+    between = [box for box in boxes if min(x1, x2) < box.x < max(x1, x2) and not box.note]
+    lane = None
+    for box in sorted(between, key=lambda box: -box.y):
+        y = y1 + (y2 - y1) * (box.x - x1) / (x2 - x1) if lane is None else lane
+        if abs(y - box.y) < box.height / 2 + 4:
+            lane = box.y - box.height / 2 - 12
+    return lane
 
 
 def _note(box: _Box, note: Note) -> str:

@@ -140,3 +140,11 @@ def test_files_that_may_hold_tables_are_offered_the_nearest_first(flow, tmp_path
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).touch()
     assert flow.ask("table.files") == ["sales.csv", "old/a.XLSX"]
+
+
+def test_a_form_names_a_row_by_its_line_in_the_file(flow, tmp_path):
+    (tmp_path / "sales.csv").write_text("# export\nshop,price\na,1\nb,2\nc,4O\nd,3\n")
+    flow["sales"].set(types=[{"column": "price", "type": "text"}])
+    flow["node"] >> flow.add("group rows", id="sum", summaries=[{"column": "price"}])
+    for _ in range(2):  # the second time, the file is not read again
+        assert '"4O" in row 5.' in flow.form("sum", visit="first")["notes"][0]

@@ -546,3 +546,9 @@ def test_partitions_are_streamed_in_and_out():
     assert statuses(run)["keep"] == IN_QUERY
     expected = SALES[SALES["shop"] == 3].reset_index(drop=True)
     assert_frame_equal(run.values()[0].reset_index(drop=True), expected)
+
+
+def test_the_step_that_runs_the_query_shows_its_time():
+    events = finished(sales()).events()
+    timed = {each.node for each in events if "duration_s" in (getattr(each, "details", 0) or ())}
+    assert timed == {"read", "sum"}

@@ -10,11 +10,12 @@ from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.planning.compile import NodePlan, Plan
+from vgd_kernel.features.tables.nodes._file_rows import KEEP_INDEX, renumber
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.preview import PREVIEW_ROWS, Arrival, Preview, Previews
 from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.document.pins import pins_of
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import ExpressionError, FlowError
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.python.libraries import need_libraries
 from vgd_kernel.model.runtime.notebook_variables import Variables
@@ -135,6 +136,7 @@ class Upstream:
     locate: Callable[[str], str] = str
     variables: Callable[[], Variables] = Snapshots
     _results: dict[str, tuple[Mapping[str, Any], Sequence[Any]]] = field(default_factory=dict)
+    _lines: dict[str, Sequence[int]] = field(default_factory=dict)
 
     def arrivals(self, id: str, visited: tuple[str, ...] = ()) -> list[Arrival]:
         """Return a node's input messages; ``visited`` is the traversal's path so far.
@@ -158,7 +160,8 @@ class Upstream:
             elif sender.id != id and sender.id not in visited:
                 msg, ports = self._result(sender, (*visited, id))
                 if port < len(ports) and ports[port] is not None:
-                    arrivals.append(Arrival(*origin, {**msg, "payload": ports[port]}))
+                    msg = {**msg, "payload": ports[port]}
+                    arrivals.append(Arrival(*origin, msg, self._lines[sender.id]))
         return [*arrivals, *self._last_seen(id, unknown, arrivals)]
 
     def preview(self, node: NodePlan, arrivals: Sequence[Arrival]) -> Preview:
@@ -181,7 +184,14 @@ class Upstream:
             elif is_read and hint.get("widget") == "file":
                 arrivals = [self._with_located_file(arrival) for arrival in arrivals]
         assert isinstance(config, Previews), "only nodes with a preview are asked"
-        preview = config.preview(arrivals)
+        lines = arrivals[0].lines if len(arrivals) == 1 else ()
+        try:
+            preview = config.preview(arrivals)
+        except ExpressionError as error:
+            error.args = (renumber(str(error), lines),)
+            raise
+        self._lines[node.id] = lines if config.spec.type in KEEP_INDEX else preview.lines
+        preview = replace(preview, notes=[renumber(note, lines) for note in preview.notes])
         table = preview.table
         return (
             preview if table is None else replace(preview, table=functions()["as_objects"](table))

@@ -13,7 +13,7 @@ from vgd_kernel.model import Context, Message
 from vgd_kernel.model.runtime.platform_context import platform
 
 _ROW = re.compile(r"\brow \d+ \(index (\d+)\)")
-_KEEP_INDEX = frozenset({
+KEEP_INDEX = frozenset({
     "add column", "check table", "clean table", "dates and texts", "filter rows", "select columns",
     "sort rows", "unique rows",
 })  # fmt: skip
@@ -38,13 +38,18 @@ def with_lines(ctx: Context, msg: Message, text: str) -> str:
     senders = nodes[ctx.id].senders
     for _ in nodes:  # wires may form a loop
         config = nodes[senders[0]].config if len(senders) == 1 else None
-        if config is None or config.spec.type not in _KEEP_INDEX:
+        if config is None or config.spec.type not in KEEP_INDEX:
             break
         senders = nodes[senders[0]].senders
     lines = _lines.get((senders[0], str(msg.get("_msgid"))), ()) if len(senders) == 1 else ()
+    return renumber(text, lines)
+
+
+def renumber(text: str, lines: Sequence[int]) -> str:
+    """Return a text in which each `_columns.row_name` is replaced by its line, if it has one."""
 
     def renumbered(match: re.Match[str]) -> str:
         index = int(match[1])
-        return f"row {lines[index]} (index {index})" if index < len(lines) else match[0]
+        return f"row {lines[index]}" if index < len(lines) else match[0]
 
     return _ROW.sub(renumbered, text)

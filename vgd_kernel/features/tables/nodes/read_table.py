@@ -352,6 +352,7 @@ def preview_of(node: ReadTable, msg: Mapping[str, Any]) -> Preview:
         offers={"sheet": reading.sheets + ["*"] * (guesses.get("format") == "excel")},
         notes=[*reading.warnings, *reading.notes],
         is_cut=reading.is_cut,
+        lines=reading.lines,
     )
 
 

@@ -21,6 +21,7 @@ from vgd_kernel.features.tables.nodes._planning import Waiting, Write
 from vgd_kernel.features.tables.nodes._step import TableStep, add_warnings
 from vgd_kernel.features.tables.nodes._table import counted
 from vgd_kernel.features.tables.nodes._table_files import locator
+from vgd_kernel.features.tables.nodes._warnings import show_result
 from vgd_kernel.features.tables.nodes.write_table import WriteTable
 from vgd_kernel.features.tables.plan import sinks
 from vgd_kernel.features.tables.plan.cluster.tasks import ClusterError
@@ -64,6 +65,7 @@ class Origin:
     msg: Message | None = None
     has_reported: bool = False
     has_failed: bool = False
+    began_s: float | None = None
 
 
 def begin(ctx: Context, source: SourceTable) -> None:
@@ -127,6 +129,7 @@ class Link:
     def __init__(self, ctx: Context, config: Node, settings: TableSettings) -> None:
         self._ctx, self._config, self._settings = platform(ctx), config, settings
         self._inputs: Sequence[Any] = ()
+        self._began_s = time.perf_counter()
 
     async def handle(self, msg: Message, work: Awaitable[Message]) -> Message | None:
         """Return the result, or give an error to the node that caused it."""
@@ -174,7 +177,7 @@ class Link:
             frames = [await self._computed(value, msg, str(reason)) for value in values]
             msg["payload"] = frames[0]
             return await step.in_memory(ctx, msg, *frames)
-        table.origin = Origin(ctx, dict(msg))
+        table.origin = Origin(ctx, dict(msg), began_s=self._began_s)
         if table.is_summary or not self._continues():
             try:
                 msg["payload"] = await self._computed(table, msg)
@@ -183,6 +186,7 @@ class Link:
                     raise
             else:
                 return msg
+        table.origin.began_s = None  # the node that runs the query shows its time
         ctx.status("grey", "ring", "planned")
         msg["payload"] = table
         return msg
@@ -252,12 +256,8 @@ class Link:
             finally:
                 _report(table, msg)
             if rows is not None:
-                for warning in warnings:
-                    ctx.log(warning, level="warn")
                 add_warnings(msg, warnings)
-                ctx.status(
-                    "yellow" if warnings else "green", "dot", f"{counted(rows, 'row')} written"
-                )
+                show_result(ctx, f"{counted(rows, 'row')} written", warnings, self._began_s)
                 msg["filename"] = path if limits_of(ctx.service).file_folder else name
                 if not ctx.may_defer:  # the flow was edited meanwhile
                     msg["payload"] = await self._computed(table, msg)
@@ -314,11 +314,9 @@ def _report(table: LazyTable, msg: Message) -> None:
                 " (not distributed)" if each.why_local or outcome.is_by_reference else " (cluster)"
             )
         if outcome.warnings:
-            origin.ctx.status(
-                "yellow", "dot", f"{text}, {counted(len(outcome.warnings), 'warning')}"
-            )
-        else:
-            origin.ctx.status("green", "dot", text)
+            text += f", {counted(len(outcome.warnings), 'warning')}"
+        details = {"duration_s": time.perf_counter() - origin.began_s} if origin.began_s else None
+        origin.ctx.status("yellow" if outcome.warnings else "green", "dot", text, details=details)
 
 
 _NO_CLUSTER = (
