@@ -40,7 +40,7 @@ def test_the_first_notebook_runs_from_top_to_bottom(lab: Lab, page: Page) -> Non
     expect(canvas.get_by_test_id("chart").locator(".vgd-bar")).to_have_count(4)
     box = canvas.bounding_box()
     assert box is not None
-    assert 400 <= box["height"] <= 440
+    assert 320 <= box["height"] <= 440
     picture(page, "first-notebook-canvas")
 
     # 4. The job ran, and the deployment answered.

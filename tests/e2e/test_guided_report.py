@@ -10,10 +10,19 @@ from decimal import Decimal
 
 import pytest
 from axe import prepare, violations
-from lab_driver import Lab, open_lab, picture, stand_still, tidy, write_json
+from lab_driver import (
+    Lab,
+    open_lab,
+    picture,
+    stand_still,
+    tidy,
+    wait_for_kernel,
+    write_json,
+    write_notebook,
+)
 from playwright.sync_api import Locator, Page, expect
 from test_sources import drag_from_file_browser
-from test_table_report import COUNT_PRESSES, Builder
+from test_table_report import User
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(400)]
 
@@ -52,13 +61,7 @@ def test_a_daily_report_takes_at_most_14_actions(lab: Lab, page: Page) -> None:
     open_lab(page, lab)
     page.evaluate("window.jupyterapp.commands.execute('filebrowser:go-to-path', {path: '/'})")
     prepare(page)
-    page.evaluate(COUNT_PRESSES)
-    user = Builder(page)
-    choices = []
-
-    def choose(path: str, text: str) -> None:
-        user.choose(path, text)
-        choices.append(text)  # the browser's own list sends no events
+    user = User(page)  # a choice from a dropdown counts as two actions
 
     def add(step: str) -> None:
         user.form.get_by_test_id(f"next-{step}").click()
@@ -70,11 +73,12 @@ def test_a_daily_report_takes_at_most_14_actions(lab: Lab, page: Page) -> None:
     expect(user.size).to_have_text("60 rows, 7 columns")
     picture(page, "guided-read")
     add("filter rows")
-    choose("rules.0.column", "Status")
-    choose("rules.0.value-choices", "completed")
+    user.choose("rules.0.column", "Status")
+    picture(page, "guided-values")
+    user.field("rules.0.value-is-completed").click()
     add("group rows")
     user.field("by").get_by_text("Station").click()
-    choose("summaries.0.column", "Fare")
+    user.choose("summaries.0.column", "Fare")
     add("plot")
     expect(user.form.locator(".barlayer .point")).to_have_count(3)
     assert violations(page, "a form with suggestions", ".vgd-sidebar") == []
@@ -87,7 +91,7 @@ def test_a_daily_report_takes_at_most_14_actions(lab: Lab, page: Page) -> None:
     jobs.get_by_test_id("job-save").click()
     job = jobs.get_by_test_id("job-untitled")
     expect(job).to_contain_text("every day")
-    assert page.evaluate("window.mouseActions") + len(choices) <= 14
+    assert user.take_count() <= 14
 
     job.get_by_test_id("job-untitled-open").click()
     job.get_by_test_id("run-now").click()
@@ -138,7 +142,8 @@ def test_the_keyboard_adds_a_step_and_nothing_is_hidden(lab: Lab, page: Page) ->
             node("sort", "sort rows", 300, 100, "unique", by=[{"column": "Station"}]),
             node("unique", "unique rows", 500, 100),
             node("last", "unique rows", 700, 100),
-            node("alone", "unique rows", 300, 240),
+            node("alone", "unique rows", 300, 240, "join"),
+            node("join", "join tables", 500, 240),
         ],
     )
     (lab.root / "clear/rentals.csv").write_text(RENTALS, "utf-8")
@@ -146,7 +151,7 @@ def test_the_keyboard_adds_a_step_and_nothing_is_hidden(lab: Lab, page: Page) ->
     open_lab(page, lab, "clear/a.flow.json")
     prepare(page)
     editor = page.get_by_test_id("flow-editor")
-    expect(editor.locator(".vgd-missing-input")).to_have_text(["No input"])
+    expect(editor.locator(".vgd-missing-input")).to_have_text(["No input", "Needs 2 inputs"])
     expect(editor.get_by_test_id("no-input-alone")).to_be_visible()
 
     last = editor.locator('.react-flow__node[data-id="last"]')
@@ -161,7 +166,7 @@ def test_the_keyboard_adds_a_step_and_nothing_is_hidden(lab: Lab, page: Page) ->
     page.keyboard.press("ArrowDown")
     page.keyboard.press("Enter")
     expect(editor.locator("[data-node-type='group rows']")).to_be_visible()
-    expect(editor.locator(".react-flow__edge")).to_have_count(4)
+    expect(editor.locator(".react-flow__edge")).to_have_count(6)
     expect(editor.locator(".vgd-sidebar:focus-within")).to_have_count(1)
     page.keyboard.press("Escape")
     page.keyboard.press("Control+Enter")
@@ -171,3 +176,17 @@ def test_the_keyboard_adds_a_step_and_nothing_is_hidden(lab: Lab, page: Page) ->
     assert page.evaluate(HIDDEN_WIRES) == []
     assert violations(page, "a table in the data panel") == []
     picture(page, "guided-wires")
+
+
+@pytest.mark.long("e2e/test_first_notebook.py")
+def test_the_canvas_of_a_cell_fits_its_flow(lab: Lab, page: Page) -> None:
+    cell = "from vgd_kernel import Flow\nflow = Flow()\n{}\nflow"
+    nodes = "for row in range({}):\n    flow.add('debug', id=f'out{{row}}', x=100, y=80 * row + 50)"
+    page.set_viewport_size({"width": 1280, "height": 900})
+    for rows, height in ((1, "320px"), (12, "740px")):
+        tidy(page, lab)
+        open_lab(page, lab, write_notebook(lab, f"{rows}.ipynb", cell.format(nodes.format(rows))))
+        wait_for_kernel(page)
+        page.evaluate("window.jupyterapp.commands.execute('notebook:run-all-cells')")
+        expect(page.locator(".vgd-cell-box")).to_have_css("height", height)
+        expect(page.locator(".vgd-node-id").first).to_have_attribute("data-text", "out0")

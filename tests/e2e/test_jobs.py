@@ -109,7 +109,7 @@ def test_a_notebook_is_scheduled_watched_compared_changed_and_removed(lab: Lab, 
     job.get_by_test_id("page-backfill").click()
     job.get_by_test_id("backfill-start").fill("2016-01-01")
     job.get_by_test_id("backfill-end").fill("2024-12-31")
-    expect(job.get_by_test_id("backfill-times")).to_contain_text("2020-02-29 06:30")
+    expect(job.get_by_test_id("backfill-times")).to_contain_text("Feb 29, 2020 06:30")
     job.get_by_test_id("backfill-run").click()
     expect(job.get_by_test_id("backfill-status")).to_contain_text("0 of 3")
     expect(job.get_by_test_id("backfill-times")).to_contain_text("already queued")

@@ -27,8 +27,8 @@ function useStaleness(node: string): string {
   const { live, store } = useEditor();
   const { isOfEarlierRun, failed } = useLive(live, view => view.sinceDisplay(node), 'displays');
   return useMemo(() => {
-    if (isOfEarlierRun) return 'Out of date: from a previous run';
+    if (isOfEarlierRun) return 'Stale: from a previous run';
     const hasFailed = failed.length > 0 && leadsTo(store.getSnapshot().byId, failed, node);
-    return hasFailed ? 'Out of date: a step failed' : '';
+    return hasFailed ? 'Stale: a step failed' : '';
   }, [store, node, isOfEarlierRun, failed]);
 }

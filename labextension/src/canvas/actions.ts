@@ -190,11 +190,13 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
 
     /** Adds a node in line with its neighbors, and pans to show it. */
     append: (typeName: string, place: InitialWiring & Neighbors = {}): void => {
-      const { palette, ui } = now();
+      const { palette, store, ui } = now();
       const type = palette.get(typeName);
       const inRow = type && !place.into ? view.inRow(type, place) : undefined;
       const id = actions.add(typeName, inRow ?? place.at, place);
-      if (id && inRow) view.include(ui.tab, inRow);
+      const inserted = id && place.into ? store.getSnapshot().byId.get(id) : undefined;
+      const at = inserted ? { x: Number(inserted['x']), y: Number(inserted['y']) } : inRow;
+      if (id && at) view.include(ui.tab, at);
     },
 
     /** Opens the chooser for the node after this one. */

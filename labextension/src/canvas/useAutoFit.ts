@@ -42,7 +42,7 @@ export function useAutoFit(stage: RefObject<HTMLElement>, graph: Graph, tab: str
     const editor = stage.current?.closest('.vgd-editor');
     if (count === 0 || !tab || !editor || editor.contains(focusedElement())) return;
     const frame = requestAnimationFrame(() => {
-      growCell(editor, view);
+      fitCell(editor, view);
       view.open(tab);
     });
     return () => {
@@ -72,7 +72,7 @@ export function useAutoFit(stage: RefObject<HTMLElement>, graph: Graph, tab: str
       const { length } = live.displays();
       if (length > pictures) {
         later(() => {
-          growCell(element, view);
+          fitCell(element, view);
           view.open(tab);
         });
       }
@@ -92,11 +92,15 @@ const DEFAULT_HEIGHT = '420px';
 /** The part of the window that a notebook needs for its bars and the data panel. */
 const NOTEBOOK_BARS = 160;
 
+/** Leaves room for the chooser, menus and another row of nodes. */
+const MIN_HEIGHT = 320;
+
 /** Makes the canvas of a cell as tall as its flow, up to what the window can show. */
-function growCell(inner: Element, view: View): void {
+function fitCell(inner: Element, view: View): void {
   const box = inner.closest<HTMLElement>('.vgd-cell-box');
-  if (!box || ![DEFAULT_HEIGHT, box.dataset['grown']].includes(box.style.height)) return;
-  const height = parseInt(box.style.height);
-  const fitting = Math.min(height + view.missingHeight(), window.innerHeight - NOTEBOOK_BARS);
-  if (fitting > height) box.style.height = box.dataset['grown'] = `${Math.ceil(fitting)}px`;
+  if (!box || ![DEFAULT_HEIGHT, box.dataset['fitted']].includes(box.style.height)) return;
+  const needed = parseFloat(getComputedStyle(box).height) + view.missingHeight();
+  const limit = Math.max(parseInt(DEFAULT_HEIGHT), window.innerHeight - NOTEBOOK_BARS);
+  const fitting = Math.ceil(Math.max(MIN_HEIGHT, Math.min(needed, limit)));
+  if (fitting) box.style.height = box.dataset['fitted'] = `${fitting}px`;
 }

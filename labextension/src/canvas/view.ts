@@ -74,6 +74,8 @@ export class View {
   /** Size of the stage when the view was last set. */
   private extent: Extent = { width: 0, height: 0 };
   private pointer: Point | null = null;
+  /** A node was added, and the user has not moved the view since. */
+  private hasAdded = false;
 
   constructor(
     private readonly now: () => Parts,
@@ -151,6 +153,7 @@ export class View {
 
   /** Pans as far as needed to show a new node. */
   include = (tab: string, { x, y }: Point): void => {
+    this.hasAdded = true;
     this.measure();
     const { width, height } = this.extent;
     const view = this.flow.getViewport();
@@ -262,6 +265,7 @@ export class View {
     const view = this.flow.getViewport();
     const { x, y, zoom } = saved.view;
     if (Math.hypot(view.x - x, view.y - y) + Math.abs(view.zoom - zoom) < 0.01) return;
+    this.hasAdded = false;
     this.save(this.tab, view);
   }
 
@@ -305,7 +309,7 @@ export class View {
     void this.flow.setViewport(view, { duration: glides });
   }
 
-  /** Pans to keep the edited node visible, or else a selection that was visible. */
+  /** Pans to keep the edited node visible, or else a selection that is new or was visible. */
   private withWork(view: Viewport, { view: before, stage }: SavedView['chosen']): Viewport {
     const { graph, snapshot, ui } = this.now();
     const edited = snapshot.byId.get(ui.editing ?? '');
@@ -321,7 +325,7 @@ export class View {
       shift(spanOf(box.x, box.w, before.x, before.zoom), stage.width),
       shift(spanOf(box.y, box.h, before.y, before.zoom), stage.height)
     ];
-    if (!open && was.some(by => by !== 0)) return view;
+    if (!open && !this.hasAdded && was.some(by => by !== 0)) return view;
     const { width, height } = this.extent;
     return { ...view, x: view.x + shift(x, width), y: view.y + shift(y, height) };
   }

@@ -15,8 +15,8 @@ const STARTS = names('read table, inject, http in, notebook, sql, chat in, load,
 
 /** The usual next steps, best first, by what a port carries. Keys include the payload types. */
 const NEXT: Readonly<Record<string, readonly string[]>> = {
-  table: names(`filter rows, group rows, plot, report, add column, sort rows, select columns,
-    join tables, write table, clean table, pivot table, unique rows, dates and texts, append tables,
+  table: names(`filter rows, group rows, plot, report, add column, clean table, unique rows,
+    sort rows, select columns, join tables, write table, pivot table, dates and texts, append tables,
     check table, resample, window, sql, python`),
   chart: names('report, send email, notify, debug'),
   report: names('send email, notify, http response, file'),

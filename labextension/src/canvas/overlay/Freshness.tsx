@@ -8,7 +8,7 @@ import { useServices, useLive } from '../context.js';
 import { useAutoUpdate } from '../useAutoUpdate.js';
 
 const TITLES = {
-  stale: 'This node or an upstream node has changed since the last run. Run the flow to update it.',
+  stale: 'This node or an upstream node has changed. Run the flow if it does not update by itself.',
   reused:
     'An earlier result was reused. The data that a notebook reads may have changed unnoticed, unless it is in Input files. Run all repeats everything.'
 };

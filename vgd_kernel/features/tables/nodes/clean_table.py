@@ -74,6 +74,8 @@ class Cleaning(Item):
             FieldError: A chosen column is not there or does not suit the rule.
         """
         if self.action in ("fill", "replace") and not self.value:
+            if self.columns:
+                table.warn(f'"{_CLEANINGS[self.action]}" changes nothing until you enter a value.')
             return table.name
         chosen = table.need(self.columns, f"{field}.columns")
         if self.action in _FILLS:

@@ -9,6 +9,7 @@ import {
 } from '../../../model/revisions/difference.js';
 import { lineDifference } from '../../../model/revisions/lines.js';
 import { merge } from '../../../model/revisions/merge.js';
+import { separated } from '../../../model/revisions/overlaps.js';
 
 export interface Proposal {
   /** Set if `flow.assist` made it. */
@@ -32,7 +33,8 @@ const ORDER = ['added', 'removed', 'changed', 'moved'];
 const SHORT_VALUE = 100;
 
 export function review(proposal: Proposal, current: readonly Entry[], palette: Palette): Review {
-  const { entries, conflicts } = merge(proposal.before, current, proposal.after);
+  const { entries: merged, conflicts } = merge(proposal.before, current, proposal.after);
+  const entries = separated(merged, current, proposal.after);
   const known = new Map([...proposal.before, ...current, ...entries].map(e => [e.id, e]));
   const changes = differences(current, entries).map(change => {
     const entry = known.get(change.id);

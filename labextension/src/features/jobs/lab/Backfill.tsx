@@ -2,9 +2,9 @@
 
 import { useCallback, useEffect, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
-import { dueText } from '../model/backfills.js';
 import { textOf } from '../../../model/entry.js';
-import type { Job } from '../model/jobs.js';
+import { zoneOf, type Job } from '../model/jobs.js';
+import { dayText } from '../../../model/time.js';
 import { reasonOf } from '../../../model/reason.js';
 import { fieldAt } from '../model/plan.js';
 import { RequestError } from '../../../lab/sidebar/RequestError.js';
@@ -17,6 +17,8 @@ const SKIPPED: Readonly<Record<string, string>> = {
   succeeded: 'already succeeded',
   pending: 'already queued'
 };
+
+const dueText = (due: string, job: Job): string => dayText(Date.parse(due), zoneOf(job.trigger));
 
 interface Range {
   readonly start: string;
@@ -45,7 +47,7 @@ export function Backfill({ job }: { readonly job: Job }): JSX.Element {
       {mayRun ? <RangeForm job={job} /> : null}
       <RequestError refused={failure} />
       {backfills?.map(each => (
-        <Progress key={each.id} job={id} backfill={each} />
+        <Progress key={each.id} job={job} backfill={each} />
       ))}
     </div>
   );
@@ -100,8 +102,8 @@ function RangeForm({ job }: { readonly job: Job }): JSX.Element {
       {plan ? (
         <ol aria-label="Scheduled times" tabIndex={0} data-testid="backfill-times">
           {plan.times.map(({ due_time, action }) => (
-            <li key={due_time} title={due_time} data-action={action}>
-              {dueText(due_time)} <i>{SKIPPED[action]}</i>
+            <li key={due_time} data-action={action}>
+              {dueText(due_time, job)} <i>{SKIPPED[action]}</i>
             </li>
           ))}
         </ol>
@@ -156,14 +158,14 @@ function usePreview(
   return answer?.range === range ? answer : {};
 }
 
-function Progress(props: { readonly job: string; readonly backfill: Rest.Backfill }): JSX.Element {
+function Progress(props: { readonly job: Job; readonly backfill: Rest.Backfill }): JSX.Element {
   const { id, state, first, last, done, total, counts } = props.backfill;
   const { mayRun } = useJobs();
   const { busy, refused, ask } = useChange(useJobsStore());
   return (
     <section data-state={state} data-testid="backfill-status">
       <h3>
-        {dueText(first)} to {dueText(last)}
+        {dueText(first, props.job)} to {dueText(last, props.job)}
       </h3>
       {state === 'running' ? (
         <ProgressBar progress={{ done, of: total, text: '' }} of="the backfill" />
@@ -180,7 +182,7 @@ function Progress(props: { readonly job: string; readonly backfill: Rest.Backfil
             disabled={busy}
             data-testid="backfill-cancel"
             onClick={() => {
-              ask('POST', ['jobs', props.job, 'backfills', id, 'cancel'], {});
+              ask('POST', ['jobs', props.job.id, 'backfills', id, 'cancel'], {});
             }}
           >
             Cancel

@@ -1,6 +1,6 @@
 /** A month calendar of past and upcoming job runs, with a list for the selected day. */
 
-import { useCallback, useState, type JSX } from 'react';
+import { useCallback, useMemo, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
 import { Icon } from '../../../canvas/icons.js';
 import { useRovingFocus } from '../../../canvas/rovingFocus.js';
@@ -8,11 +8,12 @@ import {
   durationOf,
   parseCounts,
   parseRuns,
+  zoneOf,
   type UpcomingRun,
   type Counts,
   type JobRun
 } from '../model/jobs.js';
-import { addDays, boundsOf, daysOf, type Day } from '../model/calendar.js';
+import { addDays, boundsOf, dayAt, daysOf, startOf, type Day } from '../model/calendar.js';
 import { usePolling } from '../../../lab/sidebar/usePolling.js';
 import { useJobs, useJobsStore } from './store.js';
 import { spanText, timeText } from '../../../model/time.js';
@@ -23,10 +24,19 @@ const WEEK = 7;
 /** Marks that fit below the number of a day. */
 const MAX_MARKS = 3;
 
+const BROWSER_ZONE = new Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+/** The zone of the schedules, or the browser's if they differ. */
+function useZone(): string {
+  const zones = new Set(useJobs().jobs.flatMap(job => zoneOf(job.trigger) ?? []));
+  return zones.size === 1 ? [...zones].join('') : BROWSER_ZONE;
+}
+
 export function Calendar(): JSX.Element {
   const store = useJobsStore();
-  const [month, setMonth] = useState(() => new Date());
-  const [chosen, setChosen] = useState(() => new Date().toDateString());
+  const zone = useZone();
+  const [month, setMonth] = useState(() => dayAt(Date.now(), zone));
+  const [chosen, setChosen] = useState(() => month.toDateString());
   const [counted, setCounted] = useState({ at: '', counts: [] as readonly Counts[] });
   const { jobs } = useJobs();
   const known = jobs.map(({ id, next_run, last_run }) => [
@@ -35,9 +45,13 @@ export function Calendar(): JSX.Element {
     last_run?.id,
     last_run?.state
   ]);
-  const at = boundsOf(month)
-    .map(date => date.getTime() / 1000)
-    .join(',');
+  const at = useMemo(
+    () =>
+      boundsOf(month)
+        .map(date => startOf(date, zone))
+        .join(','),
+    [month, zone]
+  );
   const poll = useCallback(async () => {
     const counts = parseCounts(await store.api.request('GET', ['runs', 'days'], undefined, { at }));
     return () => {
@@ -81,6 +95,7 @@ export function Calendar(): JSX.Element {
       {failure ? <p className="vgd-side-reason">{failure}</p> : null}
       <Month days={days} chosen={chosen} onChoose={setChosen} />
       {day ? <DayRuns key={chosen} day={day} /> : null}
+      <p className="vgd-side-empty">Calendar times are in {zone}.</p>
     </section>
   );
 }
@@ -92,6 +107,7 @@ function Month(props: {
 }): JSX.Element {
   const { days, chosen, onChoose } = props;
   const roving = useRovingFocus(WEEK);
+  const today = dayAt(Date.now(), useZone()).toDateString();
   return (
     <div className="vgd-month" role="group" aria-label="Days" {...roving}>
       {days.slice(0, WEEK).map(({ date }) => (
@@ -108,7 +124,7 @@ function Month(props: {
             aria-label={dayLabel(day)}
             title={dayLabel(day)}
             aria-pressed={key === chosen}
-            aria-current={key === new Date().toDateString() ? 'date' : undefined}
+            aria-current={key === today ? 'date' : undefined}
             data-inside={day.inside}
             data-testid={`day-${day.date.getMonth() + 1}-${day.date.getDate()}`}
             onClick={() => {
@@ -150,7 +166,8 @@ const MAX_ROWS = 100;
 
 function DayRuns({ day }: { readonly day: Day }): JSX.Element {
   const { jobs } = useJobs();
-  const { rows, failure } = useDay(day);
+  const zone = useZone();
+  const { rows, failure } = useDay(day, zone);
   const nameOf = (id: string): string => jobs.find(job => job.id === id)?.name ?? 'removed';
   const title = day.date.toLocaleDateString([], {
     weekday: 'long',
@@ -168,7 +185,7 @@ function DayRuns({ day }: { readonly day: Day }): JSX.Element {
       <More count={past - runs.length} what="earlier" />
       {runs.map(run => (
         <li key={run.id} data-state={run.state}>
-          <time>{timeText(run.scheduled * 1000)}</time>
+          <time>{timeText(run.scheduled * 1000, zone)}</time>
           <i className="vgd-side-dot" />
           <span title={run.error || undefined}>{nameOf(run.job)}</span>
           <ReportButton run={run} of={nameOf(run.job)} />
@@ -177,7 +194,7 @@ function DayRuns({ day }: { readonly day: Day }): JSX.Element {
       ))}
       {coming.map(({ job, due }) => (
         <li key={`${job} ${due}`} data-state="coming">
-          <time>{timeText(due * 1000)}</time>
+          <time>{timeText(due * 1000, zone)}</time>
           <i className="vgd-side-dot" role="img" aria-label="upcoming" title="upcoming" />
           <span title={nameOf(job)}>{nameOf(job)}</span>
         </li>
@@ -224,17 +241,19 @@ interface Rows {
   readonly coming: readonly UpcomingRun[];
 }
 
-function useDay({ date, counts }: Day): {
+function useDay(
+  { date, counts }: Day,
+  zone: string
+): {
   /** Null before the server has answered. */
   readonly rows: Rows | null;
   readonly failure: string;
 } {
   const store = useJobsStore();
   const [rows, setRows] = useState<Rows | null>(null);
-  const begin = date.getTime();
+  const [from, to] = [startOf(date, zone), startOf(addDays(date, 1), zone)];
   const poll = useCallback(async () => {
-    const span = { from: begin, to: addDays(new Date(begin), 1).getTime() };
-    const query = { from: String(span.from / 1000), to: String(span.to / 1000) };
+    const query = { from: String(from), to: String(to) };
     const [ran, due] = await Promise.all([
       store.api.request('GET', ['runs'], undefined, query),
       store.api.request('GET', ['runs', 'coming'], undefined, query)
@@ -249,6 +268,6 @@ function useDay({ date, counts }: Day): {
       });
     };
     // oxlint-disable-next-line react-hooks/exhaustive-deps -- a new number means other runs
-  }, [store, begin, JSON.stringify([...counts])]);
+  }, [store, from, to, JSON.stringify([...counts])]);
   return { rows, failure: usePolling(store, poll, false) };
 }

@@ -3,9 +3,10 @@
 import type { Counts } from './jobs.js';
 
 const WEEK = 7;
+const QUARTER_HOUR = 15 * 60_000;
 
 export interface Day {
-  /** Midnight in the user's time zone. */
+  /** Midnight in the browser's zone; see `startOf` for other zones. */
   readonly date: Date;
   /** False for the leading and trailing days of adjacent months. */
   readonly inside: boolean;
@@ -39,6 +40,23 @@ export function daysOf(month: Date, counts: readonly Counts[]): readonly Day[] {
       inside: date.getMonth() === month.getMonth(),
       counts: counts[index] ?? new Map<string, number>()
     }));
+}
+
+/** The day that a moment has in a zone, as a `Day.date`. */
+export function dayAt(moment: number, timeZone?: string): Date {
+  return new Date(`${new Date(moment).toLocaleDateString('sv', { timeZone })}T00:00`);
+}
+
+/** When a day begins in a zone, in seconds. It is searched for, since clocks may skip midnight. */
+export function startOf(date: Date, timeZone?: string): number {
+  const inUtc = Date.UTC(date.getFullYear(), date.getMonth(), date.getDate()) / QUARTER_HOUR;
+  let [before, inside] = [inUtc - 64, inUtc + 64];
+  while (inside - before > 1) {
+    const middle = (before + inside) / 2;
+    if (dayAt(middle * QUARTER_HOUR, timeZone) < date) before = middle;
+    else inside = middle;
+  }
+  return (inside * QUARTER_HOUR) / 1000;
 }
 
 /** Adds calendar days, regardless of daylight saving time. */

@@ -52,7 +52,12 @@ export function TableInput(props: TableInputProps): JSX.Element {
       );
     }
     case 'value':
-      return <SuggestInput {...props} options={values} />;
+      return (
+        <>
+          <SuggestInput {...props} options={values} />
+          {typedText(value) === '' ? <ValueButtons {...props} options={values} /> : null}
+        </>
+      );
     case 'values':
       if (!counts) return <TextsInput {...props} />;
       return <Checks {...props} options={values} empty={field.empty} isOpen />;
@@ -191,6 +196,32 @@ function SuggestInput(
   );
 }
 
+/** Offers the values of a column that has only a few, each with one click. */
+function ValueButtons(props: InputProps & { readonly options: readonly Option[] }): JSX.Element {
+  const { options, title, testId, onChange } = props;
+  if (options.length === 0 || options.length > FEW) return <></>;
+  return (
+    <div className="vgd-value-buttons" role="group" aria-label={`Suggestions for ${title}`}>
+      {options.map(([text, note]) => (
+        <button
+          key={text}
+          type="button"
+          className="vgd-button"
+          title={`${text}  ·  ${note}`}
+          data-testid={`${testId}-is-${text}`}
+          onClick={({ currentTarget }) => {
+            // the button disappears, and the focus must stay in the form
+            currentTarget.closest('.vgd-field')?.querySelector('input')?.focus();
+            onChange(text);
+          }}
+        >
+          {text}
+        </button>
+      ))}
+    </div>
+  );
+}
+
 interface ChecksProps extends Omit<InputProps, 'onChange'> {
   readonly options: readonly Option[];
   /** The meaning of an empty selection. */
@@ -245,8 +276,10 @@ function Checks(props: ChecksProps): JSX.Element {
           </label>
         ))}
       </div>
-      {chosen.length === 0 && empty ? (
-        <p className="vgd-description">None selected: {empty}.</p>
+      {empty ? (
+        <p className="vgd-description">
+          {chosen.length === 0 ? `None selected: ${empty}.` : `${chosen.length} selected.`}
+        </p>
       ) : null}
     </div>
   );

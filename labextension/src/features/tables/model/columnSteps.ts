@@ -71,6 +71,10 @@ function filters(column: TableColumn, values: readonly string[]): Step[] {
   return [...tests, step('is not empty', 'not empty'), ...equal];
 }
 
+/** IDs make no sums, and dates may make a group of every row. */
+const isPoorPartner = (column: TableColumn): boolean =>
+  typeOf(column) === 'date' || /(^|[\W_])id$/i.test(column.name);
+
 /** A number is summed by another column. Any other column is the key. */
 function groups(column: TableColumn, partners: readonly TableColumn[]): Step[] {
   const step = (label: string, key: string, summary: string, of = ''): Step => ({
@@ -84,6 +88,7 @@ function groups(column: TableColumn, partners: readonly TableColumn[]): Step[] {
   });
   const { name } = column;
   const sums = partners
+    .toSorted((one, other) => Number(isPoorPartner(one)) - Number(isPoorPartner(other)))
     .slice(0, MAX_COLUMNS)
     .map(other =>
       isNumber(column)

@@ -258,7 +258,8 @@ def test_repeated_misfits_take_one_line() -> None:
     rows = [f"{'n/a' if n % 5 == 0 else n},{'?' if n == 1 else n}" for n in range(40)]
     assert read("\n".join(["price,count", *rows])).warnings == [
         'the message: 9 cells were invalid and left empty: "n/a" in number column "price" '
-        '(rows 2, 7, 12, 17, 22 and 3 more); "?" in number column "count" (row 3).'
+        "(rows 2, 7, 12, 17, 22 and 3 more of the file); "
+        '"?" in number column "count" (row 3 of the file).'
     ]
     short = "a,b,c\n" + "x,2,3\nx,2,3\nx,2,3\nx,2\n" * 3 + "x,2,3\n" * 9
     assert read(short).warnings == [

@@ -21,3 +21,12 @@ it('refuses a conflict, a deleted tab and a locked tab', () => {
   expect(reviewed([TAB, OLD, NEW], []).obstacle).toContain('“Main” changed');
   expect(reviewed([TAB, OLD, NEW], [{ ...TAB, locked: true }, OLD]).obstacle).toContain('locked');
 });
+
+it('moves a proposed node below one that was added in its place meanwhile', () => {
+  const proposed = { ...NEW, x: 100, y: 100, wires: [] };
+  const { after } = reviewed([TAB, OLD, proposed], [TAB, OLD, { ...proposed, id: 'mine' }]);
+  expect(Object.fromEntries(after.map(({ id, y }) => [id, y]))).toMatchObject({
+    mine: 100,
+    b: 180
+  });
+});

@@ -5,7 +5,11 @@ import {
   parseRuns,
   type JobRun
 } from '../../../../../labextension/src/features/jobs/model/jobs.js';
-import { daysOf, spanOf } from '../../../../../labextension/src/features/jobs/model/calendar.js';
+import {
+  daysOf,
+  spanOf,
+  startOf
+} from '../../../../../labextension/src/features/jobs/model/calendar.js';
 import { compareRuns } from '../../../../../labextension/src/features/jobs/model/comparison.js';
 import { fieldAt, withField } from '../../../../../labextension/src/features/jobs/model/plan.js';
 import { chartsOf } from '../../../../../labextension/src/features/jobs/model/results.js';
@@ -100,4 +104,12 @@ describe('the calendar of runs', () => {
     expect(monday?.counts.size).toBe(0);
     expect(tuesday?.counts.get('failed')).toBe(2);
   });
+});
+
+it.each([
+  ['Asia/Kathmandu', '2026-09-06T00:00+05:45'],
+  ['Pacific/Kiritimati', '2026-09-06T00:00+14:00'],
+  ['America/Santiago', '2026-09-06T01:00-03:00'] // the clocks skip midnight
+])('begins a day of the calendar in %s at %s', (zone, start) => {
+  expect(startOf(new Date(2026, 8, 6), zone) * 1000).toBe(Date.parse(start));
 });

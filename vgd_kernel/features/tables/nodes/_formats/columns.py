@@ -228,10 +228,10 @@ def _report_first(
 
 
 def _misfits_text(name: str, typed: TypedColumn, rows: Sequence[int]) -> str:
-    """Return ``"n/a" in number column "price" (rows 3, 8 and 12 more)``."""
+    """Return ``"n/a" in number column "price" (rows 3, 8 and 12 more of the file)``."""
     texts = listed(list(dict.fromkeys(text for _, text in typed.misfits)))
     places = row_numbers([rows[at] for at, _ in typed.misfits], typed.misfit_count)
-    return f"{texts} in {typed.rule.kind} column {quoted(name)} ({places})"
+    return f"{texts} in {typed.rule.kind} column {quoted(name)} ({places} of the file)"
 
 
 def _report(name: str, typed: TypedColumn, reading: Reading) -> None:
