@@ -310,9 +310,9 @@ flow = Flow("sales")
 (
     flow.read_table("sales.csv")
     .filter_rows(col("units") > 40, name="large orders")
-    .group_rows("region", units=col("units").sum(), price=col("price").mean(), name="by region")
-    .plot("bar", x="region", y="units")
-    .report("Sales")
+    .group_rows("region", units=col("units").sum(), price=col("price").max(), name="by region")
+    .plot("bar", x="region", y="units", name="chart of units sold")
+    .report("Sales report")
 )
 flow.run()
 flow"""
