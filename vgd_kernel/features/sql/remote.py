@@ -88,8 +88,7 @@ _FIND_TABLE = """SELECT CASE WHEN %(schema)s = '' THEN relname ELSE nspname || '
     ORDER BY nspname <> %(schema)s, relname <> %(table)s, relname DESC"""
 _NAMED_COLUMNS = {
     "postgresql": """SELECT attname, format_type(atttypid, atttypmod) FROM pg_attribute
-        JOIN pg_class c ON c.oid = attrelid WHERE relname IN :names AND attnum > 0
-        ORDER BY attrelid, attnum""",
+        JOIN pg_class c ON c.oid = attrelid WHERE relname IN :names ORDER BY attrelid, attnum""",
     "mysql": """SELECT lower(column_name), column_type FROM information_schema.columns
         WHERE table_name IN :names AND (table_schema = database() OR table_schema IN :names)""",
 }
@@ -188,15 +187,20 @@ class ServerDriver:
 
     def schema_version(self, names: Iterable[str]) -> object:
         if self._connection and (query := _NAMED_COLUMNS.get(self._database.dialect)):
-            spellings = sorted({x for name in map(unquoted, names) for x in (name, name.lower())})
-            words = [x for x in spellings if not x.startswith("'") and len(x) <= 64][:5000]
-            bound: Any = sqlalchemy.bindparam("names", words or [""], expanding=True)
-            columns = self._connection.execute(sqlalchemy.text(query).bindparams(bound)).all()
+            columns = self._named_columns(query, frozenset(names))
             if columns != self._columns:
                 self._described.cache_clear()  # describing also drops prepared statements
             self._columns = columns
             self._durations = {name for name, type in columns if type[:5] in ("time", "time(")}
         return self._columns
+
+    def _named_columns(self, query: str, names: frozenset[str]) -> Sequence[Any]:
+        assert self._connection is not None, "a transaction is open"
+        if self._engine.driver == "psycopg":  # without parameters, the server keeps its plan
+            with self._cursor() as cursor:
+                return list(cursor.execute(_with_names(query, names)).fetchall())
+        bound: Any = sqlalchemy.bindparam("names", _spellings(names), expanding=True)
+        return self._connection.execute(sqlalchemy.text(query).bindparams(bound)).all()
 
     def keep_settings(self, setup: Iterable[Statement]) -> None:
         """Repeat the session settings among the setup's statements after each reconnect."""
@@ -522,6 +526,18 @@ class ServerDriver:
         if hasattr(self, "_engine"):
             self._release()
             self._engine.dispose()
+
+
+def _spellings(names: Iterable[str]) -> list[str]:
+    spellings = sorted({x for name in map(unquoted, names) for x in (name, name.lower())})
+    return [x for x in spellings if not x.startswith("'") and len(x) <= 64][:5000] or [""]
+
+
+@lru_cache(64)
+def _with_names(query: str, names: frozenset[str]) -> str:
+    from psycopg import sql
+
+    return query.replace(":names", f"({', '.join(map(sql.quote, _spellings(names)))})")
 
 
 @lru_cache(64)

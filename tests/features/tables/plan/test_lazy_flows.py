@@ -128,7 +128,8 @@ def test_a_filter_skips_partitions(condition):
     (path,) = Path("parts/city=Rome/shop=6").iterdir()
     at = parquet.read_metadata(path).row_group(0).column(0).data_page_offset
     path.write_bytes((data := path.read_bytes())[:at] + bytes(20) + data[at + 20 :])
-    assert not problems(run := finished(flow))
+    run = finished(flow)
+    assert not problems(run)
     assert_frame_equal(run.values()[0], expected)
     assert len(expected) == len(rows.query(condition.replace(" = ", " == ")))
 

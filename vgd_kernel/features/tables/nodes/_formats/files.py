@@ -231,8 +231,8 @@ def _warn_of_subtotals(cells: Cells, typed: dict[str, TypedColumn], reading: Rea
     if len(texts) == len(typed):
         return
     for column in texts[:2]:
-        at = pc.index(pc.match_substring_regex(column, TOTAL), True).as_py()
-        if at >= 0:
+        if count(matches(pc.unique(column), TOTAL)):
+            at = pc.index(matches(column, TOTAL), True).as_py()
             reading.warnings.append(subtotal_warning(cells.rows[at], column[at].as_py()))
             return
 
