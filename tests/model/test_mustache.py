@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pandas as pd
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -64,3 +65,10 @@ def test_texts_are_escaped_for_json(template: str) -> None:
     assert render({"text": 'a\n"\\', "n": 1}) == template.replace(
         "{{text}}", "a\\n&quot;\\\\"
     ).replace("{{n}}", "1")
+
+
+def test_a_dataframe_in_a_section_acts_as_its_rows() -> None:
+    render = compile_template("{{#t}}{{r}}={{v}};{{/t}}{{^t}}All fine{{/t}}", look_up)
+    table = pd.DataFrame({"r": [1, 2], "v": ["a", None]})
+    assert render({"t": table}) == "1=a;2=;"
+    assert render({"t": table[:0]}) == "All fine"

@@ -30,13 +30,8 @@ from vgd_kernel.features.sql.incoming import (
 from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, too_slow
 from vgd_kernel.features.sql.postgres_parameters import describe, parameters_of, takes_json
 from vgd_kernel.features.sql.results import Fetched
-from vgd_kernel.features.sql.statements import (
-    Statement,
-    aliases_of,
-    calculated_names,
-    tokens_of,
-    unquoted,
-)
+from vgd_kernel.features.sql.statements import Statement, aliases_of, tokens_of, unquoted
+from vgd_kernel.features.sql.times import time_warnings
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.redaction import conceal
 
@@ -70,7 +65,7 @@ _LOWERCASE = (
 _IS_TEXT = "This server reads {} as text. Write `name` for a column, and 'text' for text."
 _IS_ESCAPE = "This server reads {} in a string as an escape. For a backslash, write two."
 _IS_OR = "This server reads || as OR. To join text, use CONCAT()."
-_IS_CLOCK = 'This server calculates with "{}" as digits (1:30:00 is 13000). Use TIME_TO_SEC().'
+_TIME_TYPE = re.compile(r"(?i)date|time|interval")
 _IS_ROUNDED = 'Column "{}" may be rounded: here, / and avg() add 4 digits. CAST inputs AS DOUBLE.'
 _FIRST_RESULT = "The procedure returned several results. Only the first one is sent on."
 _SETTING = re.compile(
@@ -114,7 +109,7 @@ class ServerDriver:
         self._temporary: list[str] = []  # MySQL's rollback does not drop these tables
         self._is_mysql = database.dialect == "mysql"
         self._columns: Sequence[Any] = ()  # names and types, of the tables that the SQL names
-        self._durations: set[str] = set()  # MySQL's TIME columns among these and incoming ones
+        self._times: set[str] = set()  # MySQL's date and time columns among these and incoming ones
         self._kill = ""  # the statement that interrupts MySQL
         self._verbs: list[str] = []  # of the transaction so far
         self._warnings: dict[int, str] = {}  # the first of each code, since they quote values
@@ -191,7 +186,7 @@ class ServerDriver:
             if columns != self._columns:
                 self._described.cache_clear()  # describing also drops prepared statements
             self._columns = columns
-            self._durations = {name for name, type in columns if type[:5] in ("time", "time(")}
+            self._times = {name for name, type in columns if _TIME_TYPE.match(type)}
         return self._columns
 
     def _named_columns(self, query: str, names: frozenset[str]) -> Sequence[Any]:
@@ -241,9 +236,8 @@ class ServerDriver:
         ) as result:
             changed = 0 if statement.may_only_read and result.returns_rows else result.rowcount
             fetched = Fetched(changed=max(changed, 0), warnings=set(misread))
-            if is_mysql and self._durations:
-                names = self._durations & calculated_names(statement.text, "mysql", ())
-                fetched.warnings.update(map(_IS_CLOCK.format, names))
+            if is_mysql:
+                fetched.warnings |= time_warnings(statement, values, self._times, "mysql")
             for key, value in zip(statement.keys, values, strict=True) if is_mysql else ():
                 if getattr(value, "tzinfo", None):
                     mark = f":{key}" if isinstance(key, str) else f"? number {key + 1}"
@@ -354,7 +348,7 @@ class ServerDriver:
     def load(self, table: Incoming) -> None:
         """See `Driver`; a column that the SQL names without quotes gets that spelling."""
         if self._is_mysql:  # its table names depend on case
-            self._durations |= {x.lower() for x, own in table.columns.items() if own == "INTERVAL"}
+            self._times |= {x.lower() for x, own in table.columns.items() if _TIME_TYPE.match(own)}
             for name in {x.strip("`") for x in table.mentions}:
                 if name.lower() == table.name.lower():
                     self._temporary.append(quoted(name, "mysql"))

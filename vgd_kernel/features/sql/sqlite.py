@@ -36,8 +36,8 @@ from vgd_kernel.features.sql.sqlite_times import (
     compare_times,
     spelling,
 )
-from vgd_kernel.features.sql.statements import Statement
-from vgd_kernel.features.sql.times import LOCAL_TIME, local_time, with_local_times
+from vgd_kernel.features.sql.statements import Statement, words_of
+from vgd_kernel.features.sql.times import LOCAL_TIME, local_time, time_warnings, with_local_times
 from vgd_kernel.features.tables.stored_times import spelled_like, with_stored_time_format
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.confinement import SandboxError
@@ -61,6 +61,9 @@ _COLUMNS = r"""SELECT t.name, c.name, c.type FROM pragma_table_list t, pragma_ta
         SELECT 1 FROM pragma_table_list v
         WHERE v.type = 'virtual' AND t.name GLOB v.name || '_vector_chunks[0-9]*')
     ORDER BY t.name, c.cid"""
+_FRACTIONAL = re.compile(r"(DECIMAL|NUMERIC)(?! REAL|.*, ?0\))")
+_DIVIDED = re.compile(r"(?<!\. 0 \*) (\w+) (?:\) )?/(?! \d+ \.| cast)")
+_WHOLE = 'SQLite divides whole values of "{0}" as integers (7.00 / 2 is 3). Write 1.0 * {0}.'
 _AS_TEXT = "This statement treats the dates in {} as text, whose formats differ. Use datetime()."
 
 
@@ -160,8 +163,13 @@ class SqliteDriver:
         if statement.verb not in _USES_ROWS and not (_COPIES.match(sql) or _VIEW.match(sql)):
             return sql, (), set()
         local = with_local_times(sql) if self._zone else sql
-        rewriter = Rewriter(local, columns_in(sql, connection))
-        text, warnings = rewriter.rewritten(values) or local, set[str]()
+        rewriter = Rewriter(local, columns := columns_in(sql, connection))
+        text = rewriter.rewritten(values) or local
+        times = (x.name.lower() for x in columns if x.time or x.type == "TIME")
+        warnings = time_warnings(statement, values, times, "sqlite")
+        if decimals := {x.name.lower() for x in columns if _FRACTIONAL.match(x.type)}:
+            divided = _DIVIDED.findall(" ".join(words_of(sql, "sqlite")))
+            warnings.update(map(_WHOLE.format, decimals.intersection(divided)))
         described: Sequence[Any] = ()
         if text != sql:
             described = apsw.ext.query_info(connection, unshadowed(connection, sql)).description
@@ -171,10 +179,10 @@ class SqliteDriver:
                 text = ""
             if not text or _VIEW.match(sql):  # other programs read the schema too
                 text = sql if is_schema else local
-                warnings = {_AS_TEXT.format(", ".join(sorted(rewriter.names)) or "its tables")}
+                warnings.add(_AS_TEXT.format(", ".join(sorted(rewriter.names)) or "its tables"))
         return self._rewritten.setdefault(key, (text, described, warnings))
 
-    def execute_many(self, statement: Statement, rows: Sequence[Sequence[Any]]) -> int:
+    def execute_many(self, statement: Statement, rows: Sequence[Sequence[Any]]) -> int | None:
         connection, self._refused, changed = self._connection, "", 0
 
         def counted() -> Iterator[list[Any]]:
@@ -183,7 +191,9 @@ class SqliteDriver:
                 yield list(map(_bound, row))
                 changed += connection.changes()  # the total would include those of triggers
 
-        text, *_ = self._with_times(statement, [*map(_bound, rows[0])] if rows else ())
+        text, _, warnings = self._with_times(statement, [*map(_bound, rows[0])])
+        if warnings:  # only `execute` reports them
+            return None
         connection.executemany(unshadowed(connection, text), counted())
         return changed
 
@@ -193,8 +203,7 @@ class SqliteDriver:
 
     def load(self, table: Incoming) -> None:
         columns = {
-            name: type + COLLATE * (type in ("DATE", "TIMESTAMP", "TIMESTAMPTZ"))
-            for name, type in table.columns.items()
+            k: x + COLLATE * x.startswith(("DATE", "TIME")) for k, x in table.columns.items()
         }
         with self._unsealed():
             self.write(

@@ -30,7 +30,9 @@ _JOIN = re.compile(r"((?:\S+ \. )?(\S+)) = ((?:\S+ \. )?(\S+)) (?=[a-z)]|$)(?!co
 _CLAUSE = re.compile(r" (?:and|or|where|on|from|when|then|having|group|order|left|join) ")
 _DATE_CALL = re.compile(r"\bdate \((?:[^()]|\([^()]*\))*\)")
 _COMPOUND = re.compile(r"\b(?:union(?! all)|except|intersect)\b")
-_COMPARES = re.compile(r"(?i)[<>=]|\b(?:between|in|is|using|natural|union|except|intersect)\b")
+_COMPARES = re.compile(
+    r"(?i)[-+<>=]|\b(?:between|in|is|using|natural|union|except|intersect|cast|avg)\b"
+)
 _BY_COLUMN = re.compile(r"\b(?:using|natural|union|except|intersect|with)\b|(?:from|join) \(")
 _COMPUTES = re.compile(r"\b(?:(date|datetime|strftime|substr) \(|current_(date|timestamp)\b)")
 _ENDS = (",", "from", "where", "returning", "on", "")
@@ -57,8 +59,9 @@ def compare_times(first: str, second: str) -> int:
     keys: list[Any]
     try:
         keys = [datetime.fromisoformat(first), datetime.fromisoformat(second)]
-    except ValueError:  # such as a month
-        keys = [text.replace(" ", "T") + _MIDNIGHT[len(text) :] for text in (first, second)]
+    except ValueError:  # such as a month, or a time of day
+        start = _MIDNIGHT[11:] if first[2:3] == ":" else _MIDNIGHT
+        keys = [text.replace(" ", "T") + start[len(text) :] for text in (first, second)]
     else:
         if (keys[0].tzinfo is None) != (keys[1].tzinfo is None):
             keys = [moment.replace(tzinfo=None) for moment in keys]

@@ -403,7 +403,7 @@ def summed_columns(sql: str, dialect: str, columns: Sequence[str]) -> list[int]:
     return [at for at, name in names if name in aliases or any(f"{x}(" in name for x in _SUMS)]
 
 
-def calculated_names(sql: str, dialect: str, also: Sequence[str] = ("min", "max")) -> set[str]:
+def calculated_names(sql: str, dialect: str) -> set[str]:
     """Return the columns and placeholders in arithmetic, or compared by size with a number."""
     words, names, calls = ["", *_words(sql, dialect), ""], set(), [""]
     for at, word in enumerate(words[1:-1], 1):
@@ -414,7 +414,7 @@ def calculated_names(sql: str, dialect: str, also: Sequence[str] = ("min", "max"
             calls = calls[:-1] or [""]
         is_argument = before in ("(", "then", "else") and after in (")", ",", "else", "end", "when")
         if (
-            (is_argument and calls[-1] in (*_OF_NUMBERS, *also))
+            (is_argument and calls[-1] in (*_OF_NUMBERS, "min", "max"))
             or _NUMERIC_BEFORE.search(" ".join(words[max(at - 3, 0) : at]))
             or _NUMERIC_AFTER.match(" ".join(words[at + 1 : at + 5]))
         ):

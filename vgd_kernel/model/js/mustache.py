@@ -14,6 +14,7 @@ from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.values import is_number, to_text, truthy
 from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.values import paths
+from vgd_kernel.model.values.table_values import native_list
 
 LookUp = Callable[[str], Any]
 """Returns the value of a name that is not in the message, or UNDEFINED."""
@@ -211,7 +212,7 @@ def _section(
         return "".join([part(stack) for part in inner])
 
     def section(stack: _Stack) -> str:
-        current = value(stack)
+        current = native_list(value(stack))
         if not truthy(current):
             return ""
         if isinstance(current, (list, tuple)):
@@ -219,7 +220,7 @@ def _section(
         return write(stack if current is True else (current, *stack))
 
     def otherwise(stack: _Stack) -> str:
-        current = value(stack)
+        current = native_list(value(stack))
         return write(stack) if not truthy(current) or current == [] else ""
 
     return otherwise if inverted else section

@@ -1091,6 +1091,76 @@ def test_a_duration_is_the_same_by_every_way_in(desk):
         assert (rows, warnings) == ([{"n": total}], [])
 
 
+MONTH_END = pd.DataFrame({"a": [date(2026, 1, 30)], "b": [date(2026, 2, 2)], "n": [1]})
+
+
+def test_date_arithmetic_is_right_or_names_the_function(desk):
+    advice = {"sqlite": "julianday()", "mariadb": "DATEDIFF()"}.get(desk.engine)
+    desk.rows("", MONTH_END, table=f"{desk.table}_x")
+    for query, payload, expected in (
+        ("SELECT b - a AS v FROM payload", MONTH_END, 3),
+        ("SELECT w + 3 AS v FROM (SELECT a AS w FROM @_x) s", None, "2026-02-02"),
+        ("SELECT :d + 3 AS v", {"d": date(2026, 1, 30)}, "2026-02-02"),
+    ):
+        rows, warnings = warnings_of(desk, query, payload)
+        if advice:
+            assert any(advice in warning for warning in warnings), query
+        else:
+            assert (rows, warnings) == ([{"v": expected}], [])
+    if advice:
+        days = "DATEDIFF(b, a)" if desk.engine == "mariadb" else "julianday(b) - julianday(a)"
+        assert warnings_of(desk, f"SELECT {days} AS v FROM payload", MONTH_END) == ([{"v": 3}], [])
+
+
+@only("sqlite")
+def test_sqlite_names_columns_that_do_not_act_as_their_type(desk):
+    desk.rows("CREATE TABLE @_x (m DECIMAL(10, 2), d TEXT)")
+    desk.rows("INSERT INTO @_x VALUES (7.00, '2026-01-30')")
+    for wrong, text, right, expected in (
+        ("m / 2 AS v FROM @_x", "1.0 * m", "1.0 * m / 2 AS v FROM @_x", 3.5),
+        ("CAST(d AS DATE) AS v FROM @_x", "date(", "date(d) AS v FROM @_x", "2026-01-30"),
+    ):
+        [warning] = warnings_of(desk, f"SELECT {wrong}")[1]
+        assert text in warning
+        assert warnings_of(desk, f"SELECT {right}") == ([{"v": expected}], [])
+
+
+def test_an_incoming_time_of_day_is_compared_as_a_time(desk):
+    frame = pd.DataFrame({"x": pd.to_datetime(["2026-01-30 09:30", "2026-01-30 09:31"]).time})
+    assert desk.rows("SELECT count(*) AS n FROM payload WHERE x <= '09:30'", frame) == [{"n": 1}]
+
+
+def test_a_retry_that_adds_an_amount_again_warns(desk, tmp_path, monkeypatch):
+    desk.rows("CREATE TABLE @_x (id INTEGER PRIMARY KEY, n INTEGER); INSERT INTO @_x VALUES (1, 0)")
+    monkeypatch.setenv(APPENDS_VARIABLE, str(tmp_path / APPENDS))
+    upsert, new = "INSERT INTO @_x VALUES (1, :n) ON CONFLICT (id) DO UPDATE SET", "excluded.n"
+    if desk.engine == "mariadb":
+        upsert, new = "INSERT INTO @_x VALUES (1, :n) ON DUPLICATE KEY UPDATE", "VALUES(n)"
+    for query, adds in (
+        ("UPDATE @_x SET n = :n + 1 WHERE n >= 0", False),
+        (f"{upsert} n = {new} * 2", False),
+        ("UPDATE @_x SET n = coalesce(n, 0) + :n", True),
+        (f"{upsert} n = @_x.n + {new}", True),
+    ):
+        for _ in range(2):
+            store(tmp_path / APPENDS, [None])
+            warnings = warnings_of(desk, query, {"n": 5})[1]
+        assert len(warnings) == adds, query
+
+
+def test_documented_differences_without_a_warning(desk):
+    frame = pd.DataFrame({"x": ["ab", "Ab", None], "n": pd.array([7, 1, None])})
+    query = """SELECT (SELECT max(n) / 2 FROM payload) AS half,
+        (SELECT n FROM payload ORDER BY n DESC LIMIT 1) AS high,
+        (SELECT n FROM payload ORDER BY n LIMIT 1) AS low,
+        (SELECT count(*) FROM payload WHERE x LIKE 'a%') AS alike"""
+    [row] = desk.rows(query, frame)
+    assert [*row.values()] == {
+        "sqlite": [3, 7, None, 2], "duckdb": [3.5, 7, 1, 1],
+        "postgresql": [3, None, 1, 1], "mariadb": [3.5, 7, None, 1],
+    }[desk.engine]  # fmt: skip
+
+
 def test_periods_and_numpy_times_keep_their_meaning(desk):
     frame = pd.DataFrame({"m": pd.PeriodIndex(["2026-03", None], freq="M")})
     assert desk.rows("SELECT m FROM payload", frame) == [{"m": "2026-03"}, {"m": None}]
@@ -1111,6 +1181,11 @@ def test_mariadb_names_its_own_arithmetic(desk):
         ("SELECT x || x AS v FROM payload", ["1"], "CONCAT"),
         ("SELECT avg(x) AS v FROM payload", [0, 0, 1], "AS DOUBLE"),
         ("SELECT DISTINCT x FROM payload", ["a", "a "], "trailing spaces"),
+        (
+            "WITH c AS (SELECT x AS w FROM payload) SELECT sum(w) AS v FROM c",
+            pd.to_timedelta(["90min"]),
+            "TIME_TO_SEC",
+        ),
         ("REPLACE INTO @ (id) SELECT x FROM payload", pd.to_timedelta(["90min"]), "TIME_TO_SEC"),
     ):
         [warning] = warnings_of(desk, query, pd.DataFrame({"x": cells}))[1]

@@ -19,6 +19,10 @@ from vgd_kernel.model.runtime.append_log import AppendLog, Write, warn_of_repeat
 from vgd_kernel.model.runtime.platform_context import platform
 
 _MERGES = re.compile(r"(?i)\b(conflict|duplicate key|or replace|ignore)\b")
+_ACCUMULATES = re.compile(  # SET n = n + 1
+    r"""(?i)(?:\bset|\bupdate|,)\s*(?:\w+\.)?["`]?(\w+)["`]?\s*=(?=[^=;]*[-+*/|])"""
+    r"(?:(?!\bwhere\b)[^=;])*?(?<![:\w])(?<!excluded\.)(?<!values\()\1\b"
+)
 
 
 class Attempts:
@@ -36,7 +40,8 @@ class Attempts:
         for write in (each for each in self._log.unmatched if each.node == ctx.id):
             self._earlier.setdefault(write.rows, []).append(write)
         self._targets, self._cleared = changed_tables(f"{database.setup};{sql}", database.dialect)
-        self._adds = "insert" in sql.lower() and not _MERGES.search(sql)
+        inserts = "insert" in sql.lower() and not _MERGES.search(sql)
+        self._adds = inserts or bool(_ACCUMULATES.search(sql))
         if database.table:
             self._targets = {database.table.lower().rpartition(".")[2]}
             self._cleared |= self._targets if database.if_exists == "replace" else set()

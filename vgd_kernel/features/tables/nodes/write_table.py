@@ -59,7 +59,7 @@ class WriteTable(TableFileNode):
     day. The name may be `s3://bucket/key` (needs the `s3` extra). A file is replaced
     atomically. In a workbook or an SQLite file, only the named **Sheet or table** is replaced, so
     several nodes can write to one file. **Append** adds the rows below the existing ones, matching
-    the columns by name. With **Partition by**, **File** is a folder of Parquet files, whose
+    the columns by name. With **Partition by**, **File** is a local folder of Parquet files, whose
     partitions are all replaced unless you append.
 
     Strings that begin with `=`, `+`, `-` or `@` stay text: in CSV they get a leading apostrophe,

@@ -41,7 +41,7 @@ def write_partitions(
     folder, format = Path(name).expanduser(), style.of(name).format
     suffix = next(suffix for suffix in SUFFIXES if SUFFIXES[suffix] == format)
     if "://" in name or folder.is_file() or any(map(_is_table, folder.glob("*"))):
-        raise TableError("Partitions need a local folder with no other tables. Choose a new one.")
+        raise TableError("Partitions need a local folder with no other tables, and not a URL.")
     own = replace(style, format=format, appends=False, partition_by=())
     warnings: list[str] = []
     try:
