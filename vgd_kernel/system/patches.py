@@ -273,6 +273,23 @@ def openai_stream_usage(is_metered: Callable[[], bool]) -> Iterator[None]:
         yield
 
 
+def openai_stream_refusal() -> AbstractContextManager[None]:
+    """Make LangChain's ``ChatOpenAI`` keep a streamed refusal, as it does without streaming.
+
+    Condition: as for `openai_stream_usage`. Reason: it drops the text before any callback sees it.
+    """
+    module: Any = sys.modules["langchain_openai.chat_models.base"]
+    original = module._convert_delta_to_message_chunk
+
+    def convert(delta: Any, default_class: Any) -> Any:
+        chunk = original(delta, default_class)
+        if refusal := delta.get("refusal"):
+            chunk.additional_kwargs["refusal"] = refusal
+        return chunk
+
+    return _replaced(module, "_convert_delta_to_message_chunk", convert)
+
+
 @contextmanager
 def langchain_tool_text(
     convert: Callable[[Any], str | None], is_data: Callable[[Any], bool]

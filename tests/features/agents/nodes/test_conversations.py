@@ -255,3 +255,19 @@ def test_text_in_working_statuses_is_the_answer_of_a_bare_completion(texts, answ
     for status in [*statuses, {"state": "TASK_STATE_COMPLETED"}]:
         view.take(types.StreamResponse(status_update={"task_id": "t", "status": status}))
     assert view.answer() == answer
+
+
+@pytest.mark.parametrize(
+    ("state", "names", "whole"),
+    [
+        ("COMPLETED", ["Ada"], ["12 days", "2025?"]),
+        ("COMPLETED", ["Ada", "Bob"], ["[Ada]", "12 days", "[Bob]", "12 days", "2025?"]),
+        ("INPUT_REQUIRED", ["Ada"], ["2025?", "[Its results so far]", "12 days"]),
+    ],
+)
+def test_a_model_gets_both_the_artifacts_and_the_status_message(state, names, whole):
+    status = {"state": f"TASK_STATE_{state}", "message": {"parts": [{"text": "2025?"}]}}
+    artifacts = [{"name": name, "parts": [{"text": "12 days"}]} for name in names]
+    view = TaskView()
+    view.take_task(types.Task(status=status, artifacts=artifacts))
+    assert view.whole() == whole

@@ -438,3 +438,17 @@ def test_a_tab_and_a_subflow_become_langchain_tools():
     unclear.add("change"), unclear.add("template")
     with pytest.raises(FlowError, match=r"'change', 'template'\).*input=NODE"):
         unclear.offer()
+
+
+def test_the_http_api_and_a_langchain_tool_say_that_an_answer_was_cut_off():
+    flow = Flow()
+    tool = flow.tool("Adds.", name="total", any_payload=True)
+    tool.change(payload="It is 12", truncated=True).link_out(mode="return")
+    offer = flow.offer("http", "langchain")
+    try:
+        response = httpx.post(f"{offer.url}/tools/total", json={"payload": "q"}, timeout=120)
+        assert (response.json(), response.headers["x-truncated"]) == ("It is 12", "true")
+        text = offer.langchain_tools()[0].invoke({"payload": "q"})
+        assert text.startswith("It is 12\n[This answer is incomplete")
+    finally:
+        flow.stop()

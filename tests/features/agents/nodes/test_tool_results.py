@@ -556,3 +556,8 @@ def test_keys_with_the_same_text_are_all_read():
     assert answer_of({"payload": counts}, None).value == expected
     (row,) = json.loads(ResultReader(ToolResult(pd.DataFrame([counts]))).text)
     assert list(row.values()) == [2, 1, 3]
+
+
+def test_a_short_field_after_a_long_one_survives_shortening():
+    text = ResultReader(ToolResult({"rows": list(range(20_000)), "total": 42})).text
+    assert text.startswith('{"total": 42, "rows": [0, 1')

@@ -18,8 +18,11 @@ from patience import PATIENCE_S
 from releases import unpack
 
 from vgd_kernel import Flow
+from vgd_kernel.features.ai.chat_models import ModelError, ModelSettings
 from vgd_kernel.features.ai.graphs import threads
+from vgd_kernel.features.ai.models.streaming import check_ending
 from vgd_kernel.model.errors import CallError, FlowError, NodeConfigError
+from vgd_kernel.system import patches
 
 pytestmark = pytest.mark.integration
 
@@ -588,6 +591,39 @@ def test_a_thread_catches_up_on_the_turns_that_another_branch_answered(server):
         for at in (0, 4, 6):
             say(run, texts[at], history=turns[:at])
             assert last_prompt(server) == texts[: at + 1]
+
+
+def test_an_answer_that_broke_off_or_was_filtered_fails_as_in_an_agent(server):
+    server.script(Say("It is 12", finish=None), Say("It is", finish="content_filter"), "C")
+    with talking(server, "create_agent(model, [])") as run:
+        for reason in ("incomplete or malformed", "content filter stopped"):
+            with pytest.raises(CallError, match=reason):
+                say(run, "q")
+        assert say(run, "q")["payload"] == "C"
+
+
+def test_a_tool_does_not_run_with_arguments_that_were_cut_off(server):
+    cut = Call("pay", '{"amount": 12')
+    server.script([Call("pay"), cut], "A", cut, cut, cut)
+    with talking(server, "create_agent(model, [pay])") as run:
+        assert say(run, "a")["payload"] == "A"
+        assert last_prompt(server).count("paid") == 1
+        with pytest.raises(CallError, match="incomplete arguments"):
+            say(run, "b", session="t")
+        assert "paid" not in last_prompt(server)
+
+
+def test_a_streamed_refusal_keeps_its_explanation():
+    from langchain_core.messages import AIMessageChunk
+    from langchain_openai.chat_models import base
+
+    with patches.openai_stream_refusal():
+        first, second = (
+            base._convert_delta_to_message_chunk({"refusal": text}, AIMessageChunk)
+            for text in ("I cannot", " help")
+        )
+    with pytest.raises(ModelError, match='"I cannot help"'):
+        check_ending(ModelSettings("other", ""), first + second, ["stop"])
 
 
 THREADED = """

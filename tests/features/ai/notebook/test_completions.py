@@ -129,6 +129,13 @@ def test_model_parameters_reach_the_model(publish, server):
     assert {name: server.requests[0][name] for name in expected} == expected
 
 
+def test_model_parameters_reach_a_step_of_a_drawn_graph(publish, server, flow, model):
+    start, chat = flow.add("langgraph"), flow.add("chat", model=model)
+    flow.group(start, chat)
+    ask(publish(start, chat), temperature=0)
+    assert server.requests[0]["temperature"] == 0
+
+
 def test_a_flow_without_a_model_refuses_model_parameters(publish, flow):
     with pytest.raises(openai.BadRequestError, match="no model to apply temperature"):
         ask(publish(flow.add("python", code="return msg")), temperature=0)

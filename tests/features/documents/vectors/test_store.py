@@ -106,6 +106,15 @@ def test_a_text_that_many_sources_have_is_found_once(store):
     copies = [{"text": "copy", "vector": [1, 0], "metadata": {"source": f"{n}"}} for n in range(60)]
     store.add([*copies, {"text": "other", "vector": [1, 1]}])
     assert [each["text"] for each in store.search([1, 0], count=2)] == ["copy", "other"]
+    assert store.search([1, 0], count=1)[0]["citation"].endswith("; and 48 more")
+
+
+def test_a_repeated_text_cites_each_place_that_passes_the_filter(store):
+    names = ["acme.md", "globex.md", "secret.md"]
+    store.add([{"text": "30 days", "vector": [1, 0], "metadata": {"source": n}} for n in names])
+    (passage,) = store.search("Days of Globex?", mode="words", where={"source": names[:2]})
+    assert passage["citation"] == "globex.md; acme.md"
+    assert passage["metadata"]["source"] == "globex.md"
 
 
 @pytest.mark.parametrize(

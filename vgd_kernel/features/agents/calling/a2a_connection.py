@@ -140,14 +140,13 @@ class A2aConnection:
             except (A2AError, ParseError, ValueError, httpx2.HTTPError) as error:
                 raise self._failure(error, wire) from None
         task = {**view.to_json(), "agent": self._target.address.url}
-        parts = view.parts()
-        is_empty = view.state == "completed" and not parts and NO_RESULT not in view.notes()
+        is_empty = view.state == "completed" and not (view.parts() or NO_RESULT in view.notes())
         if (view.state in _FAILED or is_empty) and operation != "cancel":
             reason = _NO_ANSWER if is_empty else shortened(view.remark, 2000)
             failure = CallFailedError(f"The task is {view.state}: {reason}", "ETASK")
             failure.cause["task"] = task
             raise failure
-        return Reply(view.answer(), {"task": task, "untrusted": True}, parts=parts + view.notes())
+        return Reply(view.answer(), {"task": task, "untrusted": True}, parts=view.whole())
 
     async def close(self) -> None:
         if self._http is not None:

@@ -127,6 +127,20 @@ class TaskView:
         ]
         return [value for value in values if not _is_blank([value])]
 
+    def whole(self) -> list[Any]:
+        """Return everything that a model needs: named artifacts, the status message and notes."""
+        artifacts, values = self.task.artifacts, list[Any]()
+        for each in artifacts:
+            if each.description or any(other.name != each.name for other in artifacts):
+                values.append(f"[{': '.join(filter(None, (each.name, each.description)))}]")
+            values += _values(each.parts)
+        if _is_blank([value for each in artifacts for value in _values(each.parts)]):
+            return self.parts() + self.notes()
+        if self.state != "completed":
+            return [*self.parts(), "[Its results so far]", *values, *self.notes()]
+        remarks = _values((self.message or self.task.status.message).parts)
+        return values + [each for each in remarks if each not in values] + self.notes()
+
     def notes(self) -> list[str]:
         """Return an offer's remarks on the `parts`."""
         holders: list[Artifact | Message] = [*self.task.artifacts, self.message or Message()]

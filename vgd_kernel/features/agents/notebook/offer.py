@@ -37,7 +37,10 @@ class Offer:
 
     @property
     def url(self) -> str:
-        """The URL for A2A clients, with the subpaths ``/mcp``, ``/openapi.json`` and ``/tools``."""
+        """The URL for A2A clients, with the subpaths ``/mcp``, ``/openapi.json`` and ``/tools``.
+
+        Reading it runs the flow here. For a deployed flow, use ``deployment.offer().url``.
+        """
         return f"{self._base()}/{self.name}"
 
     def token(self, caller: str, *, days: float = 30) -> str:

@@ -109,7 +109,8 @@ class _Api:
             status, body = _without_answer(request, call)
             return JSONResponse(body, status, {"Location": body["url"]} if status == 202 else {})
         if not isinstance(outcome.value, bytes):
-            return Response(msgspec.json.encode(outcome.value), media_type="application/json")
+            headers = {"X-Truncated": "true"} if outcome.is_truncated else {}
+            return Response(msgspec.json.encode(outcome.value), 200, headers, "application/json")
         saved = f"attachment; filename*=UTF-8''{quote(outcome.filename or call.name)}"
         return Response(outcome.data, 200, {"Content-Disposition": saved}, outcome.media_type)
 
@@ -125,6 +126,8 @@ class _Api:
         finally:
             await self._rest(call)
         if isinstance(call.outcome, Answer):
+            if call.outcome.is_truncated:
+                yield _event("truncated", True)
             yield _event("end", call.outcome.value)
         else:
             status, body = _without_answer(request, call)

@@ -18,6 +18,7 @@ from vgd_kernel.features.agents.offering.gate import Gate, RefusalError
 from vgd_kernel.features.agents.offers import OfferSettings, address_of_entry
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.llm.tools import TRUNCATED
 from vgd_kernel.model.net.http import AsgiApp, HttpServer
 from vgd_kernel.system.http import TooLargeError, read_all
 from vgd_kernel.system.json_schema import import_jsonschema
@@ -161,6 +162,8 @@ class OfferApp:
         assert call.outcome is not None, "it has ended"
         if isinstance(call.outcome.value, bytes):
             raise FlowError(f'"{tool}" returned bytes, but a model requires text or JSON data.')
+        if call.outcome.is_truncated:
+            return f"{call.outcome.data.decode()}\n{TRUNCATED}"
         return call.outcome.value
 
 

@@ -1,4 +1,4 @@
-"""Counts the models that a written graph or a tool calls, and applies the flow's budgets."""
+"""Counts, limits and checks the answers of the models that a written graph or a tool calls."""
 
 from __future__ import annotations
 
@@ -10,22 +10,29 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import replace
+from functools import partial
 from types import SimpleNamespace
 from typing import Any, cast
 from uuid import UUID
 
 from langchain_core.callbacks import BaseCallbackHandler
+from langchain_core.messages import AIMessage, AIMessageChunk
 from langchain_core.runnables.config import var_child_runnable_config
 from langchain_core.tracers.context import register_configure_hook
 
-from vgd_kernel.features.ai.chat_models import ChatModels, ModelSettings, Usage
+from vgd_kernel.features.ai.chat_models import ChatModels, ModelError, ModelSettings, Usage
 from vgd_kernel.features.ai.models.spending import (
     TokenCount,
     check_budgets,
     need_price,
     record_usage,
 )
-from vgd_kernel.features.ai.models.streaming import TRUNCATED, ending_of
+from vgd_kernel.features.ai.models.streaming import (
+    REPORT_ENDINGS,
+    check_ending,
+    ending_of,
+    tool_calls_of,
+)
 from vgd_kernel.features.ai.models.tool_usage import OWN_CALL, calls_of, count_for_caller
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.message import Message
@@ -33,6 +40,8 @@ from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.system import patches
 
 _REMEDY = "Your code calls it, so add a chat model with this model name and its prices to the flow."
+
+CUT_CALL = "The model's tool call had incomplete arguments and was not made. Raise its token limit."
 
 _inherited: ContextVar[UsageMeter | None] = ContextVar("usage_meter", default=None)
 """The meter of a thread that a step or a tool has started."""
@@ -63,6 +72,7 @@ class UsageMeter(BaseCallbackHandler):
         self._models = ctx.service(ChatModels).in_run(ctx)  # type: ignore[type-abstract]  # protocol
         self._calls: dict[UUID, tuple[ModelSettings, list[str], TokenCount, float]] = {}
         self._streamed: dict[UUID, list[Any]] = {}
+        self._chunks: dict[UUID, list[Any]] = {}
         self._unrecorded: list[Usage] = []
         self._lock = threading.Lock()
         self.is_truncated = False  # the latest answer
@@ -78,6 +88,7 @@ class UsageMeter(BaseCallbackHandler):
             return
         if "langchain_openai" in sys.modules:
             patches.runs.apply(patches.openai_stream_usage, lambda: bool(current_meter()))
+            patches.runs.apply(patches.openai_stream_refusal)
         settings = self._settings_of(run.get("metadata") or {})
         budgets = [model.budget for model in self._models]
         need_price(settings, budgets, _REMEDY)
@@ -100,23 +111,43 @@ class UsageMeter(BaseCallbackHandler):
         self._streamed.setdefault(run_id, []).extend([token, *arguments])
         if run_id in self._calls and hasattr(message, "usage_metadata"):
             self._calls[run_id][2].add(message)
+            self._chunks.setdefault(run_id, []).append(message)
 
     def on_llm_end(self, response: Any, *, run_id: UUID, **_: Any) -> None:
-        """Record the usage of a call."""
+        """Record the usage of a call, and fail it if its answer is not usable."""
         self._streamed.pop(run_id, None)
+        chunks = self._chunks.pop(run_id, [])
         if run_id not in self._calls or not (answers := next(iter(response.generations), None)):
             return
         count, message = self._calls[run_id][2], getattr(answers[0], "message", None)
         if hasattr(message, "usage_metadata") and not count.tokens["input_tokens"]:
             count.add(message)
         metadata = (answers[0].generation_info or {}) | getattr(message, "response_metadata", {})
-        self.is_truncated = bool(TRUNCATED.fullmatch(ending_of(metadata)))
-        self.has_truncated |= self.is_truncated
         self._count(run_id, [answers[0].text, *map(str, getattr(message, "tool_calls", ()))])
+        self._check(message or AIMessage(""), chunks, ending_of(metadata))
+
+    def _check(self, message: Any, chunks: list[Any], ending: str) -> None:
+        """Judge an answer as a *chat model* node does. Only a stream can lack its end."""
+        endings = [each for chunk in chunks if (each := ending_of(chunk.response_metadata))]
+        if not endings and (ending or not chunks):
+            endings = [ending or "stop"]
+        self.is_truncated = False
+        try:
+            self.is_truncated = check_ending(ModelSettings("other", ""), message, endings)
+        except ModelError as error:
+            is_known = message.response_metadata.get("model_provider") in REPORT_ENDINGS
+            if error.code != "cut" or (is_known and "pause_turn" not in endings):
+                raise
+            with suppress(RuntimeError):  # the code may know what this ending means
+                self._loop.call_soon_threadsafe(partial(self.ctx.log, str(error), level="warn"))
+        self.has_truncated |= self.is_truncated
+        if parts := [each for each in chunks if getattr(each, "tool_call_chunks", ())]:
+            _withdraw_cut_calls(message, parts[0] + parts[1:], is_truncated=self.is_truncated)
 
     def on_llm_error(self, error: BaseException, *, run_id: UUID, **_: Any) -> None:
         """Record a call that was stopped or has answered in part, which is billed too."""
         streamed = self._streamed.pop(run_id, [])
+        self._chunks.pop(run_id, None)
         if run_id in self._calls and (streamed or isinstance(error, asyncio.CancelledError)):
             self._count(run_id, streamed)
 
@@ -136,6 +167,21 @@ class UsageMeter(BaseCallbackHandler):
                 count_for_caller(self._msg, usage)
                 self._thread["usage"] = (Usage(**self._thread.get("usage", {})) + usage).to_json()
             self._unrecorded.clear()
+
+
+def _withdraw_cut_calls(message: Any, streamed: Any, *, is_truncated: bool) -> None:
+    """Mark calls with incomplete arguments as invalid, as they are without streaming."""
+    calls, malformed = tool_calls_of(streamed, is_truncated=is_truncated)
+    if not malformed or len(message.tool_calls) == len(calls) - len(malformed):
+        return
+    if isinstance(message, AIMessageChunk):  # the code has read the stream itself
+        raise ModelError(CUT_CALL, code="cut")
+    message.tool_calls = [c | {"type": "tool_call"} for c in calls if c["id"] not in malformed]
+    message.invalid_tool_calls = [
+        call | {"type": "invalid_tool_call", "args": malformed[call["id"]], "error": CUT_CALL}
+        for call in calls
+        if call["id"] in malformed
+    ]
 
 
 def current_meter() -> UsageMeter | None:

@@ -36,7 +36,7 @@ from vgd_kernel.features.ai.graphs.approvals import as_approval
 from vgd_kernel.features.ai.graphs.code_module import execute
 from vgd_kernel.features.ai.graphs.records import Records
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
-from vgd_kernel.features.ai.graphs.usage_meter import UsageMeter, current_meter
+from vgd_kernel.features.ai.graphs.usage_meter import CUT_CALL, UsageMeter, current_meter
 from vgd_kernel.features.ai.models.failures import is_overflow
 from vgd_kernel.features.ai.models.streaming import split_thinking
 from vgd_kernel.features.ai.models.tool_usage import note_truncation
@@ -321,6 +321,8 @@ class WrittenProgram:
                     self._ctx.log(EARLIER_TEXT, level="warn")
                     return state, interrupts
                 failure: Exception = ModelError(_EMPTY, code="empty")
+                if any(getattr(each, "invalid_tool_calls", ()) for each in state["messages"][-1:]):
+                    failure = ModelError(CUT_CALL, code="cut")
                 if not self._can_forget:
                     raise failure
                 forget = [each for each in state["messages"][-1:] if each.type == "ai"]

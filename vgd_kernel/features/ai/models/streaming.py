@@ -115,7 +115,7 @@ class Request:
         instructions = [turn for turn in self._turns[:question] if turn["role"] == "system"]
         if self.is_prompt_cut([*instructions, *self._turns[question:]]):
             raise prompt_cut(usage.input_tokens)
-        calls, malformed = _tool_calls(message, is_truncated=is_truncated)
+        calls, malformed = tool_calls_of(message, is_truncated=is_truncated)
         thought, text = split_thinking(str(message.text))
         is_empty = not (calls or text.strip() or is_truncated)
         if is_empty and "tool_calls" in self.endings:
@@ -149,7 +149,9 @@ class Request:
         return Reply(text, turn, usage, malformed, is_truncated, reasoning)
 
 
-def _tool_calls(message: Any, *, is_truncated: bool) -> tuple[list[dict[str, Any]], dict[str, str]]:
+def tool_calls_of(
+    message: Any, *, is_truncated: bool
+) -> tuple[list[dict[str, Any]], dict[str, str]]:
     """Return the calls, and the arguments that are no JSON object by the id of their call.
 
     LangChain completes JSON that is cut off, which would turn an amount of 1000 into 10.
@@ -159,7 +161,7 @@ def _tool_calls(message: Any, *, is_truncated: bool) -> tuple[list[dict[str, Any
         id = call["id"] or f"call_{index}"
         arguments = call["args"] or ("" if is_truncated else {})
         try:
-            parsed = json.loads(arguments) if isinstance(arguments, str) else arguments
+            parsed = json.loads(arguments, strict=False) if type(arguments) is str else arguments
         except (ValueError, RecursionError):
             parsed = None
         if not isinstance(parsed, dict):
@@ -177,7 +179,7 @@ TRUNCATED = re.compile(
     "(model_)?length|max_(output_)?tokens|model_context_window_exceeded|incomplete"
 )
 _FILTERED = re.compile("filter|safety|guardrail|recitation|block|prohibited|spii|sensitive|toxic")
-_REPORT_ENDINGS = ("openai", "anthropic", "google_genai", "openrouter", "groq", "deepseek", "xai")
+REPORT_ENDINGS = ("openai", "anthropic", "google_genai", "openrouter", "groq", "deepseek", "xai")
 
 
 def ending_of(metadata: Mapping[str, Any]) -> str:
@@ -198,7 +200,8 @@ def check_ending(settings: ModelSettings, message: Any, endings: Collection[str]
     metadata = message.response_metadata
     blocks = message.content if isinstance(message.content, list) else []
     parts = [message.additional_kwargs, message.additional_kwargs.get(EXTRAS), *blocks]
-    refusal = "".join(part.get("refusal") or "" for part in parts if isinstance(part, dict))
+    refusals = (part.get("refusal") or "" for part in parts if isinstance(part, dict))
+    refusal = "".join(dict.fromkeys(refusals))
     if refusal or "refusal" in endings:
         explanation = (metadata.get("stop_details") or {}).get("explanation")
         raise failures.declined(refusal or explanation or str(message.text))
@@ -208,7 +211,7 @@ def check_ending(settings: ModelSettings, message: Any, endings: Collection[str]
             raise failures.filtered(ending)
         if not TRUNCATED.fullmatch(ending):
             raise failures.incomplete(settings, ending)
-    is_expected = settings.provider != "other" or metadata.get("model_provider") in _REPORT_ENDINGS
+    is_expected = settings.provider != "other" or metadata.get("model_provider") in REPORT_ENDINGS
     if is_expected and not endings:
         raise failures.incomplete(settings)
     return bool(unfinished)

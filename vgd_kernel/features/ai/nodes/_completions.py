@@ -25,12 +25,13 @@ from vgd_kernel.features.ai.nodes._chat_conversations import Conversations, Open
 from vgd_kernel.features.ai.nodes._chat_page import BODY_S, MAX_REQUESTS
 from vgd_kernel.features.ai.nodes._chat_store import ChatStore
 from vgd_kernel.features.ai.nodes._chat_turn import MAX_RESPONSE_CHARS, ChatTurn, Json
+from vgd_kernel.features.ai.nodes.graph_step import GraphStep
 from vgd_kernel.features.ai.overrides import OVERRIDES, read_overrides
 from vgd_kernel.model import Message, Node
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.net.http import HttpServer
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.runtime.platform_context import observer_context, platform
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.system.http import RateLimiter, TooLargeError, read_all
 
@@ -371,8 +372,12 @@ class CompletionsApi:
     def _downstream(self) -> Iterator[tuple[str, Node]]:
         ctx = platform(self._chat.ctx)
         reached, ahead = {ctx.id}, [ctx.id]
+        configs = observer_context(ctx).configs()
+        steps = [each for each in configs.values() if isinstance(each, GraphStep)]
         while ahead:
-            for id, config in ctx.receivers(ahead.pop()):
+            node = ahead.pop()  # no wires lead to the steps of a drawn graph
+            drawn = [(each.step, configs.get(each.step)) for each in steps if each.graph == node]
+            for id, config in (*ctx.receivers(node), *drawn):
                 if config is not None and id not in reached:
                     reached.add(id)
                     ahead.append(id)

@@ -63,7 +63,10 @@ class ResultReader:
         self._labels: dict[int, tuple[Any, str]] = {}  # a figure is drawn once
         self.value = to_jsonable(self._labeled(result.value, ()))
         parts = [*(result.parts or [result.value]), *result.images]
-        text = "\n".join(filter(None, (as_text(self._readable(part, ())) for part in parts)))
+        parts = [self._readable(part, ()) for part in parts]
+        text = "\n".join(filter(None, map(as_text, parts)))
+        if len(text) > MAX_RESULT_CHARS:
+            text = "\n".join(filter(None, (as_text(_longest_last(part)) for part in parts)))
         self.text = shortened(text, MAX_RESULT_CHARS) if text.strip() else NO_RESULT
         if any(rows > MAX_ROWS for rows in self._long_tables):  # not all characters were counted
             self.text = f"{text[:MAX_RESULT_CHARS]}\n[The rest is left out]"
@@ -114,7 +117,8 @@ class ResultReader:
         """Return the text of a value that has no JSON form; a memory address is of no use."""
         kind = type(value).__name__
         texts = [str(value)] if kind in ("Period", "Interval") else [repr(value), str(value)]
-        if text := next((each for each in texts if not _ADDRESS.fullmatch(each)), ""):
+        text = next((each for each in texts if not _ADDRESS.fullmatch(each)), "")
+        if text and kind != "LazyFrame":  # whose text is a query plan
             return text
         if self._ctx and kind not in self._unreadable:
             self._unreadable.add(kind)
@@ -177,6 +181,13 @@ class ResultReader:
             raise FlowError(f"The tool ran, but returned more than {MAX_IMAGES} images.")
         self._labels[id(value)] = value, label
         return label
+
+
+def _longest_last(value: Any) -> Any:
+    """Order a record's fields so that shortening it does not drop a total after a long table."""
+    if not isinstance(value, dict):
+        return value
+    return dict(sorted(value.items(), key=lambda item: max(len(str(item[1])), 1000)))
 
 
 def _is_series(value: Any) -> bool:

@@ -204,6 +204,9 @@ class Retriever:
             lambda store: store.search(self._config.collection, count=count, where=where, **query),
             create=False,
         )
+        if filters and not passages:
+            text = f"Nothing was found with the filter {filters!r:.200}. Check keys and values."
+            self._ctx.log(text, level="warn")
         return self._near(passages)
 
     def _near(self, passages: list[Document]) -> list[Document]:

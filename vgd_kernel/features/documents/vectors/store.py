@@ -9,10 +9,12 @@ from __future__ import annotations
 
 import contextlib
 import json
+import re
 import threading
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
+from itertools import compress
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, Any, get_args
 
@@ -45,6 +47,11 @@ if TYPE_CHECKING:
 MAX_RESULTS = 1000
 MAX_RUNS = 50
 """The limit of runs in an evaluation's report; the table keeps all."""
+
+MAX_PLACES = 12
+"""Places that the citation of a repeated text names."""
+
+_WORD = re.compile(r"[^\W_]+")
 
 _INSERT = """INSERT INTO vgd_chunks (collection, embedding, hash, source, metadata, heading, text)
     SELECT ?, * FROM (VALUES {rows})"""
@@ -316,7 +323,7 @@ class SqliteStore:
         mode: SearchMode = "hybrid",
         also: Query | None = None,
     ) -> list[Document]:
-        """Return the best passages first; a text that several sources have comes once.
+        """Return the best passages first; a text that several sources have comes once, citing all.
 
         Args:
             text: The question, for the search by words.
@@ -354,7 +361,7 @@ class SqliteStore:
                 scores, distances = self._rank(target, queries, depth, among)
                 passages = self._passages(scores, distances, count)
                 if len(passages) == count or len(scores) < depth or depth >= MAX_RESULTS:
-                    return passages
+                    return [self._cited(target, among, text, *each) for each in passages.items()]
                 depth = min(MAX_RESULTS, depth * 4)
 
     def _rank(
@@ -391,7 +398,7 @@ class SqliteStore:
 
     def _passages(
         self, scores: Mapping[int, float], distances: Mapping[int, float], count: int
-    ) -> list[Document]:
+    ) -> dict[bytes, Document]:
         passages: dict[bytes, Document] = {}
         statement = "SELECT hash, metadata, text FROM vgd_chunks WHERE id = ?"
         with self._connection:  # one lock of the file for all rows
@@ -409,7 +416,26 @@ class SqliteStore:
                 }
                 if len(passages) == count:
                     break
-        return list(passages.values())
+        return passages
+
+    def _cited(
+        self, collection: Collection, among: Ids | None, question: str, hash: bytes, best: Document
+    ) -> Document:
+        """Cite every place that has a passage's text, first the one that the question names."""
+        statement = "SELECT id, metadata FROM vgd_chunks WHERE hash = ? AND collection = ?"
+        rows: list[Any] = self._connection.execute(statement, (hash, collection.id)).fetchall()
+        if among is not None and len(rows) > 1:
+            rows = list(compress(rows, np.isin([id for id, _ in rows], among)))
+        if len(rows) < 2:
+            return best
+        twins = [best["metadata"], *(json.loads(metadata) for _, metadata in rows)]
+        places = {citation(metadata): metadata for metadata in twins}
+        places[best["citation"]] = best["metadata"]
+        asked = set(_WORD.findall(question.casefold()))
+        names = sorted(places, key=lambda name: -len(asked & {*_WORD.findall(name.casefold())}))
+        if len(names) > MAX_PLACES:
+            names[MAX_PLACES:] = [f"and {len(names) - MAX_PLACES:,} more"]
+        return best | {"metadata": places[names[0]], "citation": "; ".join(names)}
 
     def _among(self, collection: Collection, where: Mapping[str, Any] | None) -> Ids | None:
         if where is None or where == {}:
