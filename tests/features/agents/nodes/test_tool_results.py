@@ -561,3 +561,9 @@ def test_keys_with_the_same_text_are_all_read():
 def test_a_short_field_after_a_long_one_survives_shortening():
     text = ResultReader(ToolResult({"rows": list(range(20_000)), "total": 42})).text
     assert text.startswith('{"total": 42, "rows": [0, 1')
+
+
+def test_a_lazy_frame_is_not_passed_off_as_its_query_plan():
+    import polars
+
+    assert ResultReader(ToolResult(polars.LazyFrame({"a": [1]}))).text.startswith("[left out: a L")

@@ -57,11 +57,6 @@ class Answer:
     sources: Sequence[dict[str, Any]] = ()
 
     @property
-    def is_truncated(self) -> bool:
-        """Whether a model stopped at its token limit."""
-        return TRUNCATED in self.note
-
-    @property
     def blocks(self) -> list[dict[str, Any]]:
         """The value, if it is a list of MCP content blocks; else nothing."""
         is_list = isinstance(self.value, list)

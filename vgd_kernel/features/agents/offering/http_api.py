@@ -23,6 +23,7 @@ from vgd_kernel.features.agents.offering.gate import RefusalError
 from vgd_kernel.features.agents.offering.needs import answer_from
 from vgd_kernel.features.agents.offers import OfferSettings
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.llm.tools import TRUNCATED
 from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.model.telemetry.tracing import TraceContext
 
@@ -109,7 +110,7 @@ class _Api:
             status, body = _without_answer(request, call)
             return JSONResponse(body, status, {"Location": body["url"]} if status == 202 else {})
         if not isinstance(outcome.value, bytes):
-            headers = {"X-Truncated": "true"} if outcome.is_truncated else {}
+            headers = {"X-Truncated": "true"} if TRUNCATED in outcome.note else {}
             return Response(msgspec.json.encode(outcome.value), 200, headers, "application/json")
         saved = f"attachment; filename*=UTF-8''{quote(outcome.filename or call.name)}"
         return Response(outcome.data, 200, {"Content-Disposition": saved}, outcome.media_type)
@@ -126,7 +127,7 @@ class _Api:
         finally:
             await self._rest(call)
         if isinstance(call.outcome, Answer):
-            if call.outcome.is_truncated:
+            if TRUNCATED in call.outcome.note:
                 yield _event("truncated", True)
             yield _event("end", call.outcome.value)
         else:

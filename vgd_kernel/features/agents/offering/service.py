@@ -162,7 +162,7 @@ class OfferApp:
         assert call.outcome is not None, "it has ended"
         if isinstance(call.outcome.value, bytes):
             raise FlowError(f'"{tool}" returned bytes, but a model requires text or JSON data.')
-        if call.outcome.is_truncated:
+        if TRUNCATED in call.outcome.note:
             return f"{call.outcome.data.decode()}\n{TRUNCATED}"
         return call.outcome.value
 

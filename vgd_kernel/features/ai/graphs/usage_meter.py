@@ -131,7 +131,6 @@ class UsageMeter(BaseCallbackHandler):
         endings = [each for chunk in chunks if (each := ending_of(chunk.response_metadata))]
         if not endings and (ending or not chunks):
             endings = [ending or "stop"]
-        self.is_truncated = False
         try:
             self.is_truncated = check_ending(ModelSettings("other", ""), message, endings)
         except ModelError as error:

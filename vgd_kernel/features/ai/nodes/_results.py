@@ -37,7 +37,7 @@ MAX_RESULT_CHARS = 40_000
 MAX_ROWS = MAX_RESULT_CHARS // 8
 """Rows of a table that are converted; no more can fit."""
 
-_ADDRESS = re.compile(r"<[^\n]* at 0x[0-9a-fA-F]+>")
+_USELESS = re.compile(r"<[^\n]* at 0x[0-9a-fA-F]+>|naive plan: .*", re.S)
 _DATA_URL = re.compile(r"data:image/(png|jpeg|gif|webp);base64,[A-Za-z0-9+/=]+")
 
 
@@ -63,10 +63,7 @@ class ResultReader:
         self._labels: dict[int, tuple[Any, str]] = {}  # a figure is drawn once
         self.value = to_jsonable(self._labeled(result.value, ()))
         parts = [*(result.parts or [result.value]), *result.images]
-        parts = [self._readable(part, ()) for part in parts]
-        text = "\n".join(filter(None, map(as_text, parts)))
-        if len(text) > MAX_RESULT_CHARS:
-            text = "\n".join(filter(None, (as_text(_longest_last(part)) for part in parts)))
+        text = "\n".join(filter(None, (_text_of(self._readable(part, ())) for part in parts)))
         self.text = shortened(text, MAX_RESULT_CHARS) if text.strip() else NO_RESULT
         if any(rows > MAX_ROWS for rows in self._long_tables):  # not all characters were counted
             self.text = f"{text[:MAX_RESULT_CHARS]}\n[The rest is left out]"
@@ -114,11 +111,10 @@ class ResultReader:
             return self._described(value)
 
     def _described(self, value: Any) -> str:
-        """Return the text of a value that has no JSON form; a memory address is of no use."""
+        """Return the text of a value that has no JSON form; an address or query plan is useless."""
         kind = type(value).__name__
         texts = [str(value)] if kind in ("Period", "Interval") else [repr(value), str(value)]
-        text = next((each for each in texts if not _ADDRESS.fullmatch(each)), "")
-        if text and kind != "LazyFrame":  # whose text is a query plan
+        if text := next((each for each in texts if not _USELESS.fullmatch(each)), ""):
             return text
         if self._ctx and kind not in self._unreadable:
             self._unreadable.add(kind)
@@ -183,11 +179,11 @@ class ResultReader:
         return label
 
 
-def _longest_last(value: Any) -> Any:
-    """Order a record's fields so that shortening it does not drop a total after a long table."""
-    if not isinstance(value, dict):
-        return value
-    return dict(sorted(value.items(), key=lambda item: max(len(str(item[1])), 1000)))
+def _text_of(value: Any) -> str:
+    """Put the long fields of a record last if it will be shortened, so that a total survives."""
+    if len(text := as_text(value)) <= MAX_RESULT_CHARS or not isinstance(value, dict):
+        return text
+    return as_text(dict(sorted(value.items(), key=lambda item: max(len(str(item[1])), 1000))))
 
 
 def _is_series(value: Any) -> bool:

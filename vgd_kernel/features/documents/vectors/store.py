@@ -52,7 +52,6 @@ MAX_PLACES = 12
 """Places that the citation of a repeated text names."""
 
 _WORD = re.compile(r"[^\W_]+")
-
 _INSERT = """INSERT INTO vgd_chunks (collection, embedding, hash, source, metadata, heading, text)
     SELECT ?, * FROM (VALUES {rows})"""
 _ROWS_AT_ONCE = 200
