@@ -33,6 +33,7 @@ from vgd_server.forwarding import ElsewhereError
 from vgd_server.hooks import hooks
 
 _BASE64 = re.compile(r"[A-Za-z0-9+/\n]{8,}={0,2}\n?")
+_COOKIE_VALUE = re.compile(r"(?:^|; ?)[\w.-]+=([^;]{8,})")
 _COMPUTED = re.compile(r"\.(?:results|parameters|payload)\b")
 _VERBATIM = re.compile(r"((?:<|&lt;)script\b.*?/script|;base64,[\w+/=\n]+)", re.DOTALL)
 
@@ -67,7 +68,8 @@ class Mask:
         rows = [row for row in data if isinstance(row, dict)] if isinstance(data, list) else []
         self._names |= {str(row.get(key)) for row in rows for key in ("id", "name", "target")}
         for secret in likely_secrets(data).keys() - self._secrets:
-            forms = {*encoded_forms(secret), unquote(secret)}
+            texts = {secret, *_COOKIE_VALUE.findall(secret)}  # clients reorder cookies
+            forms = {form for text in texts for form in (*encoded_forms(text), unquote(text))}
             self._forms |= forms | {*map(html.escape, forms)}  # a report is a page in a page
             self._secrets |= {secret}
 

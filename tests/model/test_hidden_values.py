@@ -103,6 +103,24 @@ def test_a_passphrase_is_hidden_where_output_repeats_wraps_or_misreads_it():
         assert "kiwi" not in mask.known(page)
 
 
+def test_header_values_are_likely_secrets_even_if_they_look_like_words():
+    values = {"A": "fromarow", "B": "fromcode", "C": "Env7PartnerKq81Zx", "D": "ordinary"}
+    rows = [{"keyValue": "X-A", "valueValue": "A", "valueType": "env"}]
+    flow = [
+        {"type": "tab", "env": [{"name": k, "value": v, "type": "str"} for k, v in values.items()]},
+        {"type": "function", "func": 'msg.headers = {"X-B": env.get("B"), "X-C": "walrushorn"}'},
+        {"type": "http request", "url": "/?a=kqzvhwpxjtrm&b=temperature", "headers": rows},
+    ]
+    assert set(likely_secrets(flow)) >= {"Env7PartnerKq81Zx", "walrushorn", "kqzvhwpxjtrm"}
+    assert not likely_secrets(flow).keys() & {"ordinary", "temperature"}
+    assert likely_secrets(flow).keys() >= {"fromarow", "fromcode"}
+
+
+def test_each_cookie_of_a_header_is_hidden():
+    (mask := Mask()).learn([{"headers": "sid=Kq81Zx77a; csrf=Pw42Lm90b"}])
+    assert mask.known("csrf=Pw42Lm90b; sid=Kq81Zx77a") == "csrf=[secret]; sid=[secret]"
+
+
 def test_no_field_of_any_node_type_shows_a_query_value_or_a_header():
     entries = typed_everywhere()
     assert json.dumps(entries).count(PLAIN) > 500

@@ -36,6 +36,8 @@ _HARMLESS = re.compile(
 )
 _TEMPLATE = re.compile(r"\[secret\]|\$\{[\w:.-]+\}|\{\{+ ?[\w.]+ ?\}\}+|\{[A-Za-z_.]+\}")
 _VARIABLE = re.compile(r"\$\{(\w+)\}")
+_READS_VARIABLE = re.compile(r"""\b(?:env(?:iron)?(?:\.get\(|\[|\()|getenv\()["'](\w+)""")
+_UNPRONOUNCEABLE = re.compile(r"[b-df-hj-np-tv-xz]{5}", re.IGNORECASE)
 _PROBE = "probe0value"
 _WORDS = re.compile(  # three words may be a passphrase
     r"(?:[A-Za-z][a-z]{0,14}(?![a-z])[\W_]*){0,2}|\d{4}-\d\d-[\d:.TZ+-]+|-?\d+\.\d+"
@@ -126,7 +128,7 @@ def masked_value(place: str, value: Any, replace: Replace = lambda *_: REDACTED)
     if (
         _FAILS_CLOSED.search(place)
         or any(map(is_secret_name, parameter.split(".")))
-        or (parameter and _KEY.fullmatch(text))
+        or ((parameter or ".env." in place) and _KEY.fullmatch(text))
         or (text is value and is_secret_name(name) and looks_secret(text))
     ):
         return value if _is_harmless(name, text) else replace(name, text)
@@ -171,17 +173,20 @@ def _is_harmless(name: str, text: str) -> bool:
 
 
 def likely_secrets(data: Any) -> dict[str, str]:
-    """Return the hidden values in JSON data that are no ordinary words or dates, with their names.
+    """Return the hidden values in JSON data with their names, except words and dates in queries.
 
     >>> likely_secrets({"url": "/a?city=Paris&code=4f9a1c77", "headers": {"A": "Bearer 1c774f9a"}})
     {'4f9a1c77': 'code', '1c774f9a': 'A'}
     """
     names: dict[str, str] = {}
 
-    def note(source: str, name: str, text: str) -> str:
+    def note(place: str, source: str, name: str, text: str) -> str:
+        is_query = re.search(rf"[?&;]{re.escape(name)}=", source)
+        is_header = "header" in f"{place} {source}".lower() and not is_query
         for part in _TEMPLATE.split(text):
             secret = re.sub(r"(?i)^(?:bearer|basic|token) ", "", part)
-            is_unusual = len(secret) >= SHORTEST and not _WORDS.fullmatch(secret)
+            is_ordinary = _WORDS.fullmatch(secret) and not _UNPRONOUNCEABLE.search(secret)
+            is_unusual = len(secret) >= SHORTEST and (is_header or not is_ordinary)
             if is_unusual or (is_secret_name(name) and looks_secret(secret)):
                 names.setdefault(secret, name_in_text(source, text) if name == "secret" else name)
         return REDACTED
@@ -190,8 +195,9 @@ def likely_secrets(data: Any) -> dict[str, str]:
 
     def visit(place: str, value: Any) -> Any:
         name = place.rpartition(".")[2]
-        place = f"query.{name}" if sources.search(place) else place
-        return masked_value(place, value, partial(note, str(value)))
+        if sources.search(place):
+            place = f"{'headers' if '.env.' in place else 'query'}.{name}"
+        return masked_value(place, value, partial(note, place, str(value)))
 
     map_values(data, visit)
     return names
@@ -206,9 +212,16 @@ def _sources_of_hidden_values(data: Any) -> re.Pattern[str]:
             probe = value.replace(f"${{{name}}}", _PROBE)
             if _PROBE not in masked_value(place, probe):
                 places.add(rf"\.env\.{name}$")
+        if isinstance(value, str) and "header" in f"{place} {value}".lower():
+            places.update(rf"\.env\.{name}$" for name in _READS_VARIABLE.findall(value))
         if place.endswith(".paytoqs") and value in ("query", True):
             places.add(r"\.payload\.")
         return value
 
     map_values(data, visit)
+    for entry in data if isinstance(data, list) else ():
+        rows = entry.get("headers") if isinstance(entry, dict) else None
+        for row in rows if isinstance(rows, list) else ():
+            if isinstance(row, dict) and row.get("valueType") == "env":
+                places.add(rf"\.env\.{re.escape(str(row.get('valueValue')))}$")
     return re.compile("|".join(places))
