@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import json
+import re
 from typing import Any
 
 from vgd_kernel.features.ai.attachments import ATTACHED
@@ -119,3 +120,26 @@ def image_url(image: Any) -> str:
     if is_url:
         return str(image)
     return f"data:{image_type(image)};base64,{base64.b64encode(image).decode()}"
+
+
+def renumbered(text: str, sources: list[Any], earlier: list[Any]) -> tuple[str, list[Any]]:
+    """Return an answer and its sources with citation numbers that no earlier source has.
+
+    >>> renumbered("Yes [1], `a[1]`", [{"number": 1, "text": "b"}], [{"number": 1, "text": "a"}])
+    ('Yes [2], `a[1]`', [{'number': 2, 'text': 'b'}])
+    """
+    used = [each["number"] for each in earlier if type(each.get("number")) is int]
+    own = [each for each in sources if type(each.get("number")) is int]
+    clashes = [each["number"] for each in own if each["number"] in used and each not in earlier]
+    if not clashes:
+        return text, sources
+    last = max(*used, *(each["number"] for each in own))
+    new = {str(old): number for number, old in enumerate(clashes, last + 1)}
+
+    def marker(match: re.Match[str]) -> str:
+        return match[1] or re.sub(r"\d+", lambda old: str(new.get(old[0], old[0])), match[0])
+
+    return re.sub(r"(`+[^`]*`+)|\[\d+(?:, ?\d+)*\]", marker, text), [
+        each | {"number": new[old]} if (old := str(each.get("number"))) in new else each
+        for each in sources
+    ]

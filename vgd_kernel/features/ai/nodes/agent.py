@@ -26,7 +26,7 @@ from vgd_kernel.features.ai.nodes._model_nodes import CHAT_FORM, COLOR
 from vgd_kernel.features.ai.nodes._question_routes import serve_questions, url_field
 from vgd_kernel.features.ai.nodes._results import MAX_RESULT_CHARS, ResultReader
 from vgd_kernel.features.ai.nodes._structured import ask_for_json
-from vgd_kernel.features.ai.nodes._turns import as_text, sources_of, system_turns
+from vgd_kernel.features.ai.nodes._turns import as_text, renumbered, sources_of, system_turns
 from vgd_kernel.model import Context, Message, NodeSpec, Receive, clone, clone_value, code_field
 from vgd_kernel.model.errors import CallError, FlowError, PeerError
 from vgd_kernel.model.fields import checked
@@ -435,6 +435,10 @@ class AgentLoop:
 
     def _record(self, msg: Message, progress: Progress, outcome: Outcome, pieces: Pieces) -> None:
         call, exchange = progress.pending.pop(0), progress.exchange
+        if isinstance(outcome.record.get("result"), str):
+            earlier = [*sources_of(msg), *progress.sources]
+            text, sources = renumbered(outcome.text, outcome.sources, earlier)
+            outcome = replace(outcome, text=text, sources=sources)
         blocks = [{"type": "text", "text": outcome.text}, *outcome.images]
         content = blocks if outcome.images else outcome.text
         exchange.turns.append({"role": "tool", "tool_call_id": call["id"], "content": content})
