@@ -202,9 +202,7 @@ class SqliteDriver:
         return name if self._connection.execute(query, [name]).fetchall() else ""
 
     def load(self, table: Incoming) -> None:
-        columns = {
-            k: x + COLLATE * x.startswith(("DATE", "TIME")) for k, x in table.columns.items()
-        }
+        columns = {k: x + COLLATE * (x[:4] in ("DATE", "TIME")) for k, x in table.columns.items()}
         with self._unsealed():
             self.write(
                 f"temp.{quoted(table.name)}", table._replace(columns=columns), "CREATE TABLE"
