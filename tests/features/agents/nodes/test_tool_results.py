@@ -563,12 +563,12 @@ def test_a_short_field_after_a_long_one_survives_shortening():
     assert text.startswith('{"total": 42, "rows": [0, 1')
 
 
-<<<<<<< ours
 def test_a_lazy_frame_is_not_passed_off_as_its_query_plan():
     import polars
 
     assert ResultReader(ToolResult(polars.LazyFrame({"a": [1]}))).text.startswith("[left out: a L")
-=======
+
+
 def test_two_answers_of_a_tool_cite_their_sources_by_different_numbers(server):
     flow = Flow()
     tool = flow.tool("Looks up.", name="policy", effect="reads", any_payload=True)
@@ -582,4 +582,3 @@ return msg"""
     sources = flow.call("q", timeout_s=120)["sources"]
     assert [(each["number"], each["citation"]) for each in sources] == [(1, "hotel"), (2, "meal")]
     assert text_of(server.requests[-1]["messages"][-1]).endswith("meal [2]")
->>>>>>> theirs
