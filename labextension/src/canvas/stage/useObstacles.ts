@@ -11,6 +11,10 @@ import { usePreviews } from './usePreviews.js';
 const same = (one: readonly CanvasNode[], other: readonly CanvasNode[]): boolean =>
   one === other || (one.length === other.length && one.every((node, at) => node === other[at]));
 
+// A wire that avoided a dragged node could not have it dropped into it.
+const isObstacle = (node: CanvasNode): boolean =>
+  node.type !== 'frame' && node.type !== 'note' && !node.dragging;
+
 export function useObstacles(ends: Ends, source: string, target: string): readonly Obstacle[] {
   const pictures = usePreviews();
   const nearby = useMemo(() => {
@@ -21,7 +25,7 @@ export function useObstacles(ends: Ends, source: string, target: string): readon
       if (nodes === all) return near;
       all = nodes;
       near = (nodes as CanvasNode[]).filter(
-        node => node.type !== 'frame' && node.type !== 'note' && overlaps(reach, boxOfNode(node))
+        node => isObstacle(node) && overlaps(reach, boxOfNode(node))
       );
       return near;
     };
