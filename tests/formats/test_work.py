@@ -79,6 +79,23 @@ def test_context_stores_have_their_values(stored):
     assert evaluate(shifts) == [shift | {"name": "Spät"}] * 2
 
 
+@since(3)
+@pytest.mark.integration
+def test_javascript_contexts_open_and_then_keep_their_types(stored):
+    """The release saved a Map as an object and a Set as an array."""
+    code = """const {kwh, raw, at} = flow.get("meter"), seen = flow.get("seen");
+    flow.set("seen", new Map([["pump", 2]]));
+    const old = seen instanceof Map ? seen.get("pump") : seen;
+    return {payload: [kwh, raw.toString("hex"), at.getTime(), flow.get("tags"), old]};"""
+    flow = Flow.load("scripts.flow.json")
+    flow.update("code", {"func": code})
+    for seen in ({"pump": 1}, 2):
+        with flow.run(state=stored.work / "scripts.state") as run:
+            run.send("code", {})
+            assert run.wait(PATIENCE_S)
+            assert run.values("out") == [[1.5, "00ff", 86400000, ["a"], seen]]
+
+
 @since(1)
 def test_a_served_flows_file_has_its_credentials(stored):
     files = RuntimeFiles(stored.apart / "served")

@@ -3,7 +3,7 @@
 import pytest
 from nodered.function_bodies import ORDINARY
 
-from vgd_kernel.model.js.fast_path import differences
+from vgd_kernel.model.js.fast_path import differences, restart_losses
 
 LOAD = {"type": "change", "rules": [{"t": "set", "p": "m", "pt": "msg", "to": "m", "tot": "flow"}]}
 NESTED = {"type": "change", "rules": [{"t": "set", "p": "m.n", "to": "1", "tot": "num"}]}
@@ -24,6 +24,7 @@ def tab(*nodes, z="t"):
         ["if (msg.payload.t > flow.get('limit')) msg.payload.alarm = true; return msg"],
         ["// this class\nmsg.a = 'this' + `class ${msg.b.toString()}` + /this/.source"],
         ["context.set('timer', setInterval(() => node.send({}), 5)); return null"],
+        ["flow.set('timer', setTimeout(() => {}, 5))", LOAD],
         ["msg.payload = {class: 1, at: new Date().toJSON()}; return msg"],
     ],
 )
@@ -37,6 +38,9 @@ def test_code_that_cannot_tell_a_copy_from_the_original_stays(nodes):
         [LOAD, "try { msg.m.kwh += 1 } catch (e) {}"],
         [LOAD, "const {m} = msg; m['kwh']++"],
         [LOAD, "delete msg.m.kwh"],
+        ["flow.set('m', setTimeout(() => node.send({late: 1}), 900)); return msg", LOAD],
+        ["const timer = setInterval(tick, 5)\nflow.set('m', timer)", LOAD],
+        ["flow.set('m', value => value + 1)", LOAD],
         [LOAD, "msg.same = msg.m === flow.get('m')"],
         ["msg.m = flow.get('m') || {}", NESTED],
         ["const m = context.get('m')\nconst out = {\n  payload: m\n}\nm.n = 1\nreturn out"],
@@ -57,6 +61,20 @@ def test_code_that_cannot_tell_a_copy_from_the_original_stays(nodes):
 )
 def test_identity_behavior_and_the_sandbox_are_differences(nodes):
     assert differences(tab(*nodes))
+
+
+@pytest.mark.parametrize(
+    ("code", "names"),
+    [
+        ("context.n = (context.n || 0) + 1; flow.total++", "context.n, flow.total"),
+        ("context.global.a ??= []; context[msg.topic] = 1", "context.global.a, context[msg.topic]"),
+        ("const p = {n: 0}; flow.set('all', [p]); flow.set('cur', p)", "all, cur"),
+        ("if (context.n === 1) msg.flow.rate = 'context.a = 1'; flow.set('a', msg.a)", ""),
+    ],
+)
+def test_what_a_restart_loses_is_named(code, names):
+    losses = list(restart_losses(tab(code)[0], shows_copies=True))
+    assert [names in text for text, _ in losses] == [True] * bool(names)
 
 
 def test_tabs_count_together_only_if_something_connects_them():

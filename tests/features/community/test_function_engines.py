@@ -62,3 +62,60 @@ async def test_the_isolate_restores_types_and_leaves_out_timers(make_palette, tm
         async with palette.run(entries, persister=FilePersister(tmp_path / "state")) as flow:
             assert (await flow.ask("f"))[0]["payload"] == [50 * n, 0, n, "undefined"]
     assert "Could not save 'timer'" in caplog.text
+
+
+@pytest.mark.asyncio
+async def test_a_timer_that_a_change_node_reads_can_be_cleared(make_palette):
+    start = "flow.set('t', setTimeout(() => {}, 1e6)); return msg"
+    rule = {"t": "set", "p": "t", "pt": "msg", "to": "t", "tot": "flow"}
+    entries = [
+        FUNCTION | {"func": start, "wires": [["c"]]},
+        {"id": "c", "type": "change", "rules": [rule], "wires": [["g"]]},
+        FUNCTION | {"id": "g", "func": "clearTimeout(msg.t); return {payload: msg.t._destroyed}"},
+    ]
+    async with make_palette().run(entries) as flow:
+        assert (await flow.ask("f"))[0]["payload"] is True
+
+
+def joining(make, read):
+    join = {"id": "j", "type": "join", "mode": "custom", "build": "array", "count": "2"}
+    return [
+        FUNCTION | {"func": f"{make}; return msg", "wires": [["j"]]},
+        join | {"wires": [["g"]]},
+        FUNCTION | {"id": "g", "func": f"return {{payload: msg.payload.map({read})}}"},
+    ]
+
+
+@pytest.mark.asyncio
+async def test_a_waiting_message_keeps_its_types_over_a_restart(make_palette, tmp_path):
+    entries = joining(
+        "msg.payload = [new Map([[1, 2]]), new Uint16Array(1), new Error('x'), 10n ** 20n]",
+        "all => all.map(each => each.constructor.name).join() + all[0].get(1)",
+    )
+    palette = make_palette(node="no-such-node")
+    async with palette.run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        flow.run.send("f", {})
+        await flow.run.idle(1)
+    async with palette.run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        assert (await flow.ask("f"))[0]["payload"] == ["Map,Uint16Array,Error,BigInt2"] * 2
+
+
+@pytest.mark.asyncio
+async def test_the_log_names_what_saving_the_state_changes(make_palette, tmp_path, caplog):
+    entries = joining(
+        """context.count = 1;
+        const pump = {n: 0}, plant = context.get('plant') || {list: [pump], byId: new Map()};
+        plant.byId.set('p', plant.list[0]);
+        context.set('plant', plant);
+        context.set('plain', {a: {}, b: {}});
+        msg.payload = plant""",
+        "each => 1",
+    )
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        flow.run.send("f", {})
+        await flow.ask("f")
+        log = "\n".join(flow.log)
+    assert "A restart does not restore context.count" in log
+    assert "It collects copies" in log
+    assert "'plant' in the context" in caplog.text
+    assert "'plain'" not in caplog.text

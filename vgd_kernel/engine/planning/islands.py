@@ -21,7 +21,7 @@ from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.document.node_names import display_name, name_and_type
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.js.fast_path import differences
+from vgd_kernel.model.js.fast_path import SHARED, differences, restart_losses
 
 _HOLDING = frozenset({"batch", "csv", "delay", "join", "rbe", "sort", "split", "trigger"})
 FILE_TYPES = frozenset({"exec", "file", "file in", "watch"})
@@ -76,7 +76,7 @@ class Islands:
     Attributes:
         reasons: Why, by the id of the tab; nodes on no tab count as the tab ``""``.
         hosted: Ids of the nodes that Node.js runs.
-        warnings: One for each function that stays in Python although its result may differ there.
+        warnings: Where the result may differ from Node-RED's, now or after a restart.
     """
 
     reasons: Mapping[str, str] = field(default_factory=dict)
@@ -101,8 +101,13 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
     """Return the islands of a run with these services."""
     demand, runtime = services.get(NodeRedDemand), services.get(NodeRedRuntime)
     inexact = differences(node.entry for node in plan.nodes.values()) if runtime else {}
+    warnings = [
+        _warning(node, *loss)
+        for id, node in (plan.nodes.items() if guarantees.keeps_state else ())
+        for loss in restart_losses(node.entry, shows_copies=id in inexact)
+    ]
     if not (inexact or demand or plan.has_guests):
-        return Islands()
+        return Islands(warnings=tuple(warnings))
     obstacle = runtime.obstacle() if runtime and inexact else ""
     if guarantees.is_confined or guarantees.has_virtual_time:
         obstacle = "Node-RED's runtime cannot run it in a sandbox, or on the clock of a test."
@@ -112,16 +117,22 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
             return f"The node {_name(plan.nodes[id])} {inexact[id].cause}."
         return str(demand.reason(entry)) if demand else ""
 
-    islands, warnings = find_islands(plan, guarantees, reason), []
+    islands = find_islands(plan, guarantees, reason)
     advice = obstacle or "Node-RED's runtime runs only JavaScript without the replicated store."
     for id, (cause, effect) in inexact.items():
         if id not in islands.hosted:
             text = f"The code {cause}. Unlike in Node-RED, {effect}"
-            name = plan.nodes[id].name
-            warnings.append(
-                Problem("warning", id, "function", "", text, "", advice, "engine", name)
-            )
+            warnings.append(_warning(plan.nodes[id], text, advice))
+    sharing = {_tab(plan, plan.nodes[id]) for id in islands.hosted if inexact.get(id) is SHARED}
+    for id, node in plan.nodes.items():
+        if node.builtin_type == "join" and id not in islands.hosted and _tab(plan, node) in sharing:
+            text = "It collects copies. Unlike in Node-RED, later changes to an object miss them"
+            warnings.append(_warning(node, text, "Read current values from the context after it."))
     return replace(islands, warnings=tuple(warnings))
+
+
+def _warning(node: NodePlan, text: str, advice: str) -> Problem:
+    return Problem("warning", node.id, node.type, "", text, "", advice, "engine", node.name)
 
 
 def find_islands(

@@ -19,6 +19,7 @@ from typing import Any, Protocol, cast
 from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.engine.state.custody import DEAD_LETTERS, PENDING, RECEIPTS
 from vgd_kernel.engine.state.snapshot import HELD
+from vgd_kernel.model.js.kinds import has_repeated_object
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.net.http import HttpResponse
 from vgd_kernel.model.runtime.buffering import Backlog, placeholder
@@ -100,13 +101,14 @@ class ChangeTracker:
             volatile: The names of stores that are not saved.
             on_warning: Logs a warning, once for each value that cannot be saved.
             encode_piece: A fallback for held messages that ``encode`` rejects, such as tables.
-            encode_context: Replaces ``encode`` for context values.
+            encode_context: Keeps JavaScript's types; only node states fall back to ``encode``.
         """
         self._warn = on_warning
         self._encode_piece = encode_piece
         self._pending: dict[tuple[int, ...], tuple[Any, bytes | str]] = {}  # or the error
         self._contexts = contexts
-        self._encode, self._encode_context = encode, encode_context or encode
+        self._encode_plain, self._encode_context = encode, encode_context or encode
+        self._inexact: set[Key | str] = set()  # what has been reported
         self._digests = {key: hash(data) for key, data in known.items() if key[0] != LOGS}
         stored: dict[str, list[str]] = {}
         for kind, name, key in known:
@@ -219,6 +221,16 @@ class ChangeTracker:
             self._logs[name] = log
         return [((LOGS, name, key), data) for key, data in changes.items()]
 
+    def _encode(self, value: Any) -> bytes:
+        try:
+            return self._encode_context(value)
+        except ValueError as error:
+            data = self._encode_plain(value)
+            if str(error) not in self._inexact:
+                self._inexact.add(str(error))
+                self._warn(f"A waiting message will be plain data after a restart: {error}")
+            return data
+
     def _encode_any(self, piece: Any) -> bytes:
         try:
             return self._encode(piece)
@@ -272,6 +284,13 @@ class ChangeTracker:
             return
         digest = hash(data)
         if self._digests.get(key) != digest:
+            limit = 500 if key in self._digests else 50_000  # a value may change with every message
+            if key[0][0] != ":" and key not in self._inexact and has_repeated_object(value, limit):
+                self._inexact.add(key)
+                self._warn(
+                    f"{key[2]!r} in the context {key[1]} has one object at several places, which "
+                    "will be separate copies after a restart. Store it once, and refer to it by ID"
+                )
             self._digests[key] = digest
             yield key, data
 

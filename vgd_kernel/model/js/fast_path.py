@@ -24,7 +24,7 @@ class Difference(NamedTuple):
     effect: str
 
 
-_SHARED = Difference(
+SHARED = Difference(
     "may share an object between a context and a message",
     "a change to one of them may not reach the other",
 )
@@ -48,11 +48,15 @@ class _Use(NamedTuple):
         reads: The context keys whose values they look into.
         shares: The keys whose objects are also in messages.
         changes: They change objects in place, or depend on which object is which.
+        handles: The keys under which they store a timer or a function.
+        aliases: The keys that may contain an object of another key.
     """
 
     reads: frozenset[str] = frozenset()
     shares: frozenset[str] = frozenset()
     changes: bool = False
+    handles: frozenset[str] = frozenset()
+    aliases: frozenset[str] = frozenset()
 
     def joined(self, other: _Use) -> _Use:
         changes = self.changes or other.changes
@@ -109,6 +113,8 @@ _NO_OBJECT = re.compile(
     r"|undefined|Object|Array|Date|Math|JSON|Buffer|Map|Set"
 )
 _RUNS_LATER = re.compile(r"\bset(?:Timeout|Interval)\b")
+_STORES_FUNCTION = re.compile(r"\$store_(\w*)\(\s*(?:async|function|(?:\w+|\([^()]*\))\s*=>)")
+_SETS_PROPERTY = re.compile(rf"({_SCOPE}{_MEMBER}){_ASSIGNS}")
 _SENDS_ORIGINAL = re.compile(r"\breturn[ \t]+(?!null\b)[\w\[{]|,\s*false\s*\)")
 _SENDS = frozenset({"return", "node", "function", "arguments"})
 
@@ -130,15 +136,30 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
     uses += [(entry, _use_of_core_node(entry)) for entry in enabled if entry["type"] in _CORE]
     if not any(use.shares for _, use in uses):
         return result
-    tabs, totals = _connected_tabs(enabled), dict[str, _Use]()
+    tabs, totals, loaded = _connected_tabs(enabled), dict[str, _Use](), dict[str, frozenset[str]]()
     for entry, use in uses:
         group = tabs.find(str(entry.get("z")))
         totals[group] = use.joined(totals.get(group, use))
+        if entry["type"] in _CORE:
+            loaded[group] = use.shares.union(loaded.get(group, ()))
     for id, (entry, use, _) in functions.items():
-        total = totals[tabs.find(str(entry.get("z")))]
-        if use.shows_copies(total) or (use.changes and total.shows_copies(total)):
-            result.setdefault(id, _SHARED)
+        total = totals[group := tabs.find(str(entry.get("z")))]
+        loses_handle = _common(use.handles, loaded.get(group, frozenset()))
+        if loses_handle or use.shows_copies(total) or (use.changes and total.shows_copies(total)):
+            result.setdefault(id, SHARED)
     return result
+
+
+def restart_losses(entry: Entry, *, shows_copies: bool) -> Iterator[tuple[str, str]]:
+    """Yield what a restart cannot restore of a function's context values, and what to do."""
+    if not _is_javascript(entry):
+        return
+    source, modules = _code(entry)
+    if names := sorted(set(_SETS_PROPERTY.findall(_LITERAL.sub(_blank, source)))):
+        yield f"A restart does not restore {', '.join(names)}", "Use get() and set() instead."
+    if shows_copies and (keys := sorted(_analyze(source, modules)[0].aliases - _ANY)):
+        text = f"If the context keys {', '.join(keys)} share an object, a restart makes copies"
+        yield text, "Store it once, and refer to it by ID."
 
 
 class _Groups:
@@ -230,14 +251,18 @@ def _analyze(source: str, modules: _Modules) -> tuple[_Use, Difference | None]:
     accesses = re.findall(r"(\$(read|store)_(\w*))", values)
     gets = [(name, key) for name, verb, key in accesses if verb == "read"]
     reads = frozenset(key for name, key in gets if names.find(name) in used)
-    shares = frozenset(
-        key
-        for name, _, key in accesses
-        if names.has(name, "msg") or any(names.has(name, n) and k != key for n, _, k in accesses)
+    aliases = frozenset(
+        key for name, _, key in accesses for n, _, k in accesses if k != key and names.has(name, n)
     )
+    shares = aliases | {key for name, _, key in accesses if names.has(name, "msg")}
+    timers = set(map(names.find, _RUNS_LATER.findall(code)))
+    handles = {key for name, _, key in accesses if names.find(name) in timers}
     use = _Use(reads, shares, bool(_CHANGES.search(code) or (reads and _COMPARES.search(objects))))
     if use.changes and _RUNS_LATER.search(code) and _SENDS_ORIGINAL.search(code):
         use = _Use(_ANY, _ANY, changes=True)  # its closure acts as a context
+    use = use._replace(
+        handles=frozenset({*handles, *_STORES_FUNCTION.findall(code)}), aliases=aliases
+    )
     if _HAS_BEHAVIOR.search(code):
         return use, _BEHAVIOR
     if _SEES_SANDBOX.search(code):

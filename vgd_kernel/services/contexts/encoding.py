@@ -53,8 +53,6 @@ def _extend_javascript(value: Any) -> Any:
     import msgpack
 
     parts: list[Any]
-    if isinstance(value, Lent):
-        raise TypeError("a JavaScript function or symbol does not outlive its process")
     if isinstance(value, ObjectValue):
         if value.kind == "instance":
             raise TypeError(f"an object of the class {value.name} does not outlive its process")
@@ -114,6 +112,8 @@ def extend(value: Any, encode: Encode = encode) -> Any:
 
     if value is UNDEFINED:
         return msgpack.ExtType(_UNDEFINED, b"")
+    if isinstance(value, Lent):
+        raise TypeError("a JavaScript function or symbol does not outlive its process")
     code, write = _WRITERS.get(type(value), (-1, None))
     if write is not None:
         return msgpack.ExtType(code, write(value, encode))

@@ -61,13 +61,22 @@ const TRANSFORMS = new Set([
   'switch'
 ]);
 
+/** A function's `instanceof` for Map and Set; it accepts restored ones, which this realm makes. */
+function isInstance(value) {
+  const isOurs = (this.name === 'Map' || this.name === 'Set') && value instanceof global[this.name];
+  return isOurs || Function.prototype[Symbol.hasInstance].call(this, value);
+}
+
 /** Give functions an ordinary global object: `vm` intercepts every access to any other. */
 function speedUpFunctions() {
   const { createContext } = vm;
-  vm.createContext = (sandbox, options) =>
-    sandbox?.__node__?.linkcall
-      ? Object.assign(createContext(vm.constants.DONT_CONTEXTIFY, options), sandbox)
-      : createContext(sandbox, options);
+  vm.createContext = (sandbox, options) => {
+    if (!sandbox?.__node__?.linkcall) return createContext(sandbox, options);
+    const realm = createContext(vm.constants.DONT_CONTEXTIFY, options);
+    for (const kind of [realm.Map, realm.Set])
+      Object.defineProperty(kind, Symbol.hasInstance, { value: isInstance });
+    return Object.assign(realm, sandbox);
+  };
 }
 
 /** Return a function that registers an entry's core type and loads a function node's modules. */
@@ -140,7 +149,7 @@ const willFire = timer => timer?._destroyed === false && !timer._repeat;
 
 /** Whether a node has a timer that will fire once. */
 const isDue = node =>
-  node.outstandingTimers?.length > 0 ||
+  node.outstandingTimers?.some(willFire) || // another node may have cleared one
   willFire(node.onceTimeout) ||
   (node.type === 'trigger' && Object.values(node.topics).some(each => willFire(each.tout)));
 

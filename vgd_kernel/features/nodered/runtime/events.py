@@ -84,9 +84,9 @@ class RuntimeEvents:
             observer(event)
 
     def log_problems(self, problems: Iterable[Problem]) -> None:
-        """Log a run's problems, except config errors, which the nodes report themselves."""
+        """Log a run's problems, except those that the nodes report themselves."""
         for problem in problems:
-            if problem.code != "config":
+            if problem.code not in ("config", "engine"):
                 logger.log(_SEVERITIES[problem.severity], "%s", problem)
 
     def stopped(self, nodes: Iterable[str]) -> None:
