@@ -10,9 +10,8 @@ from __future__ import annotations
 
 import re
 import zlib
-from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -35,7 +34,6 @@ from vgd_kernel.features.tables.nodes._formats.delimited import (
     escaped_line,
 )
 from vgd_kernel.features.tables.nodes._formats.files import read_file
-from vgd_kernel.features.tables.nodes._formats.kinds import kind_counts, likely_kind
 from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, Rule, quoted
 from vgd_kernel.features.tables.nodes._formats.reader import joined
 from vgd_kernel.features.tables.nodes._formats.script_reading import (
@@ -44,7 +42,7 @@ from vgd_kernel.features.tables.nodes._formats.script_reading import (
 )
 from vgd_kernel.features.tables.nodes._formats.sources import Source
 from vgd_kernel.features.tables.nodes._table import is_code_name
-from vgd_kernel.features.tables.plan.delimited_warnings import row_warnings
+from vgd_kernel.features.tables.plan.delimited_warnings import check_cells
 from vgd_kernel.features.tables.plan.escaped import scan_escaped, unescaped
 from vgd_kernel.features.tables.plan.files import SAMPLE_ROWS, File, NotScannedError, Scan
 from vgd_kernel.features.tables.plan.lowering.query import visible
@@ -114,16 +112,12 @@ class _Layout:
             "decimal_comma": self.decimal == ",", "null_values": [""] if self.gaps else None,
         }  # fmt: skip
         if isinstance(source, bytes):
-            frame = pl.scan_csv(self.unescaped(source), **arguments)
+            frame = pl.scan_csv(unescaped(source) if self.has_escapes else source, **arguments)
         elif self.has_escapes:
             frame = scan_escaped(source, self.header_lines, arguments)
         else:
             frame = pl.scan_csv(source, glob=False, skip_lines=self.header_lines, **arguments)
         return frame.with_columns(self.conversions)
-
-    def unescaped(self, lines: bytes) -> bytes:
-        """Return regular rows with doubled quotes."""
-        return unescaped(lines) if self.has_escapes else lines
 
 
 def scan_delimited(files: Sequence[File], options: Options, scratch: Path, work: Work) -> Scan:
@@ -176,18 +170,16 @@ def _scan_file(
     expected = pl.from_pandas(reading.frame)
     if not visible(layout.scan(excerpt.path)).collect().equals(expected):
         raise NotScannedError("some cells need to be converted")
-    texts = [name for name, rule in reading.rules.items() if rule.kind == "text"]
-    _check_texts(file, texts, layout, index, options, work)
-    as_texts = _Layout(
-        layout.separator, ".", 0, dict.fromkeys(layout.schema, pl.String), gaps=layout.gaps
-    )
-    numbers = [layout.header_lines + rows + 1 for rows, _ in index]
-    reading.warnings += row_warnings(
-        lambda: zip(numbers, map(layout.unescaped, _blocks(file.path, index[0][1])), strict=False),
-        lambda block: as_texts.scan(block).collect(),
-        reading,
-        options,
-    )
+    as_texts = replace(layout, schema=dict.fromkeys(layout.schema, pl.String), conversions=[])
+
+    def blocks() -> Iterator[tuple[int, pl.LazyFrame]]:
+        for (rows, _), block in zip(index, _blocks(file.path, index[0][1]), strict=False):
+            options.progress(f"checking {file.name}: cells")
+            yield layout.header_lines + rows + 1, as_texts.scan(block)
+
+    warnings, doubtful = check_cells(blocks, index[-1][0], reading, options)
+    _check_texts(file, doubtful, layout, index, options, work)
+    reading.warnings += warnings
     nullable = {"int64": "Int64", "bool": "boolean"}
     dtypes = {name: str(reading.frame[name].dtype) for name in layout.gaps}
     filled = {int(column.notna().argmax()) for _, column in reading.frame.items()}
@@ -348,20 +340,9 @@ def _check_texts(
     options: Options,
     work: Work,
 ) -> None:
-    """Prove that columns stay text; usually, half of the rows settle that."""
-    rows, counts = index[-1][0], {x: Counter[str]() for x in names if not options.types.get(x)}
-    for (done, _), block in zip(index[1:], _blocks(file.path, index[0][1]), strict=False):
-        if not counts:
-            break
-        for cells in layout.scan(block).select(pl.selectors.by_name(*counts)).collect():
-            counts[cells.name] += kind_counts(cells.to_arrow())
-            rest = Counter(
-                dict.fromkeys(("filled", "date", "number", "boolean", "duration"), rows - done)
-            )
-            if likely_kind(counts[cells.name] + rest) == "text":
-                del counts[cells.name]
-    for name in counts:
-        work.need(rows * 40)
+    """Prove that columns stay text, by reading each as a whole."""
+    for name in names:
+        work.need(index[-1][0] * 40)
         options.progress(f"checking {file.name}: {name}")
         column = pl.selectors.by_name(name)
         blocks = (

@@ -1,10 +1,8 @@
-"""Gives a scanned CSV file the reader's warnings about subtotals and merged numbers.
-
-A regular expression looks for suspicious cells, so most files are not parsed for this.
-"""
+"""Checks the cells of a scanned CSV file for subtotals, merged numbers and mixed text."""
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator
 
 import polars as pl
@@ -13,57 +11,56 @@ import pyarrow as pa
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Cells, Column
 from vgd_kernel.features.tables.nodes._formats.columns import type_columns
 from vgd_kernel.features.tables.nodes._formats.files import subtotal_warning
-from vgd_kernel.features.tables.nodes._formats.numbers import matches, spelling_styles
+from vgd_kernel.features.tables.nodes._formats.kinds import KINDS, kind_counts, likely_kind
+from vgd_kernel.features.tables.nodes._formats.numbers import count, matches, spelling_styles
 from vgd_kernel.features.tables.nodes._formats.options import Options, Reading
-from vgd_kernel.features.tables.nodes._formats.script_reading import TOTAL, TOTAL_WORD
+from vgd_kernel.features.tables.nodes._formats.script_reading import TOTAL
 
 
-def row_warnings(
-    blocks: Callable[[], Iterator[tuple[int, bytes]]],
-    parse: Callable[[bytes], pl.DataFrame],
+def check_cells(
+    blocks: Callable[[], Iterator[tuple[int, pl.LazyFrame]]],
+    rows: int,
     reading: Reading,
     options: Options,
-) -> list[str]:
-    """Return the warnings for a file whose rows are regular.
+) -> tuple[list[str], list[str]]:
+    """Return the reader's warnings, and the text columns to which it may give another type.
 
     Args:
-        blocks: Yields whole lines, with the number of the first.
-        parse: Returns their cells as strings.
+        blocks: Yields regular rows as strings, with the number of the first.
+        rows: The number of all rows.
         reading: That of the file's ends.
     """
 
     def cells(frame: pl.DataFrame, name: str) -> pa.ChunkedArray:
         return pa.chunked_array([frame[name].str.strip_chars(" ").to_arrow().cast(TEXT)])
 
-    separator, decimal = reading.guesses["separator"], reading.guesses.get("decimal", ".")
-    names, first = list(reading.frame.columns), parse(next(blocks())[1])
-    labels = [name for name in names if reading.rules[name].kind == "text"]
-    labels = labels[:2] if options.footer_rows is None and labels != names else []
+    decimal, names = reading.guesses.get("decimal", "."), list(reading.frame.columns)
+    texts = [name for name in names if reading.rules[name].kind == "text"]
+    labels = texts[:2] if options.footer_rows is None and texts != names else []
     floats = [x for x in names if reading.frame[x].dtype.kind == "f" and not options.types.get(x)]
-    suspects = dict.fromkeys(labels, rf"[^\n{separator}A-Za-z0-9]*(?i:{TOTAL_WORD})(?:[ :(].*)?")
-    for name in floats:
-        suspects[name] = _other_style(spelling_styles(cells(first, name), decimal), decimal)
-    cell = f'(?:[^"\\n{separator}]*|(?:"[^"\\n]*")+)[{separator}]'
-    pattern = "|".join(
-        rf'(?m:^(?:{cell}){{{names.index(name)}}}"?(?:{suspect})"?(?:[{separator}]|\r?$))'
-        for name, suspect in suspects.items()
-    )
+    first = next(blocks())[1].collect()
+    suspects = {x: _other_style(spelling_styles(cells(first, x), decimal), decimal) for x in floats}
+    counts = {name: Counter[str]() for name in texts if not options.types.get(name)}
     subtotals, mixed = dict[str, str](), set[str]()
-    for number, block in blocks() if suspects else ():
-        if not pl.Series([block]).cast(pl.String).str.contains(pattern).item():
-            continue
-        frame = parse(block)
+    for number, block in blocks():
+        if not (used := {*labels, *floats, *counts}):
+            break
+        frame = block.select(pl.selectors.by_name(*used)).collect()
         for name in labels:
-            if (at := matches(texts := cells(frame, name), TOTAL).index(True).as_py()) >= 0:
-                subtotals.setdefault(name, subtotal_warning(number + at, texts[at].as_py()))
+            if count(matches(cells(frame[name].unique().to_frame(), name), TOTAL)):
+                at = matches(column := cells(frame, name), TOTAL).index(True).as_py()
+                subtotals.setdefault(name, subtotal_warning(number + at, column[at].as_py()))
         mixed |= {x for x in floats if frame[x].str.contains(f"^(?:{suspects[x]})$").any()}
+        rest = Counter(dict.fromkeys(("filled", *KINDS), rows := rows - len(frame)))
+        counts = {x: own + kind_counts(frame[x].to_arrow()) for x, own in counts.items()}
+        counts = {x: own for x, own in counts.items() if likely_kind(own + rest) != "text"}
     columns = []
     for name in (name for name in floats if name in mixed):
-        distinct = [cells(parse(block), name).unique() for _, block in blocks()]
+        distinct = [cells(block.collect(), name).unique() for _, block in blocks()]
         columns.append(Column(name, pa.chunked_array([pa.chunked_array(distinct).unique()])))
     own = Reading(guesses={"format": "csv"})
     type_columns(Cells(columns, (), decimal), Options(decimal=decimal), own)
-    return own.warnings + [subtotals[name] for name in labels if name in subtotals][:1]
+    return own.warnings + [subtotals[name] for name in labels if name in subtotals][:1], [*counts]
 
 
 def _other_style(styles: set[int | str] | None, decimal: str) -> str:

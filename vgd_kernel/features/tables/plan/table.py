@@ -599,7 +599,7 @@ class Originals:
         with file.path.open("rb") as source, target.open("wb") as copy:
             while block := source.read(min(_BLOCK_BYTES, file.size_bytes - copy.tell())):
                 work.progress(f"copying {file.name}")
-                checksum = zlib.crc32(block, checksum)
+                checksum = zlib.crc32(block, checksum) if file in self._checksums else 0
                 copy.write(block)
         if checksum != self._checksums.get(file):
             file.check()

@@ -21,6 +21,9 @@ from vgd_kernel.features.tables.nodes._helpers.notation import UNIT
 TRUE = ("true", "wahr", "vrai", "verdadero", "vero", "waar")
 FALSE = ("false", "falsch", "faux", "falso", "onwaar")
 
+KINDS = {"boolean": 1, "duration": 1, "date": 0.5, "number": 0.5}
+"""The share of a column's cells that must look like a type."""
+
 _BLANKS = {x.encode().translate(SAME_DIGITS).decode() for x in ("", *NULL_MARKERS, *ERROR_MARKERS)}
 _MARKERS = "|".join(map(re.escape, sorted(NULL_MARKERS | ERROR_MARKERS)))
 _NO_WORD = r"[^a-z\x{370}-\x{1fff}\x{3040}-\x{d7ff}]"
@@ -63,5 +66,4 @@ def likely_kind(counts: Counter[str]) -> str:
     """Return the type that all cells have, or for dates and numbers at least half of them."""
     if not counts["filled"]:
         return "number" if counts["blank"] else "text"
-    shares = {"boolean": 1, "duration": 1, "date": 0.5, "number": 0.5}
-    return next((x for x in shares if counts[x] >= shares[x] * counts["filled"]), "text")
+    return next((x for x in KINDS if counts[x] >= KINDS[x] * counts["filled"]), "text")
