@@ -231,8 +231,8 @@ async def test_the_errors_of_table_nodes_carry_their_rows(
     (failed,) = stored.broken()
     error = stored.nodes[failed]["errors"][0]
     assert (error["bad_rows"]["numbers"][0], error["bad_rows"]["cells"][0]) == (number, cells)
-    is_step = failed == "total"  # its rows are numbered in the table, and named by their lines
-    assert (f"row 3 (index {number - 1})" if is_step else f"row {number}") in error["text"].lower()
+    line = number + (failed == "total")  # a step's bad rows do not count the header
+    assert f"row {line}" in error["text"].lower()
 
 
 async def test_a_retry_uses_the_stored_input_and_repeats_no_side_effect(run, tmp_path):
