@@ -283,8 +283,8 @@ def type_column(column: Column, options: Options) -> TypedColumn:
     kind = likely_kind(kind_counts(sample := _sample(column.texts)))
     typed = _as_kind(column, kind, options)  # a conversion succeeds only if all cells agree
     if typed.rule.kind == "text" and len(sample) < len(column.texts) - column.texts.null_count:
-        exact = likely_kind(kind_counts(column.texts))
-        return typed if exact == kind else _as_kind(column, exact, options)
+        overall = likely_kind(kind_counts(column.texts))
+        return typed if overall == kind else _as_kind(column, overall, options)
     return typed
 
 

@@ -154,7 +154,7 @@ def _read_arrow(source: Source, format: str, options: Options, reading: Reading)
 
     try:
         if format == "feather":
-            frame = from_arrow(feather.read_table(source.path))
+            frame: pd.DataFrame = from_arrow(feather.read_table(source.path))
         elif options.most_rows and parquet.read_metadata(source.path).num_rows > options.most_rows:
             with parquet.ParquetFile(source.path) as file:
                 frame = from_arrow(next(file.iter_batches(options.most_rows)))

@@ -8,6 +8,7 @@ import tempfile
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import pandas as pd
 
@@ -79,7 +80,7 @@ def _partitions(
     batches: Iterable[pd.DataFrame], keys: tuple[str, ...], warnings: list[str]
 ) -> Iterator[tuple[Path, pd.DataFrame]]:
     """Yield the folder and the other columns of each group of rows; warn of keys that change."""
-    texts, kinds = {key: set[str | None]() for key in keys}, {}
+    texts, kinds = {key: set[str | None]() for key in keys}, dict[str, str]()
     for frame in map(plain, batches):
         Table("table", frame).need(keys, "partitionBy")
         kinds |= {key: kind_of(frame[key]) for key in keys if frame[key].count()}
@@ -89,7 +90,8 @@ def _partitions(
             text = "Partition by columns with simple values, and leave at least one for the files."
             raise TableError(text, field="partitionBy")
         for values, rows in frame.groupby(list(keys), dropna=False, observed=True):
-            cells = [None if pd.isna(x) else value_text(native_value(x, zone=None)) for x in values]
+            own: tuple[Any, ...] = values
+            cells = [None if pd.isna(x) else value_text(native_value(x, zone=None)) for x in own]
             for key, cell in zip(keys, cells, strict=True):
                 texts[key].add(cell)
             yield Path(*map(folder_name, keys, cells)), rows.drop(columns=list(keys))
