@@ -230,16 +230,16 @@ def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> 
     cells = Cells(columns, range(header.end + 1, header.end + 1 + len(arrays[0])))
     if is_in_doubt:
         cells.total = (header.end + 1 + len(arrays[0]), last[len(last) - footer])
+    if lines[-1] > len(rows):  # cells span lines
+        _count_line_breaks(cells, lines[header.end - 1] - header.end if header.end else 0)
     if empty := _drop_empty_rows(cells):
         blank = rb'(?m)^["%s]*\r?\n' % re.escape(dialect.separator.encode())
         texts = re.findall(blank, file.read_at(end - start, start))
-        if options.keeps_types or len(texts) != len(empty) or lines[-1] > len(rows):
+        if options.keeps_types or len(texts) != len(empty):
             return None
         pairs = zip(empty, texts, strict=True)
         records = [number for number, text in pairs if text.strip(b'"\r\n') or not names[1:]]
         warn_of_empty_rows([n for n in records if n < cells.rows[-1]], options, reading)
-    if lines[-1] > len(rows):  # cells span lines
-        _count_line_breaks(cells, lines[header.end - 1] - header.end if header.end else 0)
     return cells
 
 
@@ -400,9 +400,12 @@ def _drop_empty_rows(cells: Cells) -> list[int]:
     arrays = [each.values if each.texts is None else each.texts for each in cells.columns]
     if not all(array.null_count for array in arrays):
         return []
-    is_filled, first = reduce(pc.or_, (array.is_valid() for array in arrays)), cells.rows[0]
+    is_filled, lines = (
+        reduce(pc.or_, (array.is_valid() for array in arrays)),
+        np.asarray(cells.rows),
+    )
     if count(is_filled) < len(is_filled):
-        cells.rows = pc.indices_nonzero(is_filled).to_numpy() + first
+        cells.rows = lines[pc.indices_nonzero(is_filled).to_numpy()]
         for column, array in zip(cells.columns, arrays, strict=True):
             setattr(column, "values" if column.texts is None else "texts", array.filter(is_filled))
-    return [first + at for at in pc.indices_nonzero(pc.invert(is_filled)).to_pylist()]
+    return [int(lines[at]) for at in pc.indices_nonzero(pc.invert(is_filled)).to_pylist()]
