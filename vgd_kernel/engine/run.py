@@ -532,14 +532,14 @@ class Run:
     @property
     def problems(self) -> tuple[Problem, ...]:
         """The problems of the flow, including left-out nodes and missing input files."""
-        left_out = (p for problems in self._starter.left_out.values() for p in problems)
+        left_out = (p for problems in self._starter.failures().values() for p in problems)
         warnings = self._starter.hosts.islands.warnings
         return (*self._world.plan.problems, *left_out, *self._folder.problems, *warnings)
 
     def reasons(self, node_id: str) -> tuple[Problem, ...]:
         """Return why a node did not start and drops its messages; empty if it is running."""
         if node_id in self._nodes:
-            return self._starter.left_out.get(node_id, ())
+            return self._starter.failures().get(node_id, ())
         return diagnosis.left_out(self._world).get(node_id, ())
 
     def faults(self) -> tuple[Fault, ...]:

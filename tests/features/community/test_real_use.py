@@ -15,6 +15,7 @@ import pytest
 from ports import free_port
 from waiting import until
 
+from vgd_kernel.model.errors import FlowInvalidError
 from vgd_kernel.testing.nodered.fixtures import Broker, make_certificate
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
@@ -145,9 +146,16 @@ async def test_a_function_finds_a_library_of_the_palette_and_answers_a_request(p
         assert "vgd palette add greeting" in str(flow.run.problems[0])
         palette.add("greeting", "module.exports = 'hello';", main="main.js", **{"node-red": None})
         await flow.deploy(entries)
+        assert not flow.run.problems
         async with http.get("/ann") as response:
             assert (response.status, response.headers["X-Name"]) == (201, "ann")
             assert await response.text() == "hello"
+
+
+async def test_a_strict_run_refuses_a_missing_library_in_node_red_too(palette):
+    with pytest.raises(FlowInvalidError, match="vgd palette add absent"):
+        async with palette.run([function("f", "return {payload: absent};", "absent")], strict=True):
+            pass
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="needs process groups")

@@ -18,7 +18,7 @@ from vgd_kernel.engine.scheduling.clock import LoopClock
 from vgd_kernel.engine.scheduling.ports import Port, Target
 from vgd_kernel.engine.state.context_loans import Loans
 from vgd_kernel.model.catalog.community import Host, Interest, StandingPackages, WatchState
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Receive
@@ -103,6 +103,15 @@ class Hosts:
         for port in node.ports:
             port.on_observed = self.watching_changed
         return self._host.admit(node.plan.config, ctx)
+
+    def problems(self) -> dict[str, tuple[Problem, ...]]:
+        """Return the problems of the function nodes that the host could not start, by ID."""
+        failures = {} if self._host is None else self._host.failed_functions()
+        action = "The node is skipped and the rest of the flow runs."
+        return {
+            id: (Problem("error", id, "function", "", f"Failed to start: {text}", "", action),)
+            for id, text in failures.items()
+        }
 
     def changed(self) -> None:
         if self._host is None and self.standing_packages():

@@ -312,7 +312,7 @@ class Deployer:
         """Return the nodes that did not start, and those that use such a config node."""
         nodes, faults = self._world.nodes, self._world.commons.readiness.faults
         failed = {each.node for each in faults(nodes) if each.kind == "not-started"}
-        failed |= self._starter.left_out.keys()
+        failed |= self._starter.failures().keys()
         configs = [id for id in failed if (config := nodes[id].plan.config) and config.spec.config]
         return failed | {
             id

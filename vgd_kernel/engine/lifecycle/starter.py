@@ -129,6 +129,10 @@ class Starter:
             self.installation.release()
         self.installation, self._policy_basis = installation, None
 
+    def failures(self) -> dict[str, tuple[Problem, ...]]:
+        """Return the problems of the nodes that did not start, on either engine, by ID."""
+        return self.left_out | self.hosts.problems()
+
     def owner(self, target: Target) -> RunningNode | None:
         return target.node if isinstance(target, _LazyStart) else self._owners.get(id(target))
 

@@ -64,6 +64,10 @@ class HostedNode:
     def is_config(self) -> bool:
         return self.node is not None and self.node.spec.config
 
+    @property
+    def is_function(self) -> bool:
+        return self.node is not None and self.node.spec.type == "function"
+
     def mark(self) -> dict[str, Any]:
         """Return the metadata that Node.js gets with the node's entry."""
         node = self.node
@@ -203,9 +207,9 @@ class HostedNodes:
         for hosted in nodes:
             if not hosted.is_banned:
                 hosted.is_banned = True
-                self._fail(hosted, reason)
+                self.fail(hosted, reason)
 
-    def _fail(self, hosted: HostedNode, reason: str) -> None:
+    def fail(self, hosted: HostedNode, reason: str) -> None:
         if hosted.failure != reason:
             hosted.failure = reason
             self._view.report_loaded(hosted.ctx.id, reason)
@@ -240,7 +244,7 @@ class HostedNodes:
         unreachable = self._unreachable_config(guest, entry) if guest else ""
         if failure:
             advice = unreachable or (advice if absent else "")
-            self._fail(hosted, f"{failure.rstrip('.')}. {advice}".strip())
+            self.fail(hosted, f"{failure.rstrip('.')}. {advice}".strip())
             return
         if hosted.failure:
             hosted.failure = ""

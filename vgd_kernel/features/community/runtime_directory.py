@@ -71,7 +71,7 @@ class RuntimeDirectory:
                 **user.overrides,
             },
         }
-        launch = Launch(
+        return Launch(
             nodejs,
             SCRIPTS / "host.js",
             (json.dumps(options),),
@@ -79,7 +79,6 @@ class RuntimeDirectory:
             environment=nodejs.environment(environment),
             silence_s=installation.settings.node_silence_s,
         )
-        return self._relays["web"].handover.attach(launch)
 
     def mark(self) -> str:
         """Return the name of the code that the last process called last; see `CrashAnalyzer`."""

@@ -16,7 +16,7 @@ from collections import deque
 from collections.abc import Collection
 from dataclasses import replace
 from functools import partial
-from os.path import isfile
+from os.path import exists, expanduser, isfile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -30,6 +30,7 @@ from vgd_kernel.features.community.hosted_nodes import (
     HostedNodes,
     package_in,
 )
+from vgd_kernel.features.community.palette.missing_packages import named_libraries
 from vgd_kernel.features.community.renewals import Renewals
 from vgd_kernel.features.community.reports import Reports, with_live_parts
 from vgd_kernel.features.community.runtime_directory import LOADING, RuntimeDirectory
@@ -92,6 +93,8 @@ class NodeRedSidecar:
         if isinstance(node, Guest):
             ctx.offer("admin", self.ask_admin)
         self._view.report_loading(ctx.id, "waiting for Node.js")
+        if hosted.is_function and (reason := self._missing_module(node)):
+            self._hosted.fail(hosted, reason)  # now, because a strict start does not await Node.js
 
         async def receive(msg: Message) -> None:
             if hosted.failure:
@@ -108,6 +111,29 @@ class NodeRedSidecar:
                     self._regulate()
 
         return None if hosted.is_config else receive
+
+    def _missing_module(self, node: Node | None) -> str:
+        """Return the error of ``functions/modules.js`` for a package that is not installed."""
+        if node is None or "NODE_PATH" in self._view.process_environment():
+            return ""
+        folder = Path(self._module_folder()).absolute()
+        homes = (folder, *folder.parents, self._catalogue.installation.folders[-1])
+        places = (*(home / "node_modules" for home in homes), expanduser("~/.node_modules"))  # noqa: PTH111 - never raises
+        for name in named_libraries([{**node.model_dump(include={"libs"}), "type": "function"}]):
+            if not any(exists(f"{place}/{name}{end}") for place in places for end in ("", ".js")):  # noqa: PTH110 - unreadable folders
+                return module_rules(self._view.services().__getitem__).refusal(name) or (
+                    f"Cannot find module '{name}'; expected it in the palette or below {folder}. "
+                    f"Install it in the palette manager, or run: vgd palette add {name}."
+                )
+        return ""
+
+    def _module_folder(self) -> str:
+        limits = limits_of(self._view.services().__getitem__)
+        return limits.module_folder or module_folder(self._view.folder())
+
+    def failed_functions(self) -> dict[str, str]:
+        nodes = self._hosted.by_id.copy().items()  # any thread may ask
+        return {id: n.failure for id, n in nodes if n.failure and n.is_function and not n.is_banned}
 
     def changed(self) -> None:
         """Synchronize Node.js with the run's current nodes."""
@@ -220,6 +246,7 @@ class NodeRedSidecar:
             self._hosted.notice("blue", "installing Node-RED's runtime")
         launch = await asyncio.to_thread(directory.launch, environment)
         launch = replace(launch, folder=self._directory(launch.folder))
+        launch = directory.relay("web").handover.attach(launch)  # the thread may outlive `close`
         self._hosted.notice()
         contexts = ContextBridge(self._view, directory.journal)
         reports = Reports(self._view, self._context, self._notify)
@@ -309,9 +336,7 @@ class NodeRedSidecar:
         sources = {name: str(package.source) for name, package in needed.items()}
         self._deployment = next(self._numbers)
         self._send_watching()
-        service = self._view.services().__getitem__
-        modules = limits_of(service).module_folder or module_folder(self._view.folder())
-        surroundings = {"document": written, "moduleFolder": modules}
+        surroundings = {"document": written, "moduleFolder": self._module_folder()}
         process.notify("deploy", self._deployment, entries, credentials, sources, surroundings)
         process.read(True)
         if not nodes and not standing:

@@ -209,6 +209,9 @@ class Host(Protocol):
     def watching_changed(self) -> None:
         """Called when `RunView.watching` may have changed."""
 
+    def failed_functions(self) -> Mapping[str, str]:
+        """Return why function nodes did not start, by ID."""
+
     async def wait_started(self) -> None:
         """Wait until the admitted nodes have started or failed."""
 
