@@ -80,6 +80,7 @@ GOALS = (
     _goal("the same x 3, 10, one message in flight", f"lap-{_PLAIN}-\\d+", 5),
     _goal("ten ordinary function nodes, in bursts", r"burst-function-10", 5),
     _goal("the same, one message in flight", r"lap-function-10", 5),
+    _goal("the same two, CPU time", r"function-cpu-(burst|lap)", 4),
     _goal("functions that import a module x 1, 10, in bursts", r"burst-modules-\d+", 0.5),
     _goal("the same x 10, one message in flight", r"lap-modules-10", 0.5),
     _goal("the same x 1, one message in flight", r"lap-modules-1", 0.5),

@@ -69,5 +69,16 @@ def functions(contest: Contest) -> Iterator[Row]:
                 yield rate
                 if rate.name == "lap-modules-1":  # each lap goes to Node.js and back once
                     yield row("companion-trip", "us", 2e6 / rate.node_red, 2e6 / rate.vgd)
-    flow = chain("lap", with_modules(1), 4 * MESSAGES)
-    yield from rows_of("module-cpu", "us", contest.in_turn("module-cpu", flow, cpu_per_message))
+    yield from cpu_times(contest)
+
+
+def cpu_times(contest: Contest) -> Iterator[Row]:
+    """The CPU time of a message, which depends less on the machine's load."""
+    flows = {
+        "function-cpu-burst": chain("burst", ordinary(), 2 * MESSAGES),
+        "function-cpu-lap": chain("lap", ordinary(), 2 * MESSAGES),
+        "module-cpu": chain("lap", with_modules(1), 4 * MESSAGES),
+    }
+    for name, flow in flows.items():
+        values = contest.in_turn(name, flow, cpu_per_message, in_python=False)
+        yield from rows_of(name, "us", values)
