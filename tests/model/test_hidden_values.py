@@ -116,6 +116,19 @@ def test_header_values_are_likely_secrets_even_if_they_look_like_words():
     assert likely_secrets(flow).keys() >= {"fromarow", "fromcode"}
 
 
+def test_the_values_of_rules_and_cookie_jars_are_likely_secrets():
+    rules = [
+        {"p": "kd", "to": "zq56kunde44", "tot": "str"},
+        {"p": "other", "to": "Zq56Kunde4471aXk", "tot": "str"},
+        {"p": "topic", "to": "plant7/line2", "tot": "str"},
+        {"p": "headers", "to": '{"X-Filiale": "zq53jsonata7712", "N": $n}', "tot": "jsonata"},
+    ]
+    flow = [{"rules": rules}, {"url": "/g/{{topic}}?kd={{kd}}"}, "s.cookies.set('a', 'zq72jar99')"]
+    secrets = likely_secrets(flow).keys()
+    assert secrets >= {"zq56kunde44", "Zq56Kunde4471aXk", "zq53jsonata7712", "zq72jar99"}
+    assert not secrets & {"plant7/line2", "X-Filiale"}
+
+
 def test_each_cookie_of_a_header_is_hidden():
     (mask := Mask()).learn([{"headers": "sid=Kq81Zx77a; csrf=Pw42Lm90b"}])
     assert mask.known("csrf=Pw42Lm90b; sid=Kq81Zx77a") == "csrf=[secret]; sid=[secret]"

@@ -36,6 +36,9 @@ _HARMLESS = re.compile(
 )
 _TEMPLATE = re.compile(r"\[secret\]|\$\{[\w:.-]+\}|\{\{+ ?[\w.]+ ?\}\}+|\{[A-Za-z_.]+\}")
 _VARIABLE = re.compile(r"\$\{(\w+)\}")
+_PLACEHOLDER = re.compile(r"\{\{+ ?([\w.]+) ?\}\}+")
+_TYPED_IN_NODE = re.compile(r"\.(?:env|rules|props)\.")
+_LITERAL = re.compile(r"""(["'])(?P<text>[^"']*)\1(?P<is_key>\s*:)?""")
 _READS_VARIABLE = re.compile(r"""\b(?:env(?:iron)?(?:\.get\(|\[|\()|getenv\()["'](\w+)""")
 _UNPRONOUNCEABLE = re.compile(r"[b-df-hj-np-tv-xz]{5}", re.IGNORECASE)
 _PROBE = "probe0value"
@@ -64,13 +67,14 @@ _BLOCK = re.compile(
     re.IGNORECASE,
 )
 _PATH = rf"://[^\s/]+/(?P<value>{_WORD}+)"
+_SETTER = r"(?:(?:set_?|add_?)(?:header|cookie)|(?:header|cookie)s\.(?:set|append|add))"
 _IN_TEXT = [
     re.compile(pattern, re.IGNORECASE)
     for pattern in (
         rf"(?:[?&#]|&(?:amp;)+)(?P<name>[\w.%$\[\]-]+)=(?P<value>(?:(?![&#]){_WORD})+)",
         rf"://[^\s?]{{1,500}}\?(?P<value>[\w%+-]++)(?!{_WORD})",
         rf"(?=://[^\s?]{{0,100}}hook){_PATH}",
-        rf"(?:headers(?:\.|\[{_QUOTE})|(?:set|add_?)header\({_QUOTE}|(?=\bx-)){_PAIR}",
+        rf"(?:(?:header|cookie)s(?:\.|\[{_QUOTE})|{_SETTER}\({_QUOTE}|(?=\bx-)){_PAIR}",
         rf"(?:-H|--header) {_QUOTE}(?P<name>[\w-]+): ?(?P<value>(?:{_WORD}| )+)",
         rf"(?<!\w)(?P<name>\w+) ?= ?{_QUOTE}(?P<value>(?-i:{_MIXED}))(?={_QUOTE})",
         rf"(?<![\w-])(?P<name>x-[\w-]+): (?P<value>{_WORD}+)",
@@ -128,7 +132,7 @@ def masked_value(place: str, value: Any, replace: Replace = lambda *_: REDACTED)
     if (
         _FAILS_CLOSED.search(place)
         or any(map(is_secret_name, parameter.split(".")))
-        or ((parameter or ".env." in place) and _KEY.fullmatch(text))
+        or ((parameter or _TYPED_IN_NODE.search(place)) and _KEY.fullmatch(text))
         or (text is value and is_secret_name(name) and looks_secret(text))
     ):
         return value if _is_harmless(name, text) else replace(name, text)
@@ -172,8 +176,10 @@ def _is_harmless(name: str, text: str) -> bool:
     return bool(_HARMLESS.fullmatch(f"{name}={_TEMPLATE.sub('', text)}"))
 
 
-def likely_secrets(data: Any) -> dict[str, str]:
+def likely_secrets(data: Any, sources: re.Pattern[str] | None = None) -> dict[str, str]:
     """Return the hidden values in JSON data with their names, except words and dates in queries.
+
+    ``sources`` are the `sources_of_hidden_values` of the whole flow, if the data is a part of it.
 
     >>> likely_secrets({"url": "/a?city=Paris&code=4f9a1c77", "headers": {"A": "Bearer 1c774f9a"}})
     {'4f9a1c77': 'code', '1c774f9a': 'A'}
@@ -182,8 +188,9 @@ def likely_secrets(data: Any) -> dict[str, str]:
 
     def note(place: str, source: str, name: str, text: str) -> str:
         is_query = re.search(rf"[?&;]{re.escape(name)}=", source)
-        is_header = "header" in f"{place} {source}".lower() and not is_query
-        for part in _TEMPLATE.split(text):
+        is_header = re.search("(?i)header|cookie", f"{place} {source}") and not is_query
+        literals = (each["text"] for each in _LITERAL.finditer(text) if not each["is_key"])
+        for part in (*_TEMPLATE.split(text), *(literals if text == source else ())):
             secret = re.sub(r"(?i)^(?:bearer|basic|token) ", "", part)
             is_ordinary = _WORDS.fullmatch(secret) and not _UNPRONOUNCEABLE.search(secret)
             is_unusual = len(secret) >= SHORTEST and (is_header or not is_ordinary)
@@ -191,11 +198,11 @@ def likely_secrets(data: Any) -> dict[str, str]:
                 names.setdefault(secret, name_in_text(source, text) if name == "secret" else name)
         return REDACTED
 
-    sources = _sources_of_hidden_values(data)
+    places = sources or sources_of_hidden_values(data)
 
     def visit(place: str, value: Any) -> Any:
         name = place.rpartition(".")[2]
-        if sources.search(place):
+        if places.search(place):
             place = f"{'headers' if '.env.' in place else 'query'}.{name}"
         return masked_value(place, value, partial(note, place, str(value)))
 
@@ -203,7 +210,7 @@ def likely_secrets(data: Any) -> dict[str, str]:
     return names
 
 
-def _sources_of_hidden_values(data: Any) -> re.Pattern[str]:
+def sources_of_hidden_values(data: Any) -> re.Pattern[str]:
     """Return a pattern for the places from which a flow fills its headers and queries."""
     places = {r"(?!)"}
 
@@ -212,6 +219,9 @@ def _sources_of_hidden_values(data: Any) -> re.Pattern[str]:
             probe = value.replace(f"${{{name}}}", _PROBE)
             if _PROBE not in masked_value(place, probe):
                 places.add(rf"\.env\.{name}$")
+        for match in _PLACEHOLDER.finditer(value) if isinstance(value, str) else ():
+            if _PROBE not in masked_value(place, value.replace(match[0], _PROBE)):
+                places.add(rf"\.(?:rules|props)\.{re.escape(match[1])}$")
         if isinstance(value, str) and "header" in f"{place} {value}".lower():
             places.update(rf"\.env\.{name}$" for name in _READS_VARIABLE.findall(value))
         if place.endswith(".paytoqs") and value in ("query", True):

@@ -82,8 +82,7 @@ def run(arguments: argparse.Namespace) -> int:
 def _add(client: Client, arguments: argparse.Namespace) -> list[dict[str, Any]]:
     """Share with each recipient; on failure, report those that already succeeded."""
     name = _name(client, arguments)
-    if (arguments.kind, arguments.may) != ("report", "look") or arguments.move_secrets:
-        _warn(client, arguments, name, move=arguments.move_secrets)
+    _warn(client, arguments, name, move=arguments.move_secrets)
     shares: list[dict[str, Any]] = []
     for to in arguments.to:
         try:
@@ -108,6 +107,8 @@ def _warn(client: Client, arguments: argparse.Namespace, name: str, *, move: boo
     say(f"vgd: warning: {secrets_warning(arguments.name, secrets, arguments.may)}", error=True)
     if move or not any(secret["is_movable"] for secret in secrets):
         say("These cannot be moved automatically. See `vgd secret --help`.", error=True)
+        if arguments.kind in ("job", "report"):
+            say("For a job's flow file, use `vgd share add flow FILE --move-secrets`.", error=True)
     elif arguments.json or not (sys.stdin.isatty() and sys.stdout.isatty()):
         say("To move them to the secret store, add --move-secrets.", error=True)
     elif input("Move them to the secret store first? [y/N] ").strip().lower() in ("y", "yes"):

@@ -28,7 +28,7 @@ from vgd_kernel.model.document.file_style import FileStyle
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.security.hidden_values import likely_secrets
+from vgd_kernel.model.security.hidden_values import likely_secrets, sources_of_hidden_values
 from vgd_kernel.model.security.literal_secrets import with_values
 from vgd_kernel.services.secrets.intake import Intake
 from vgd_kernel.services.shared_files import wait_until_shared
@@ -160,15 +160,16 @@ def _moved(rows: list[Any], target: str, intake: Intake) -> list[Any]:
 
 def _listed(rows: list[Any], target: str) -> list[dict[str, Any]]:
     listed: dict[tuple[str, str], bool] = {}
-    cells = itertools.count(1)
+    cells, sources = itertools.count(1), sources_of_hidden_values(rows)
     for row, moved in zip(rows, _moved(rows, target, Intake({}, "", installed())), strict=True):
-        left = likely_secrets(moved)
+        left = likely_secrets(moved, sources)
         if not isinstance(row, dict):
             place = f"cell {next(cells)} of the notebook"
         else:
             label = row.get("name") or row.get("label") or row.get("notebook") or row.get("id")
             place = f'{row["type"]} "{label}"' if label else _JOB_FIELDS[next(iter(row))]
-        listed |= {(place, name): text not in left for text, name in likely_secrets(row).items()}
+        secrets = likely_secrets(row, sources)
+        listed |= {(place, name): text not in left for text, name in secrets.items()}
     return [{"place": p, "name": name, "is_movable": can} for (p, name), can in listed.items()]
 
 
