@@ -201,3 +201,8 @@ def test_versions_are_switched_and_split_while_requests_run(models, tmp_path):
         with pytest.raises(FlowError, match="ZeroDivisionError on line 1"):
             models.use("sum", 3)
         assert ask() in (1, 2)
+
+
+def test_an_added_version_can_be_used(models):
+    added = models.add("double.onnx", "sum")
+    assert models.use("sum", added) == models.use("sum", added.version) != models.use("sum", 1)

@@ -93,7 +93,9 @@ class ModelRegistry:
         ]
         return pd.DataFrame(rows)
 
-    def use(self, name: str, versions: int | Mapping[int, float] | None = None) -> Traffic:
+    def use(
+        self, name: str, versions: int | Version | Mapping[int, float] | None = None
+    ) -> Traffic:
         """Switch to a version, split the traffic (``{1: 90, 2: 10}``), or follow the newest (None).
 
         Services started with `serve` have switched by the time this returns. Other services and
@@ -105,6 +107,7 @@ class ModelRegistry:
         Raises:
             FlowError: The version does not exist or fails to load.
         """
+        versions = versions.version if isinstance(versions, Version) else versions
         weights = versions if isinstance(versions, Mapping | None) else {versions: 1.0}
         traffic = self._registry.use(name, {int(v): w for v, w in (weights or {}).items()})
         for service in self._services:

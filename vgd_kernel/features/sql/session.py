@@ -411,6 +411,8 @@ class Session:
                 raise SqlError(_NO_COLUMNS)
             return Fetched()
         if if_exists == "replace":
+            if hasattr(self._driver, "check_unreferenced"):  # other engines refuse the DROP
+                self._driver.check_unreferenced(name)
             self._execute(f"DROP TABLE IF EXISTS {filled}")
         create = "CREATE TABLE IF NOT EXISTS" if if_exists == "append" else "CREATE TABLE"
         warnings = self._driver.write(filled, table, create)

@@ -61,6 +61,8 @@ _COLUMNS = r"""SELECT t.name, c.name, c.type FROM pragma_table_list t, pragma_ta
         SELECT 1 FROM pragma_table_list v
         WHERE v.type = 'virtual' AND t.name GLOB v.name || '_vector_chunks[0-9]*')
     ORDER BY t.name, c.cid"""
+_REFERRERS = """SELECT t.name, k."from" FROM pragma_table_list t, pragma_foreign_key_list(t.name) k
+    WHERE k."table" = ?1 COLLATE NOCASE AND t.name != ?1 COLLATE NOCASE"""
 _FRACTIONAL = re.compile(r"(DECIMAL|NUMERIC)(?! REAL|.*, ?0\))")
 _DIVIDED = re.compile(r"(?<!\. 0 \*) (\w+) (?:\) )?/(?! \d+ \.| cast)")
 _WHOLE = 'SQLite divides whole values of "{0}" as integers (7.00 / 2 is 3). Write 1.0 * {0}.'
@@ -200,6 +202,18 @@ class SqliteDriver:
     def stored_name(self, name: str) -> str:
         query = "SELECT 1 FROM pragma_table_list WHERE name = ? COLLATE NOCASE"
         return name if self._connection.execute(query, [name]).fetchall() else ""
+
+    def check_unreferenced(self, name: str) -> None:
+        """Raise `SqlError` if dropping a table would delete or change the rows of another."""
+        execute = self._connection.execute
+        is_enforced = execute("PRAGMA foreign_keys").get
+        for table, key in execute(_REFERRERS, [name]).fetchall() if is_enforced else ():
+            query = f"SELECT 1 FROM {quoted(table)} WHERE {quoted(key)} NOT NULL LIMIT 1"  # noqa: S608 - quoted
+            if execute(query).fetchall():
+                raise SqlError(
+                    f'Could not replace "{name}", because rows of "{table}" refer to it. Update it '
+                    "with INSERT ... ON CONFLICT DO UPDATE instead."
+                )
 
     def load(self, table: Incoming) -> None:
         columns = {k: x + COLLATE * (x[:4] in ("DATE", "TIME")) for k, x in table.columns.items()}

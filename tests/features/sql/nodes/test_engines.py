@@ -1242,3 +1242,50 @@ def test_a_warning_does_not_depend_on_the_position_of_its_row(desk):
     outcome(desk, "CREATE TABLE late (seen DATE)")
     frame = pd.DataFrame({"seen": ["2024-03-03"] * 20_001 + ["2024-03-03 08:15"]})
     assert "drops the time of day" in stored_and_read(desk, "late", frame)[1][0]
+
+
+@only("sqlite")
+@pytest.mark.parametrize("action", ["CASCADE", "SET NULL"])
+def test_replace_keeps_the_rows_of_other_tables(desk, action):
+    desk.rows(f"""CREATE TABLE parent (id INTEGER PRIMARY KEY); INSERT INTO parent VALUES (1);
+        CREATE TABLE child (v REFERENCES Parent ON DELETE {action}); INSERT INTO child SELECT 1""")
+    config = {"table": "parent", "if_exists": "replace"}
+    assert 'rows of "child" refer to it' in outcome(desk, "", [{"id": 1}], **config)
+    assert desk.rows("SELECT v FROM child") == [{"v": 1}]
+    desk.rows("DELETE FROM child")
+    outcome(desk, "", [{"id": 2}], **config)
+    assert desk.rows("SELECT id FROM parent") == [{"id": 2}]
+
+
+def test_a_column_that_starts_empty_is_named(desk):
+    def remarks(cell):
+        return "".join(stored_and_read(desk, "discounts", [{"id": 1, "v": cell}])[1])
+
+    assert '"v" is empty' in remarks(None)
+    assert remarks(None) == remarks("9") == ""
+    assert "booleans as text" in remarks(9)
+
+
+@only("sqlite")
+def test_sqlite_names_text_in_other_columns(desk):
+    desk.rows("CREATE TABLE flags (b boolean, n integer)")
+    assert stored_and_read(desk, "flags", [{"b": True, "n": "5"}])[1] == []
+    remarks = stored_and_read(desk, "flags", [{"b": "true", "n": ""}])[1]
+    assert sum("keeps text" in text for text in remarks) == 2
+
+
+@only("sqlite")
+def test_replacing_with_each_part_of_a_sequence_is_named(desk):
+    with desk.start("", table="parts", if_exists="replace", transaction="sequence") as live:
+        parts = [{"id": "a", "index": at, "count": 2} for at in range(2)]
+        send_all(live, [{"payload": {"id": 1}, "parts": each} for each in parts])
+        assert any("only the last remains" in line.text for line in live.logs())
+
+
+@pytest.mark.parametrize("operator", ["=", ">="])
+def test_a_day_compared_with_a_time_is_named(desk, operator):
+    desk.rows("CREATE TABLE @_x (v DATE)")
+    for value, is_named in (("2026-03-01T06:00:00", True), ("2026-03-01", False)):
+        with desk.start(f"SELECT v FROM @_x WHERE v {operator} :w") as live:
+            call(live, payload={"w": value})
+            assert any("Send only the day" in line.text for line in live.logs()) == is_named

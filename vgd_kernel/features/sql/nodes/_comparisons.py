@@ -12,6 +12,8 @@ from vgd_kernel.features.sql.nodes._losses import TEXT, columns_of
 from vgd_kernel.features.sql.statements import compared_names, words_of
 
 _AS_NUMBER = "is compared as a number, so 7 also matches '007'. Send the value as text"
+_AS_DAY = "each database compares with a time of day in its own way. Send only the day"
+_HAS_TIME = re.compile(r"\d{4}-\d\d-\d\d[T ](?:[0:.]*[1-9]|.*[-+][0:]*[1-9])")
 _UPSERT = re.compile(r"\bfrom payload (where true )?on conflict\b(?!.*\bwhere\b).* do update ")
 _REPLACE = re.compile(r"\bor replace into\b.* from payload( ;)?$")
 _KEEPS_FIRST = (
@@ -19,24 +21,26 @@ _KEEPS_FIRST = (
 )
 
 
-def suspects(message: Arguments, sql: str, database: Database) -> list[str]:
-    """Return the columns that are compared with a number."""
+def suspects(message: Arguments, sql: str, database: Database) -> list[tuple[str, str]]:
+    """Return the columns that are compared with a number or a time, each with its risk."""
     if database.table:
         return []
-    pairs = compared_names(sql, database.dialect) if database.dialect in ("duckdb", "mysql") else ()
+    pairs, casts = compared_names(sql, database.dialect), database.dialect in ("duckdb", "mysql")
     samples = _samples(message.values) if pairs else {}
-    return [column for column, name in pairs if _is_number(samples.get(name))]
+    numbers = [(x, _AS_NUMBER) for x, name in pairs if casts and _is_number(samples.get(name))]
+    return numbers + [(x, _AS_DAY) for x, name in pairs if _HAS_TIME.match(str(samples.get(name)))]
 
 
 def mismatches(
-    names: Sequence[str], sql: str, database: Database, tables: Mapping[str, Any]
+    risks: Sequence[tuple[str, str]], sql: str, database: Database, tables: Mapping[str, Any]
 ) -> list[str]:
     """Return the warnings for `suspects`; ``tables`` has the column types, by lowercase names."""
     return [
-        f'Column "{name}" is stored as {type}, which {_AS_NUMBER}.'
+        f'Column "{name}" is stored as {type}, which {risk}.'
         for table in tables.keys() & words_of(sql, database.dialect)
         for name, type in tables[table].items()
-        if name in names and TEXT.match(type)
+        for risk in [_AS_NUMBER if TEXT.match(type) else _AS_DAY if type.upper() == "DATE" else ""]
+        if (name, risk) in risks
     ]
 
 

@@ -154,7 +154,7 @@ async def typed_payload(
         return await with_numbers(ctx, msg, frame, [x for x in names if x.lower() in needed])
 
     payload = msg.get("payload")
-    if database.table and database.if_exists == "append" and _is_frame(payload):
+    if database.table and database.if_exists == "append":
         await _warn_of_untyped(ctx, payload, database.table, connection)
     if _is_frame(payload) and database.dialect == "postgresql" and INSERTS.search(sql):
         payload = await _as_inserted(payload, sql, database.dialect, connection)
@@ -183,12 +183,14 @@ def _empty_columns(frame: Any, kinds: str) -> list[Any]:
     return [name for name, cells in columns if not (cells.head(1).count() or cells.count())]
 
 
-async def _warn_of_untyped(ctx: Context, frame: Any, table: str, connection: Connection) -> None:
+async def _warn_of_untyped(ctx: Context, rows: Any, table: str, connection: Connection) -> None:
     """Warn if a column of a new table gets its type although the first rows have no value there."""
-    empty = _empty_columns(frame, "Of" if len(frame) else "O")
+    empty = _empty_columns(rows, "Of" if len(rows) else "O") if _is_frame(rows) else []
+    if isinstance(rows, list) and rows and is_table(rows):
+        empty = [name for name in rows[0] if all(row.get(name) is None for row in rows)]
     stored = {each["name"].lower() for each in await connection.tables()} if empty else set()
     for name in empty if stored.isdisjoint((table.lower(), table.lower().split(".")[-1])) else ():
-        is_text = frame[name].dtype.kind == "O"
+        is_text = isinstance(rows, list) or rows[name].dtype.kind == "O"
         effect = "TEXT, and later numbers in it sort as text" if is_text else "numbers, not text"
         ctx.log(
             f'Column "{name}" is empty, so a new table stores it as {effect}. Set its type in '

@@ -6,18 +6,22 @@ import contextlib
 import re
 from collections import ChainMap
 from collections.abc import Iterator, Mapping
+from datetime import date
 from itertools import islice
+from numbers import Number
 from typing import Any
 
 from vgd_kernel.features.sql.incoming import NUMERIC, TEMPORAL, is_table
 from vgd_kernel.features.sql.model import Arguments, Database
-from vgd_kernel.features.sql.statements import inserted_names, words_of
+from vgd_kernel.features.sql.statements import inserted_names, scalar, words_of
 
 CHECKED_ROWS = 20_000
 
 _SCALE = re.compile(r"\w*INT(?:EGER)?\b|(?:DECIMAL|NUMERIC)\(\d+, ?(\d+)\)")
 TEXT = re.compile(r"(?i)(TINY|MEDIUM|LONG)?TEXT|N?(VAR)?CHAR")
 _OTHERS = re.compile(r"DATE|TIME|YEAR|MONEY|BOOLEAN")
+_NO_TEXT = re.compile(rf"{NUMERIC.pattern}|BOOL")
+_NUMBER = re.compile(r"\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*")
 _SINGLE = ("REAL", "FLOAT")
 _EXACT = {"double": "DOUBLE", "int64": "BIGINT$", "string": "TEXT|VARCHAR"}
 _DIGITS = {"TIMESTAMP_S": 0, "TIMESTAMP_MS": 3}
@@ -28,7 +32,9 @@ _REPLACED = (  # a type, the values that it replaces, and how
     ("NOT NULL$", r"(None|NaT|nan|<NA>)$", "may store the current time for an empty cell"),
 )
 _POSITIONS = "takes a number as a position in its list. Convert the numbers to text first"
-_ADDS_ZERO = 'turns a float such as 4711 into "4711.0". Convert it to integers or text first'
+_ADDS_ZERO = 'turns a float such as 4711 into "4711.0". Convert it to integers, then to text'
+_AS_TEXT = "sorts numbers, dates and booleans as text. Change its type, or send text"
+_KEEPS_TEXT = "in SQLite keeps text that is no number, and counts it as 0 or false. Convert it"
 _KEEPS_TIME = "in SQLite keeps a time of day, so it equals no day. Store date() of it instead"
 _DROPS_ZONE = (
     "does not keep the time zone, so a time may be returned on another day. Store the local day "
@@ -64,6 +70,10 @@ def losses(
             if database.dialect == "sqlite":  # it has neither scales nor small floats
                 acts_as = "DOUBLE" if re.search(r"(?i)REAL|FLOA|DOUB", type) else "NUMERIC"
             effect = next(filter(None, (_effect(str(x), acts_as, database) for x in cells)), "")
+        if not effect and database.table and TEXT.match(type):
+            effect = _AS_TEXT if any(map(_is_typed, _cells(columns.get(name, ()), type))) else ""
+        elif not effect and database.dialect == "sqlite" and _NO_TEXT.match(type):
+            effect = _KEEPS_TEXT if any(map(_is_word, _cells(columns.get(name, ()), type))) else ""
         if effect:
             yield f'Column "{name}" is stored as {type}, which {effect}.'
 
@@ -97,6 +107,17 @@ def _cells(column: Any, type: str) -> Iterator[Any]:
 def _is_whole_float(cell: Any) -> bool:
     value = cell.as_py() if hasattr(cell, "as_py") else cell
     return isinstance(value, float) and value.is_integer()
+
+
+def _is_typed(cell: Any) -> bool:
+    value = cell.as_py() if hasattr(cell, "as_py") else scalar(cell)
+    is_typed = isinstance(value, Number | date) and str(value) not in ("nan", "NaT")
+    return is_typed and not _is_whole_float(value)  # those have their own warning
+
+
+def _is_word(cell: Any) -> bool:
+    value = cell.as_py() if hasattr(cell, "as_py") else cell
+    return isinstance(value, str) and not _NUMBER.fullmatch(value)
 
 
 def columns_of(values: Any) -> dict[str, Any]:

@@ -75,6 +75,7 @@ from vgd_kernel.model.security.guard import Reach, guard_of
 from vgd_kernel.model.services import ConfigNodes
 
 _EMBEDDED = {"engine": ["sqlite", "duckdb"]}
+_LAST_PART = "Each part of the sequence replaces the table, so only the last remains. Join them."
 _DEFAULT_QUERY = "SELECT 1 AS one"
 
 PREVIEW_ROWS = 20
@@ -455,7 +456,10 @@ def handler(node: Sql, ctx: Context) -> Receive:
             ids = await attempts.before(values, ids)
         results = await connection.run(sql, values, ids)
         attempts.after(ids, results)
-        compared = [name for each in values[:1] for name in suspects(each, sql, database)]
+        if node.if_exists == "replace" and node.transaction == "sequence" and len(msgs) > 1:
+            attempts.add_warnings([_LAST_PART])
+            results[0] = replace(results[0], warnings=[*results[0].warnings, _LAST_PART])
+        compared = [pair for each in values[:1] for pair in suspects(each, sql, database)]
         has_stored = inserts and any(each.changed for each in results)
         if not (compared or has_stored):
             return results
