@@ -207,7 +207,8 @@ class SqliteDriver:
         """Raise `SqlError` if dropping a table would delete or change the rows of another."""
         execute = self._connection.execute
         is_enforced = execute("PRAGMA foreign_keys").get
-        for table, key in execute(_REFERRERS, [name]).fetchall() if is_enforced else ():
+        for row in execute(_REFERRERS, [name]).fetchall() if is_enforced else ():
+            table, key = map(str, row)
             query = f"SELECT 1 FROM {quoted(table)} WHERE {quoted(key)} NOT NULL LIMIT 1"  # noqa: S608 - quoted
             if execute(query).fetchall():
                 raise SqlError(

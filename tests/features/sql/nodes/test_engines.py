@@ -1289,3 +1289,11 @@ def test_a_day_compared_with_a_time_is_named(desk, operator):
         with desk.start(f"SELECT v FROM @_x WHERE v {operator} :w") as live:
             call(live, payload={"w": value})
             assert any("Send only the day" in line.text for line in live.logs()) == is_named
+
+
+def test_documented_differences_in_rounding(desk):
+    query = """SELECT sum(n) / count(*) AS q, CAST(2.7 AS INTEGER) AS c, round(max(x)) AS r
+        FROM payload"""
+    [row] = desk.rows(query, pd.DataFrame({"n": [1, 2], "x": 2.5}))
+    expected = {"sqlite": [1, 2, 3], "duckdb": [1.5, 3, 3]}.get(desk.engine, [1.5, 3, 2])
+    assert [*row.values()] == expected
