@@ -189,4 +189,4 @@ def test_the_canvas_of_a_cell_fits_its_flow(lab: Lab, page: Page) -> None:
         wait_for_kernel(page)
         page.evaluate("window.jupyterapp.commands.execute('notebook:run-all-cells')")
         expect(page.locator(".vgd-cell-box")).to_have_css("height", height)
-        expect(page.locator(".vgd-node-id").first).to_have_attribute("data-text", "out0")
+        expect(page.locator(".vgd-node-label").first).to_have_text("out0")

@@ -54,6 +54,7 @@ def test_column_menus_build_a_report_that_is_named_after_its_source(lab: Lab, pa
     picture(page, "column-menu")
     editor.get_by_role("menuitem", name="is completed").click()
     expect(size).to_have_text("4 rows × 5 columns")
+    expect(grid.get_by_role("rowheader")).to_have_text(["3", "5", "7", "8"])
     choose_step(editor, "Station", "Group", "Sum of Fare")
     expect(grid.get_by_role("cell")).to_have_text(["Airport", "15.0", "Harbour", "21.25"])
 
@@ -75,7 +76,9 @@ def test_steps_from_the_keyboard_are_written_into_the_cell(lab: Lab, page: Page)
     (lab.root / "rides.csv").write_text(RENTALS)
     cell = """from vgd_kernel import Flow
 flow = Flow("rides")
-flow.read_table("rides.csv", name="read").write_table("rides-out.csv", name="write")
+rides = flow.read_table("rides.csv", name="read")
+rides.write_table("rides-out.csv", name="write")
+rides.write_table("rides-copy.csv", name="copy")
 flow"""
     editor = open_canvas(page, lab, write_notebook(lab, "steps.ipynb", cell), "read")
     grid = editor.get_by_test_id("data-grid")
@@ -91,6 +94,7 @@ flow"""
     expect(grid.get_by_role("columnheader", name="Fare")).to_contain_text("text")
     choose_step(editor, "Ride", "Rename…")
     user = Builder(page)
+    expect(user.field("renames.0.to")).to_be_focused()
     user.field("renames.0.to").fill("Trip")
     user.done()
     expect(grid.get_by_role("columnheader", name="Trip")).to_be_visible()
@@ -98,6 +102,9 @@ flow"""
     calls = ["read_table", "sort_rows", "select_columns", "clean_table", "Trip", "write_table"]
     assert sorted(calls, key=code.index) == calls
     expect(editor.get_by_test_id("stale-write")).to_be_visible()
+    expect(editor.get_by_test_id("stale-copy")).to_be_visible()
+    assert "decimal" not in code
+    picture(page, "steps-inserted")
     assert (lab.root / "rides-out.csv").read_text().startswith("Ride,")
 
     use_tool(editor, "auto-update")

@@ -3,7 +3,6 @@
 import { Handle, Position, type NodeProps } from '@xyflow/react';
 import { memo, type CSSProperties, type JSX } from 'react';
 import { nodeLabel } from '../model/labels.js';
-import { chosenId } from '../model/nodeNames.js';
 import { outputLabel } from '../model/palette.js';
 import { useCode } from './code/link.js';
 import { useServices } from './context.js';
@@ -29,7 +28,6 @@ export const FlowNode = memo(function FlowNode({
   const isAtCursor = useCode(host.code, state => state.atCursor.includes(id));
   const { entry, type, inputs, outputs } = data;
   const label = nodeLabel(entry, type);
-  const caption = entry['l'] === false ? '' : chosenId(entry);
   const off = entry['d'] === true;
   const names = ['vgd-node'];
   if (selected) names.push('vgd-selected');
@@ -64,7 +62,6 @@ export const FlowNode = memo(function FlowNode({
           {label}
         </span>
       )}
-      {caption && caption !== label ? <span className="vgd-node-id" data-text={caption} /> : null}
       <EnterButton entry={entry} />
       <RunButton id={id} label={label} />
       <Outputs data={data} />

@@ -3,6 +3,7 @@
 import { useLayoutEffect, useRef, useState, type CSSProperties, type JSX } from 'react';
 import { commandOf } from './commands/index.js';
 import type { MenuSection } from './commands/menus.js';
+import { nodeLabel } from '../model/labels.js';
 import { useEditor, useSnapshot } from './context.js';
 import { useStoredDrafts } from './form/drafts.js';
 import { FormStack } from './form/FormStack.js';
@@ -54,7 +55,9 @@ export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
   const [width, setWidth] = isWide ? wide : usual;
   const kind =
     type?.label ?? (editing?.type.startsWith('subflow:') ? 'subflow node' : editing?.type);
-  const title = panel?.label ?? (kind ? `Edit ${kind}` : 'Edit');
+  const label = editing?.['wires'] ? nodeLabel(editing, type) : kind;
+  const subject = label === kind ? kind : `${label} (${kind})`;
+  const title = panel?.label ?? (kind ? `Edit ${subject}` : 'Edit');
   return (
     <aside
       ref={box}

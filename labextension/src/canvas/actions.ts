@@ -40,7 +40,7 @@ import { arrangedPlaces } from './autoLayout.js';
 import { copySecrets } from './copiedSecrets.js';
 import { sizing, wireId, type CanvasNode, type Wire } from './elements.js';
 import { applyOpenForm } from './form/openForms.js';
-import { untouchedNodes } from './form/untouched.js';
+import { firstFields, untouchedNodes } from './form/untouched.js';
 import { prefersReducedMotion } from './animation.js';
 import { noteUsed } from './palette/preferences.js';
 import { releaseNode } from './focus.js';
@@ -59,12 +59,16 @@ export type Actions = ReturnType<typeof makeActions>;
 interface InitialWiring {
   /** The wire to insert it into. */
   readonly into?: WireEnds | undefined;
+  /** More targets of that wire's output, which follow the new node too. */
+  readonly others?: readonly string[];
   /** The upstream output. */
   readonly from?: { readonly node: string; readonly port: number } | null;
   /** The downstream node. */
   readonly before?: string;
   /** Values in place of its defaults. */
   readonly fields?: JsonObject | undefined;
+  /** The path of the field that gets the focus. */
+  readonly focus?: string | undefined;
 }
 
 /** A placeholder for a missing entry. */
@@ -135,7 +139,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
     add: (
       typeName: string,
       at?: Point,
-      { into, from, before, fields }: InitialWiring = {}
+      { into, others, from, before, fields, focus }: InitialWiring = {}
     ): string | null => {
       const { palette, graph } = now();
       const type = palette.get(typeName);
@@ -169,7 +173,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
         writer.add(entry);
         const hasOutputs = (entry['wires'] as readonly Json[]).length > 0;
         if (into && type.inputs > 0 && hasOutputs)
-          insertIntoWire(writer, id, into, sizing(palette));
+          insertIntoWire(writer, id, into, sizing(palette), others);
         if (from && type.inputs > 0) {
           addWire(writer, { source: from.node, port: from.port, target: id });
         }
@@ -183,6 +187,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       // a junction has no settings, and a comment is written on the canvas
       if (id && type.type !== 'junction' && type.type !== 'comment') {
         if (!fields) untouchedNodes(now().store).add(id);
+        if (focus) firstFields.set(id, focus);
         actions.open(id);
       }
       return id;

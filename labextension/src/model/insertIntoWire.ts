@@ -14,19 +14,21 @@ import { wiresOn } from './wires.js';
 const GAP = 30;
 const GRID = 10;
 
-/** Puts a node into a wire, and makes room for it. */
+/** Puts a node into a wire and into those from its output to `others`, and makes room for it. */
 export function insertIntoWire(
   writer: FlowWriter,
   id: string,
   wire: WireEnds,
-  sizeOf: SizeOf
+  sizeOf: SizeOf,
+  others: readonly string[] = []
 ): void {
-  spliceWire(writer, wire, id);
+  const targets = [wire.target, ...others];
+  for (const target of targets) spliceWire(writer, { ...wire, target }, id);
   const [source, target] = [writer.get(wire.source), writer.get(wire.target)];
   if (!source || !target) return;
   const [before, after] = [boxOf(source, sizeOf), boxOf(target, sizeOf)];
   if (after.x < before.x + before.w) return; // the wire runs backward
-  const row = connected([wire.target], wiresOn(writer.entries(), tabOf(target)), 'down');
+  const row = connected(targets, wiresOn(writer.entries(), tabOf(target)), 'down');
   push(writer, wire.source, id, [], sizeOf);
   push(writer, id, wire.target, row, sizeOf);
 }

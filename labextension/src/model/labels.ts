@@ -1,9 +1,10 @@
 /**
- * Builds a node's label from its name, or from its fields and its type's templates. Mirrors
+ * Builds a node's label from its name or chosen ID, or from its fields and its type's templates. Mirrors
  * `vgd_kernel/model/catalog/labels.py`, which documents the rules.
  */
 
 import { isObject, textOf, type Entry, type Json, type JsonObject } from './entry.js';
+import { chosenId } from './nodeNames.js';
 
 export interface Label {
   readonly text: string;
@@ -41,7 +42,7 @@ export function nodeLabel(entry: Entry, type: LabeledType | undefined): string {
 }
 
 function buildLabel(entry: Entry, type: LabeledType | undefined): string {
-  const own = textOf(entry['name']) || textOf(entry['label']);
+  const own = textOf(entry['name']) || textOf(entry['label']) || chosenId(entry);
   if (!type) return own || entry.type;
   const config = { ...type.defaults, ...entry };
   return (own || firstOf(type.labels, config) || type.label) + firstOf(type.marks, config);

@@ -10,7 +10,8 @@ const ID_FIELDS = new Set('wires z g links scope nodes tools in out status'.spli
 /** The ID by which errors and logs name an unnamed node; empty if it is generated or its type. */
 export function chosenId(entry: Entry): string {
   const isType = entry.id.replace(/-\d+$/, '') === entry.type.replace(/\W+/g, '-');
-  return entry['name'] || isType || GENERATED.test(entry.id) ? '' : entry.id;
+  const namesItsFile = ['notebook', 'job'].includes(entry.type);
+  return !entry['wires'] || namesItsFile || isType || GENERATED.test(entry.id) ? '' : entry.id;
 }
 
 export type Naming = (field: string, value: Json | undefined) => Json | undefined;

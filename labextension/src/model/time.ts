@@ -58,9 +58,13 @@ export function momentOfDay(moment: number, timeZone?: string): string {
   return `${day}, ${timeText(moment, timeZone)}`;
 }
 
-/** The time of day. */
+/** The time of day, on the 24-hour clock that schedules and reports use. */
 export function timeText(moment: number, timeZone?: string): string {
-  return new Date(moment).toLocaleTimeString([], { hour: '2-digit', minute: '2-digit', timeZone });
+  return new Date(moment).toLocaleTimeString([], {
+    timeStyle: 'short',
+    hourCycle: 'h23',
+    timeZone
+  });
 }
 
 /** A span of seconds in its two largest units: "0.4 s", "2 min 5 s", "3 h 10 min". */

@@ -36,7 +36,21 @@ def test_a_table_that_code_has_touched_has_no_lines(tmp_path):
     table = flow.read_table(str(tmp_path / "fares.csv"), types=[{"column": "fare", "type": "text"}])
     code = 'msg["payload"] = msg["payload"][1:].reset_index(drop=True)\nreturn msg'
     table.python(code=code).group_rows(total=col("fare").sum())
-    assert any('"x" in row 2 (index 1)' in each.text for each in logs_of(flow))
+    assert any('"x" in row 2' in each.text for each in logs_of(flow))
+
+
+def test_a_chart_names_lines_and_split_rows_have_none(tmp_path):
+    (tmp_path / "fares.csv").write_text("# export\ntags,fare\na b c d,1\ne,x\nf,3\n")
+    flow = Flow("rows")
+    table = flow.read_table(str(tmp_path / "fares.csv"), types=[{"column": "fare", "type": "text"}])
+    table >> flow.add("plot", id="chart", kind="bar", xColumn="tags", yColumns="fare")
+    split = flow.add("dates and texts", column="tags", action="rows")
+    table >> split
+    split.group_rows(total=col("fare").sum())
+    with flow.run(keep_data=True) as run:
+        run.wait(60)
+        assert '"x" in row 4.' in run.output("chart")["layout"]["title"]["subtitle"]["text"]
+        assert any('"x" in row 5.' in each.text for each in run.logs())
 
 
 def test_the_data_panel_names_types_as_forms_do_and_recognizes_prices_in_text():

@@ -41,7 +41,7 @@ def test_cleaning_takes_the_word_for_an_empty_cell_and_keeps_codes(rule, amounts
     table, warnings = outcome(reading(SALES).clean_table([rule]))
     assert table["amount"].tolist() == amounts
     assert "C13" in table["invoice"].tolist()
-    assert '"open" in row 3 (index 1)' in warnings
+    assert '"open" in row 3' in warnings
 
 
 def test_a_workbook_gets_numeric_cells_beside_the_word():

@@ -195,7 +195,7 @@ async def test_the_offending_row_is_in_the_input_however_far_down(run, tmp_path,
     entries = edited(entries, "convert", code=after_first_write + TO_FLOAT)
     stored = await run(entries)
     rows = stored.nodes["convert"]["errors"][0]["bad_rows"]
-    assert (rows["numbers"], rows["column"]) == ([50_000], "price")
+    assert (rows["numbers"], rows["column"]) == ([50_001], "price")
     assert rows["cells"] == [["thing 50000", "broken"]]
     message = last_input(stored, "convert")
     assert message.msg["payload"].loc[49_999, "price"] == "broken"
@@ -214,7 +214,7 @@ async def test_the_offending_row_is_in_the_input_however_far_down(run, tmp_path,
     [
         (sales(900, bad_row=700), {"onMisfit": "fail"}, 701, ["thing 700", "broken"]),
         (sales(30) + "a,1,extra\n" + "b,2\n" * 30, {"onMisfit": "fail"}, 32, ["a", "1", "extra"]),
-        ("item,price\na,1\nb,one\nc,two\n", {}, 2, ["b", "one"]),
+        ("item,price\na,1\nb,one\nc,two\n", {}, 3, ["b", "one"]),
     ],
     ids=["cell", "long row", "step"],
 )
@@ -231,8 +231,10 @@ async def test_the_errors_of_table_nodes_carry_their_rows(
     (failed,) = stored.broken()
     error = stored.nodes[failed]["errors"][0]
     assert (error["bad_rows"]["numbers"][0], error["bad_rows"]["cells"][0]) == (number, cells)
-    line = number + (failed == "total")  # a step's bad rows do not count the header
-    assert f"row {line}" in error["text"].lower()
+    assert f"row {number}" in error["text"].lower()
+    if failed == "total":
+        ends = [stored.node_data("read").outputs[0], stored.node_data("total").inputs[0]]
+        assert [port.last.jumps for port in ends] == [[[0, 2]]] * 2
 
 
 async def test_a_retry_uses_the_stored_input_and_repeats_no_side_effect(run, tmp_path):

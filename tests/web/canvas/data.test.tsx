@@ -90,7 +90,7 @@ describe('the data panel', () => {
     fireEvent.scroll(grid, { target: { scrollTop: 8_000_000 } });
     await screen.findByText('v999999');
     fireEvent.wheel(grid, { deltaY: -22 * 3 });
-    expect(within(grid).getAllByRole('rowheader').at(-1)?.textContent).toBe('999997');
+    expect(within(grid).getAllByRole('rowheader').at(-1)?.textContent).toBe('999998');
     expect(asked('data.rows').map(args => args?.['start'])).toEqual([0, 999_900]);
     expect(within(grid).getAllByRole('row').length).toBeLessThan(20);
     expect(screen.getByTestId('data-size').textContent).toBe('1,000,000 rows × 2 columns');

@@ -429,9 +429,15 @@ class Signature:
     def _with_written_rows(self, entry: Entry, key: str) -> Entry:
         for parameter in (each for each in self.parameters.values() if key in each.keys):
             with suppress(*_UNREADABLE):
-                complete = self.cls.parse(entry).to_raw()
+                node = self.cls.parse(entry)
+                complete = node.to_raw()
                 pairs = zip(entry[key], complete[key], strict=True)
-                rows = parameter.write(parameter.read(complete))[key]
+                value = parameter.read(complete)
+                if value == complete[key]:  # they are written as dicts, which need no defaults
+                    own = node.model_dump(mode="json", by_alias=True, exclude_defaults=True)
+                    firsts = (dict([*row.items()][:1]) for row in value)
+                    value = [a | b for a, b in zip(firsts, own[key], strict=True)]
+                rows = parameter.write(value)[key]
                 is_known = all(row.keys() <= full.keys() for row, full in pairs)
                 if is_known and (simpler := self._if_equivalent(entry, {key: rows})):
                     return simpler

@@ -79,7 +79,8 @@ def reported_name(entry: Mapping[str, Any], cls: type[Node] | None) -> str:
     id, label = str(entry["id"]), redact(node_label(entry, cls))
     stem = re.sub(r"\W+", "-", str(entry["type"]))
     has_label = cls is not None and label != (cls.spec.label or cls.spec.type)
-    if has_label and re.fullmatch(rf"{stem}(-\d+)?", id):  # as Python code numbers its nodes
+    is_numbered = re.fullmatch(rf"{stem}(-\d+)?", id)  # as Python code numbers its nodes
+    if (has_label and is_numbered) or (cls and cls.spec.step):  # a step's label names its file
         return str(entry.get("name") or label)
     return display_name(id, str(entry.get("name") or ""), label)
 

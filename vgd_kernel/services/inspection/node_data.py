@@ -8,7 +8,7 @@ also take the ``ref`` of a message, which ``data.node`` lists.
 | question | answer |
 | --- | --- |
 | ``data.node`` | inputs, outputs, errors and the displayed chart, with a preview of each message |
-| ``data.table`` | the size and the columns of a payload that is a table |
+| ``data.table`` | the size, columns and lines in the file of a payload that is a table |
 | ``data.rows`` | a window of its rows and columns, sorted and searched |
 | ``data.column`` | the statistics of one column |
 | ``data.get``, ``data.text``, ``data.bundle`` | a part of a message, as ``value.*`` returns it |
@@ -31,6 +31,7 @@ from vgd_kernel.model.message import READ_FROM, Message
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.values.deferred import Deferred, computed
 from vgd_kernel.model.values.preview import picture_type, preview
+from vgd_kernel.model.values.row_numbers import Jumps, jumps_of
 from vgd_kernel.model.values.serialize import MARK, to_jsonable
 from vgd_kernel.services.inspection import values
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
@@ -47,6 +48,7 @@ class RetainedMessage:
         time_s: When it was sent, in seconds since the epoch.
         omitted: A sentence that says what the copy lacks; empty if it is whole.
         is_shared: It holds an object that could not be copied, and may have changed since.
+        jumps: The lines of its table, if they were stored with it.
     """
 
     msg: Message
@@ -54,6 +56,7 @@ class RetainedMessage:
     time_s: float = 0.0
     omitted: str = ""
     is_shared: bool = False
+    jumps: Jumps = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -209,7 +212,10 @@ class DataQuestions:
         return DeferredView(payload) if isinstance(payload, Deferred) else TableView(payload)
 
     async def _table(self, node: str, ref: str) -> dict[str, Any]:
-        return await asyncio.to_thread(self._view(node, ref).describe)
+        message, sender = self.find(node, ref), ref.partition("/")[2].rsplit("/", 3)[0]
+        jumps = message.jumps or jumps_of(sender or node, message.msg)
+        shape = await asyncio.to_thread(self._view(node, ref).describe)
+        return shape | ({"jumps": [list(jump) for jump in jumps]} if jumps else {})
 
     async def _rows(
         self,

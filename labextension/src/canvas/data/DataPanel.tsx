@@ -47,7 +47,8 @@ export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | n
   const node = path ? runningId(path) : '';
   const isOpen = ui.dataPanel === 'open' && ui.panel !== 'form';
   const isWaiting = ui.dataPanel === 'hidden' && ui.panel !== 'form';
-  const { data, reason } = useNodeData(isOpen || isWaiting ? node : '');
+  const drawn = path?.[0]?.id ?? '';
+  const { data, reason, wasStale = false } = useNodeData(isOpen || isWaiting ? node : '', drawn);
   const [chosen, setChosen] = useState<View | null>(null);
   const [chosenHeight, setHeight] = useState<number | null>(null);
   const height = chosenHeight ?? HEIGHT;
@@ -203,7 +204,7 @@ export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | n
       </header>
       {!isOpen ? null : data && entry ? (
         <>
-          <StaleDataNote id={path?.[0]?.id ?? entry.id} />
+          <StaleDataNote id={drawn} wasStale={wasStale} />
           {[reason, data.note].filter(Boolean).map(text => (
             <p key={text} className="vgd-data-note">
               {text}

@@ -1,7 +1,7 @@
 /** A virtualized table that renders and fetches only the visible rows and columns. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
-import { counted, grouped, type TableColumn } from '../../model/nodeData.js';
+import { counted, grouped, rowNumber, type Jumps, type TableColumn } from '../../model/nodeData.js';
 import { Icon } from '../icons.js';
 import { renderSlot, SLOTS, type TableOrigin } from '../slots.js';
 import { useStable } from '../stable.js';
@@ -36,6 +36,7 @@ interface GridProps {
 interface Shape {
   readonly rows: number;
   readonly columns: readonly TableColumn[];
+  readonly jumps?: Jumps;
 }
 
 export function Grid(props: GridProps): JSX.Element {
@@ -70,7 +71,7 @@ function Body(props: GridProps & Shape): JSX.Element {
     (_, at) => first + at
   );
 
-  let end = 24 + CHARACTER * Math.max(4, String(props.rows).length);
+  let end = 24 + CHARACTER * Math.max(4, String(rowNumber(props.rows, props.jumps)).length);
   const labelWidth = end;
   const placed = columns.map((column, at) => {
     const length = Math.max(column.name.length + 4, rows.lengths.get(at) ?? 0);
@@ -147,8 +148,13 @@ function Body(props: GridProps & Shape): JSX.Element {
           <div style={{ width: end, minWidth: '100%', height: height + travel }}>
             <div className="vgd-grid-view" style={{ height }}>
               <div role="row" aria-rowindex={1} className="vgd-grid-head">
-                <div role="columnheader" className="vgd-grid-label" style={{ width: labelWidth }}>
-                  index
+                <div
+                  role="columnheader"
+                  className="vgd-grid-label"
+                  style={{ width: labelWidth }}
+                  title={props.jumps ? 'The line in the file' : 'The pandas index plus 1'}
+                >
+                  row
                 </div>
                 {shown.map(each => {
                   const { at, name, type, kind, style, is_index: isIndex } = each;
@@ -197,7 +203,7 @@ function Body(props: GridProps & Shape): JSX.Element {
               {shownRows.map(row => (
                 <div key={row} role="row" aria-rowindex={row + 2}>
                   <div role="rowheader" className="vgd-grid-label" style={{ width: labelWidth }}>
-                    {rows.label(row)}
+                    {rows.label(row) && rowNumber(Number(rows.label(row)), props.jumps)}
                   </div>
                   {shown.map(({ at, kind, style }) => {
                     const cell = rows.cell(row, at) ?? '';

@@ -5,6 +5,7 @@ import { isObject } from '../../model/entry.js';
 import type { NodeData } from '../../model/nodeData.js';
 import { reasonOf } from '../../model/reason.js';
 import { useEditor } from '../context.js';
+import { freshnessOf } from '../overlay/Freshness.js';
 
 /** The minimum time between requests. */
 const PAUSE_MS = 800;
@@ -13,10 +14,15 @@ interface Answer {
   readonly data: NodeData | null;
   /** Why the last request failed; empty if it did not. */
   readonly reason: string;
+  /** The node was stale when the data was requested. */
+  readonly wasStale?: boolean;
 }
 
-/** @param node The node's ID in the run. If it is empty, nothing is fetched. */
-export function useNodeData(node: string): Answer {
+/**
+ * @param node The node's ID in the run. If it is empty, nothing is fetched.
+ * @param drawn The ID of the node, or of its outermost subflow instance.
+ */
+export function useNodeData(node: string, drawn = node): Answer {
   const { host, live } = useEditor();
   const [answer, setAnswer] = useState<Answer & { readonly node: string }>();
   useEffect(() => {
@@ -27,6 +33,7 @@ export function useNodeData(node: string): Answer {
       state.isDue = state.isBusy;
       if (state.isBusy) return;
       state.isBusy = true;
+      const wasStale = freshnessOf(live).stale.has(drawn);
       let next: Answer;
       try {
         const data: unknown = await host.ask('data.node', { node });
@@ -37,7 +44,7 @@ export function useNodeData(node: string): Answer {
         next = { data: null, reason: isOld ? 'Upgrade the worker to see its data here.' : reason };
       }
       if (state.isOver) return;
-      setAnswer({ ...next, node });
+      setAnswer({ ...next, node, wasStale });
       timer = setTimeout(() => {
         state.isBusy = false;
         if (state.isDue) void ask();
@@ -50,6 +57,6 @@ export function useNodeData(node: string): Answer {
       clearTimeout(timer);
       unsubscribe();
     };
-  }, [host, live, node]);
+  }, [host, live, node, drawn]);
   return answer?.node === node ? answer : { data: null, reason: node ? 'Loading…' : '' };
 }

@@ -11,7 +11,7 @@ import { FormContext, type Draft, type FormScope } from './form.js';
 import { useOpenForm } from './openForms.js';
 import { partsOf } from './parts/index.js';
 import { NextSteps } from './NextSteps.js';
-import { untouchedNodes } from './untouched.js';
+import { firstFields, untouchedNodes } from './untouched.js';
 import { reasonOf } from '../../model/reason.js';
 import { renderSlot, SLOTS } from '../slots.js';
 
@@ -50,11 +50,12 @@ export function NodeForm(props: NodeFormProps): ReactNode {
   useEffect(() => {
     if (!hidden) {
       form.current?.closest('.vgd-cell-box')?.scrollIntoView({ block: 'nearest' }); // it has grown
-      form.current
-        ?.querySelector<HTMLElement>('.vgd-panel-body input, .vgd-panel-body select, textarea')
-        ?.focus();
+      const find = (selector: string) => form.current?.querySelector<HTMLElement>(selector);
+      const first = find(`[data-testid="field-${firstFields.get(entry.id) ?? ''}"]`);
+      firstFields.delete(entry.id);
+      (first ?? find('.vgd-panel-body input, .vgd-panel-body select, textarea'))?.focus();
     }
-  }, [hidden]);
+  }, [hidden, entry.id]);
   const scope = useMemo<FormScope>(
     () => ({
       entry,

@@ -9,3 +9,6 @@ export function untouchedNodes(store: FlowStore): Set<string> {
   byStore.set(store, ids);
   return ids;
 }
+
+/** The field that remains to be filled in, by the ID of a node whose form is about to open. */
+export const firstFields = new Map<string, string>();

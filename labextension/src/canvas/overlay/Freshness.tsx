@@ -14,7 +14,7 @@ const TITLES = {
 };
 
 /** The marks are about runs in the kernel, so a deployment shows none. */
-function freshnessOf(live: LiveStore): FreshnessFrame {
+export function freshnessOf(live: LiveStore): FreshnessFrame {
   const { running, where } = live.state();
   return running && where === 'deployment' ? NO_FRESHNESS : live.freshness();
 }
@@ -28,9 +28,9 @@ function useMark(id: string): keyof typeof TITLES | undefined {
   );
 }
 
-/** Warns in the data panel that the data is out of date. */
-export function StaleDataNote({ id }: { readonly id: string }): JSX.Element | null {
-  return useMark(id) === 'stale' ? (
+/** Warns in the data panel that the data is stale, until it shows the new data. */
+export function StaleDataNote(props: { id: string; wasStale: boolean }): JSX.Element | null {
+  return useMark(props.id) === 'stale' || props.wasStale ? (
     <p className="vgd-data-note" data-testid="data-stale">
       <strong>Stale data.</strong> {TITLES.stale}
     </p>

@@ -130,7 +130,7 @@ def test_a_calculation_needs_no_expression_and_names_divisions_by_zero():
     assert cells(result("add column", SALES, left="qty", number="1,5")["result"])[0] == 6
     node = step("add column", left="a", operator="/", right="b")
     assert node.apply({"a": [1, 2], "b": [1, 0]})[1] == [
-        'Division by zero in column "result": "inf" in row 2 (index 1).'
+        'Division by zero in column "result": "inf" in row 2.'
     ]
 
 
@@ -340,8 +340,7 @@ def test_a_text_among_numbers_is_named_by_the_row_that_it_was_read_in(type, fiel
     frame, warnings = step(type, **fields).apply(table)
     assert warnings == [
         (
-            'Column "qty" has 1 value that cannot be parsed as a number: "n/a" in row 3 '
-            "(index 2). "
+            'Column "qty" has 1 value that cannot be parsed as a number: "n/a" in row 3. '
             "It is treated as missing."
         )
     ]

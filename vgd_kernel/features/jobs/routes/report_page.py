@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from datetime import UTC, datetime
 from urllib.parse import urlencode
 
 from tornado.template import Template
 
-from vgd_kernel.features.jobs.model import Job, JobRun, utc_text
+from vgd_kernel.features.jobs.model import Job, JobRun
 
 POLICY = "sandbox allow-scripts allow-downloads allow-popups"
 """A report may contain its author's scripts, so it gets its own origin without any login."""
@@ -100,4 +101,6 @@ def no_report_page(text: str) -> bytes:
 
 
 def _when(run: JobRun) -> str:
-    return utc_text(run.finished or run.scheduled)
+    """Format the time of a run as the report below the header does."""
+    moment = datetime.fromtimestamp(run.finished or run.scheduled, UTC)
+    return f"{moment.day} {moment:%B %Y, %H:%M %Z}"

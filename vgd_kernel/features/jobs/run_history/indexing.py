@@ -32,6 +32,7 @@ from vgd_kernel.model.errors import BadRows
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.telemetry.events import StatusChanged, shown_status
 from vgd_kernel.model.values.deferred import Deferred
+from vgd_kernel.model.values.row_numbers import jumps_of, row_number
 from vgd_kernel.model.values.serialize import to_jsonable, to_line
 from vgd_kernel.services.inspection.snapshots import Snapshot
 
@@ -123,7 +124,7 @@ class Indexer:
                     self._once("rows", failure, self._bad_rows)
                 node["failed"] = self._side(samples, record.failed if samples else 0)
             if "outputs" not in node:
-                node["outputs"] = self._outputs(node, record, is_whole=False)
+                node["outputs"] = self._outputs(id, node, record, is_whole=False)
             failures = sorted(record.failures, key=lambda failure: failure.is_caught)
             node["errors"] += [self._error(failure) for failure in failures[:MAX_TEXTS]]
             node["result"] = self._result(node, record, with_digest=is_final)
@@ -208,15 +209,17 @@ class Indexer:
         self._room = min(self._room, UPSTREAM_BYTES)
         for id in self._graph.upstream(broken):
             if id in nodes and id in records:
-                nodes[id]["outputs"] = self._outputs(nodes[id], records[id], is_whole=True)
+                nodes[id]["outputs"] = self._outputs(id, nodes[id], records[id], is_whole=True)
 
-    def _outputs(self, node: Json, record: NodeRecord, *, is_whole: bool) -> list[Json]:
+    def _outputs(self, id: str, node: Json, record: NodeRecord, *, is_whole: bool) -> list[Json]:
         return [
-            self._side(record.outputs.get(port, []), count, is_whole=is_whole)
+            self._side(record.outputs.get(port, []), count, is_whole=is_whole, node=id)
             for port, count in enumerate(node["sent"])
         ]
 
-    def _side(self, samples: Sequence[Sample], count: int, *, is_whole: bool = False) -> Json:
+    def _side(
+        self, samples: Sequence[Sample], count: int, *, is_whole: bool = False, node: str = ""
+    ) -> Json:
         limit = SAMPLE_MESSAGES if self._sample_bytes < SAMPLE_TOTAL_BYTES else 1
         has_all = is_whole and len(samples) >= count
         encoded = [
@@ -230,7 +233,7 @@ class Indexer:
             {
                 "number": sample.number, "time": sample.time_s, "sender": sample.sender,
                 "port": sample.port, "rows": sample.rows, "omitted": omitted,
-            }
+            } | _lines(node or sample.sender, sample)
             for sample, _, omitted in encoded
         ]  # fmt: skip
         value = self._sides.get(key, "")
@@ -290,14 +293,15 @@ class Indexer:
         rows = failure.bad_rows or quoted_rows(failure.text, payload)
         if rows is None:
             return None
-        table = rows.table
-        if failure.sample is not None:
-            self._offending[id(failure.sample)] = table
+        table, sample = rows.table, failure.sample
+        if sample is not None:
+            self._offending[id(sample)] = table
+        jumps = jumps_of(sample.sender, sample.copy.msg) if sample else ()
         return {
             "count": rows.count,
             "column": redact(rows.column),
             "columns": [redact(str(name)) for name in table.columns],
-            "numbers": [int(label) + 1 for label in table.index],
+            "numbers": [row_number(int(label), jumps) for label in table.index],
             "cells": [
                 [_text(str(cell), 200) if is_set else "" for cell, is_set in zip(*row, strict=True)]
                 for row in zip(table.to_numpy(object), table.notna().to_numpy(), strict=True)
@@ -364,7 +368,14 @@ def _text(text: str, limit: int = _MAX_TEXT) -> str:
 
 MAX_ROWS = 20
 
+_MAX_JUMPS = 1000
 _QUOTED = re.compile(r"""(?<!\w)(?:'([^'\n]{1,200})'|"([^"\n]{1,200})")""")
+
+
+def _lines(sender: str, sample: Sample) -> Json:
+    """Return the lines of a sample's table, unless they would bloat the index."""
+    jumps = jumps_of(sender, sample.copy.msg)
+    return {"jumps": [list(jump) for jump in jumps]} if 0 < len(jumps) <= _MAX_JUMPS else {}
 
 
 def quoted_rows(text: str, payload: Any) -> BadRows | None:

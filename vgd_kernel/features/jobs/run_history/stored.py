@@ -239,4 +239,5 @@ def _retained(facts: Mapping[str, Any], msg: Message) -> RetainedMessage:
     omitted, payload = facts["omitted"], msg.get("payload")
     if omitted and facts["rows"] and hasattr(payload, "__len__") and len(payload) < facts["rows"]:  # type: ignore[arg-type]
         omitted = f"This is a sample of {len(payload):,} of {facts['rows']:,} rows."  # type: ignore[arg-type]
-    return RetainedMessage(_visible(msg), facts["number"], facts["time"], omitted)
+    jumps = facts.get("jumps", ())
+    return RetainedMessage(_visible(msg), facts["number"], facts["time"], omitted, jumps=jumps)

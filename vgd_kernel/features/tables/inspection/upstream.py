@@ -10,10 +10,10 @@ from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.planning.compile import NodePlan, Plan
-from vgd_kernel.features.tables.nodes._file_rows import KEEP_INDEX, renumber
+from vgd_kernel.features.tables.nodes._file_rows import keeps_index, renumber, renumber_chart
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.preview import PREVIEW_ROWS, Arrival, Preview, Previews
-from vgd_kernel.model.catalog.labels import node_label
+from vgd_kernel.model.catalog.labels import node_label, reported_name
 from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.errors import ExpressionError, FlowError
 from vgd_kernel.model.message import Message
@@ -22,6 +22,7 @@ from vgd_kernel.model.runtime.notebook_variables import Variables
 from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.model.security.confinement_rules import check_allowed
 from vgd_kernel.model.values.deferred import is_deferred
+from vgd_kernel.model.values.row_numbers import jumps_in
 from vgd_kernel.nodes.common.notebook_variable import NotebookVariable
 from vgd_kernel.services.pins import read_pin
 from vgd_kernel.services.variables import Snapshots
@@ -185,13 +186,16 @@ class Upstream:
                 arrivals = [self._with_located_file(arrival) for arrival in arrivals]
         assert isinstance(config, Previews), "only nodes with a preview are asked"
         lines = arrivals[0].lines if len(arrivals) == 1 else ()
+        jumps = jumps_in(lines)
         try:
             preview = config.preview(arrivals)
         except ExpressionError as error:
-            error.args = (renumber(str(error), lines),)
+            error.args = (renumber(str(error), jumps),)
             raise
-        self._lines[node.id] = lines if config.spec.type in KEEP_INDEX else preview.lines
-        preview = replace(preview, notes=[renumber(note, lines) for note in preview.notes])
+        self._lines[node.id] = lines if keeps_index(config) else preview.lines
+        notes = [renumber(note, jumps) for note in preview.notes]
+        figure = preview.figure and renumber_chart(preview.figure, jumps)
+        preview = replace(preview, notes=notes, figure=figure)
         table = preview.table
         return (
             preview if table is None else replace(preview, table=functions()["as_objects"](table))
@@ -245,7 +249,8 @@ class Upstream:
             except UnapprovedAddressError:
                 raise
             except FlowError as error:
-                raise FlowError(f"The upstream step “{_label(node)}” failed: {error}") from None
+                name = reported_name(node.entry, None if node.config is None else type(node.config))
+                raise FlowError(f"The upstream step “{name}” failed: {error}") from None
             self.is_cut |= preview.is_cut
             ports = preview.ports or [preview.figure if preview.table is None else preview.table]
             self._results[node.id] = (arrivals[0].msg if arrivals else {}), ports

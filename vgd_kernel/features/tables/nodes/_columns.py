@@ -213,7 +213,7 @@ def converted(table: Table, name: str, code: str, noun: str, advice: str, field:
 
 
 def cells(column: pd.Series[Any], mask: Any) -> str:
-    """Return ``"n/a" in row 3 (index 2)`` for the first cells in a boolean mask.
+    """Return ``"n/a" in row 3`` for the first cells in a boolean mask.
 
     Steps keep the index, so rows have the numbers that they had when the table was read.
     """
@@ -221,14 +221,9 @@ def cells(column: pd.Series[Any], mask: Any) -> str:
     named = []
     for place in places[:_NAMED_CELLS]:
         row = column.index[place] if column.index.dtype.kind in "iu" else place
-        named.append(f'"{str(column.iloc[place])[:40]}" in {row_name(row)}')
+        named.append(f'"{str(column.iloc[place])[:40]}" in row {row + 1}')
     rest = len(places) - _NAMED_CELLS
     return ", ".join(named) + (f" and {rest:,} more" if rest > 0 else "")
-
-
-def row_name(index: int) -> str:
-    """Name a row by its 1-based number and by the index that pandas shows."""
-    return f"row {index + 1} (index {index})"
 
 
 def _type_error(table: Table, name: str, expected: str, advice: str, field: str) -> FieldError:

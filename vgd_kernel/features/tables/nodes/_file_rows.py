@@ -7,49 +7,41 @@ so the lines are used only if nothing but such steps lies between a step and its
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping
+from typing import Any
 
-from vgd_kernel.model import Context, Message
+from vgd_kernel.model import Context, Message, Node
 from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.values.row_numbers import Jumps, jumps_of, row_number
 
-_ROW = re.compile(r"\brow \d+ \(index (\d+)\)")
-KEEP_INDEX = frozenset({
+_ROW = re.compile(r'(" in row |, starting at row )(\d+)')
+_KEEP_INDEX = frozenset({
     "add column", "check table", "clean table", "dates and texts", "filter rows", "select columns",
     "sort rows", "unique rows",
 })  # fmt: skip
 
-_MAX_READINGS = 64
-_lines: dict[tuple[str, str], Sequence[int]] = {}
-"""The line of each row of the latest readings, by the IDs of the reader and the message."""
+
+def keeps_index(node: Node) -> bool:
+    """Return whether each row that a node sends has the index that it arrived with."""
+    splits_rows = node.spec.type == "dates and texts" and getattr(node, "action", "") == "rows"
+    return node.spec.type in _KEEP_INDEX and not splits_rows
 
 
-def note_lines(ctx: Context, msg: Message, lines: Sequence[int]) -> None:
-    """Record the lines of the table that a reader sends; empty if it has none."""
-    _lines[ctx.id, str(msg.get("_msgid"))] = lines
-    for key in list(_lines)[:-_MAX_READINGS]:
-        _lines.pop(key, None)
+def input_jumps(ctx: Context, msg: Message) -> Jumps:
+    """Return the lines of the table that a node has received from its only sender."""
+    senders = platform(ctx).senders
+    return jumps_of(senders[0][0], msg) if len(senders) == 1 else ()
 
 
-def with_lines(ctx: Context, msg: Message, text: str) -> str:
-    """Return a step's warning or error with the file's line in each `_columns.row_name`."""
-    if not _ROW.search(text):
-        return text
-    nodes = platform(ctx).upstream()
-    senders = nodes[ctx.id].senders
-    for _ in nodes:  # wires may form a loop
-        config = nodes[senders[0]].config if len(senders) == 1 else None
-        if config is None or config.spec.type not in KEEP_INDEX:
-            break
-        senders = nodes[senders[0]].senders
-    lines = _lines.get((senders[0], str(msg.get("_msgid"))), ()) if len(senders) == 1 else ()
-    return renumber(text, lines)
+def renumber(text: str, jumps: Jumps) -> str:
+    """Return a step's warning or error with lines for its rows, which count from 1."""
+    return _ROW.sub(lambda row: f"{row[1]}{row_number(int(row[2]) - 1, jumps)}", text)
 
 
-def renumber(text: str, lines: Sequence[int]) -> str:
-    """Return a text in which each `_columns.row_name` is replaced by its line, if it has one."""
-
-    def renumbered(match: re.Match[str]) -> str:
-        index = int(match[1])
-        return f"row {lines[index]}" if index < len(lines) else match[0]
-
-    return _ROW.sub(renumbered, text)
+def renumber_chart(figure: Mapping[str, Any], jumps: Jumps) -> dict[str, Any]:
+    """Return a figure with lines in its subtitle, which warns of bad cells."""
+    title = figure.get("layout", {}).get("title", {})
+    if not jumps or "subtitle" not in title:
+        return dict(figure)
+    title = title | {"subtitle": {"text": renumber(title["subtitle"]["text"], jumps)}}
+    return {**figure, "layout": figure["layout"] | {"title": title}}

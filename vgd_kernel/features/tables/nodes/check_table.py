@@ -8,7 +8,7 @@ from typing import Any, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._columns import bad_rows, read_number, row_name
+from vgd_kernel.features.tables.nodes._columns import bad_rows, read_number
 from vgd_kernel.features.tables.nodes._expression import operate
 from vgd_kernel.features.tables.nodes._expression_functions import is_empty
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value
@@ -201,7 +201,7 @@ class CheckTable(TableStep):
         details = "; ".join(
             f"{text} in {counted(flags.sum(), 'row')}" for text, flags in failed.items()
         )
-        first = row_name(rows.table.index[0])
+        first = f"row {rows.table.index[0] + 1}"
         seen = f"{counted(rows.count, 'row')} failed the check, starting at {first}: {details}."
         if self.action == "fail":
             error = ExpressionError(f"{seen} Fix the data, or route bad rows to the second output.")

@@ -91,6 +91,8 @@ class DatesAndTexts(TableStep):
             Label("{part} of {column}", {"action": ["part"]}),
             Label("{column} by {period}", {"action": ["period"]}),
             Label("split {column} into rows", {"action": ["rows"]}),
+            Label("Title Case {column}", {"action": ["title"]}),
+            Label("{action}case {column}", {"action": ["lower", "upper"]}),
             Label("{action} {column}"),
         ),
         form={

@@ -12,7 +12,6 @@ from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._file_rows import note_lines
 from vgd_kernel.features.tables.nodes._formats.options import (
     ColumnType,
     DateOrder,
@@ -49,6 +48,7 @@ from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.runtime.reuse import Reuse, reuse_of
 from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.model.services import BranchJoiner
+from vgd_kernel.model.values.row_numbers import jumps_in, note_jumps
 
 _DECIMALS = {"": "Automatic", ".": "point: 1,234.5", ",": "comma: 1.234,5"}
 _ORDERS = {"": "Automatic", "dmy": "day first", "mdy": "month first", "ymd": "year first"}
@@ -389,7 +389,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
             ticks.cancel()
         ctx.report_ready()
         _report_reading(ctx, reading, began_s)
-        note_lines(ctx, msg, reading.lines)
+        note_jumps(ctx.id, msg, jumps_in(reading.lines))
         msg["payload"] = reading.frame
         await convert_payload(msg, keeps_arrow=platform(ctx).may_defer)
         if name:

@@ -109,7 +109,9 @@ class Report(Node):
     decimal: Literal[".", ","] = Field(default=".", title="Number format")
     pdf: bool = Field(default=False, title="Also save as PDF")
     path: Text = text_field(
-        title="File", description="For example, reports/sales-{date}. Leave empty to use the title."
+        title="File",
+        description="For example, reports/sales-{date}. If empty, the title is used, and a job "
+        "writes only to the folder of its run.",
     )
     wait: float = Field(
         default=30,

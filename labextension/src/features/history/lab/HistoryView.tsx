@@ -113,11 +113,7 @@ function Run(props: RunProps): JSX.Element {
           />
         </div>
       ) : rows ? (
-        <BadRows
-          rows={rows}
-          node={labelOf(id) ?? node.name}
-          isIndexed={node.errors.some(({ text }) => text.includes('(index '))}
-        />
+        <BadRows rows={rows} node={labelOf(id) ?? node.name} />
       ) : node?.warnings.length ? (
         <p className="vgd-history-note" data-testid="history-warnings">
           {node.warnings.join(' ')}
@@ -158,16 +154,14 @@ function hostOf(still: Host, api: Api, path: readonly string[]): Host {
   };
 }
 
-/** A step's error names rows by their index, as the data panel does; a reader's by their line. */
-function BadRows(props: { rows: Rest.BadRows; node: string; isIndexed: boolean }): JSX.Element {
-  const { rows, node, isIndexed } = props;
+function BadRows({ rows, node }: { rows: Rest.BadRows; node: string }): JSX.Element {
   return (
     <div className="vgd-history-strip" data-testid="bad-rows">
       <strong>{badRowsText(rows, node)}</strong>
       <table className="vgd-history-rows">
         <thead>
           <tr>
-            {[isIndexed ? 'Index' : 'Row', ...rows.columns].map((name, index) => (
+            {['Row', ...rows.columns].map((name, index) => (
               <th key={index} scope="col">
                 {name}
               </th>
@@ -177,9 +171,7 @@ function BadRows(props: { rows: Rest.BadRows; node: string; isIndexed: boolean }
         <tbody>
           {rows.cells.map((cells, row) => (
             <tr key={row}>
-              <th scope="row">
-                {((rows.numbers[row] ?? 0) - Number(isIndexed)).toLocaleString('en-US')}
-              </th>
+              <th scope="row">{rows.numbers[row]}</th>
               {cells.map((cell, index) => (
                 <td key={index} data-bad={rows.columns[index] === rows.column}>
                   {cell}

@@ -58,7 +58,9 @@ export function ScheduleDialog(): JSX.Element {
       }
     >
       <p className="vgd-description vgd-form-intro">
-        The current flow is saved, and scheduled runs use the saved file. Times are in {ZONE}.
+        The current flow is saved, and scheduled runs use the saved file. Times are in {ZONE}. Each
+        run writes its report to its own folder in runs/, and also to the report’s File if that is
+        set.
       </p>
       <SchedulePicker
         trigger={trigger}

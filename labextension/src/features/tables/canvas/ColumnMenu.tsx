@@ -47,7 +47,7 @@ export function ColumnMenu({ origin, column, columns, args }: ColumnToolProps): 
   );
 }
 
-/** Inserts the step into the table's wire, or starts a branch if there is not exactly one. */
+/** Inserts the step between the table's node and all that follow it, or starts a branch. */
 function addStep(scope: Scope, step: Step, origin: TableOrigin, branches: boolean): void {
   const { actions, palette, snapshot, ui } = scope;
   const source = snapshot.byId.get(origin.node);
@@ -58,12 +58,15 @@ function addStep(scope: Scope, step: Step, origin: TableOrigin, branches: boolea
     return;
   }
   const { port } = origin;
-  const [target, ...others] = origin.target ? [origin.target] : (wiresOf(source)[port] ?? []);
   const at = { x: Number(source['x']), y: Number(source['y']) };
+  const offset = (id: string): number => Math.abs(Number(snapshot.byId.get(id)?.['y']) - at.y);
+  const targets = origin.target ? [origin.target] : (wiresOf(source)[port] ?? []);
+  const [target, ...others] = targets.toSorted((one, other) => offset(one) - offset(other));
   const wiring =
-    target && others.length === 0 && !branches
-      ? { into: { source: source.id, port, target }, at }
+    target && !branches
+      ? { into: { source: source.id, port, target }, others, at }
       : { from: { node: source.id, port } };
-  actions.append(builtinName(palette, step.type), { ...wiring, fields: step.fields });
-  if (!step.isIncomplete) ui.set({ editing: null, panel: ui.panel });
+  const { fields, focus } = step;
+  actions.append(builtinName(palette, step.type), { ...wiring, fields, focus });
+  if (!focus) ui.set({ editing: null, panel: ui.panel });
 }

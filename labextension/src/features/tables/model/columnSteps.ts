@@ -7,8 +7,8 @@ export interface Step {
   readonly label: string;
   readonly type: string;
   readonly fields: JsonObject;
-  /** The user has to enter something, so the form opens. */
-  readonly isIncomplete?: boolean;
+  /** The path of a field that the user has to fill in. The form opens there. */
+  readonly focus?: string;
 }
 
 export interface StepChoice {
@@ -40,16 +40,17 @@ export function stepsFor(
     type: 'sort rows',
     fields: { by: [{ column: name, order }] }
   }));
-  const select = (fields: JsonObject, isIncomplete: boolean): Step[] => [
-    { label: '', type: 'select columns', fields, isIncomplete }
+  const select = (fields: JsonObject, focus = ''): Step[] => [
+    { label: '', type: 'select columns', fields, focus }
   ];
-  const rename = select({ renames: [{ column: name, to: name }] }, true);
-  const remove = select({ action: 'drop', columns: [name] }, false);
+  const rename = select({ renames: [{ column: name, to: name }] }, 'renames.0.to');
+  const remove = select({ action: 'drop', columns: [name] });
   const chart = [{ label: '', type: 'plot', fields: chartOf(column, partners) }];
   return [
     { id: 'filter', label: 'Filter', icon: 'filter', steps: filters(column, values) },
     { id: 'sort', label: 'Sort', icon: 'sort', steps: sorts },
     { id: 'group', label: 'Group', icon: 'group', branches: true, steps: groups(column, partners) },
+    { id: 'clean', label: 'Clean', icon: 'check', steps: cleanings(column) },
     { id: 'rename', label: 'Rename…', icon: 'pencil', steps: rename },
     { id: 'type', label: 'Change type', icon: 'change', steps: conversions(column) },
     { id: 'remove', label: 'Remove', icon: 'trash', steps: remove },
@@ -62,7 +63,7 @@ function filters(column: TableColumn, values: readonly string[]): Step[] {
     label,
     type: 'filter rows',
     fields: { rules: [{ column: column.name, test, value, value2: '', values: [] }] },
-    isIncomplete: label.endsWith('…')
+    focus: label.endsWith('…') ? 'rules.0.value' : ''
   });
   const tests = ['text', 'boolean'].includes(typeOf(column))
     ? [step('is…', '=='), step('contains…', 'contains')]
@@ -82,9 +83,9 @@ function groups(column: TableColumn, partners: readonly TableColumn[]): Step[] {
     type: 'group rows',
     fields: {
       by: [key],
-      summaries: [{ function: summary, column: of, name: '', fraction: 0.5, other: '' }]
+      summaries: [{ function: summary, column: of }]
     },
-    isIncomplete: label.endsWith('…')
+    focus: label.endsWith('…') ? 'summaries.0.function' : ''
   });
   const { name } = column;
   const sums = partners
@@ -95,7 +96,34 @@ function groups(column: TableColumn, partners: readonly TableColumn[]): Step[] {
         ? step(`Sum by ${other.name}`, other.name, 'sum', name)
         : step(`Sum of ${other.name}`, name, 'sum', other.name)
     );
-  return [...sums, step('Count rows', name, 'count'), step('Other aggregation…', name, 'sum')];
+  const periods = (typeOf(column) === 'date' ? ['day', 'week', 'month'] : []).map(period => ({
+    label: `By ${period}…`,
+    type: 'resample',
+    fields: { column: name, period },
+    focus: 'summaries.0.column'
+  }));
+  const rest = [step('Count rows', name, 'count'), step('Other aggregation…', name, 'sum')];
+  return [...periods, ...sums, ...rest];
+}
+
+function cleanings(column: TableColumn): Step[] {
+  const { name } = column;
+  const clean = (label: string, action: string, focus = ''): Step => ({
+    label,
+    type: 'clean table',
+    fields: { rules: [{ action, columns: [name] }] },
+    focus
+  });
+  const fields = { column: name, action: 'title' };
+  const texts = [
+    clean('Trim spaces', 'trim'),
+    { label: 'Title Case', type: 'dates and texts', fields }
+  ];
+  return [
+    ...(typeOf(column) === 'text' ? texts : []),
+    clean('Fill empty cells…', 'fill', 'rules.0.value'),
+    { label: 'Remove duplicate rows', type: 'unique rows', fields: {} }
+  ];
 }
 
 function conversions(column: TableColumn): Step[] {
@@ -104,7 +132,7 @@ function conversions(column: TableColumn): Step[] {
     if (type === 'date') {
       const order = isNumber(column) ? 'seconds' : 'auto';
       const fields = { column: column.name, action: 'read', order };
-      return { label, type: 'dates and texts', fields, isIncomplete: isNumber(column) };
+      return { label, type: 'dates and texts', fields, focus: isNumber(column) ? 'order' : '' };
     }
     const rule = { action: type, columns: [column.name], value: '', to: '', decimal: '.' };
     return { label, type: 'clean table', fields: { rules: [rule] } };

@@ -131,6 +131,10 @@ export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
           />
         ) : null}
         <Text path="name" title="Name" description="Default: the file name." />
+        <p className="vgd-description">
+          Each run writes its report to its own folder in runs/, and also to the report’s File if
+          that is set. “Latest report” opens the newest.
+        </p>
         <ParameterFields />
         <TriggerFields when={checked?.when ?? ''} next={checked?.next ?? []} />
         <InterruptRow

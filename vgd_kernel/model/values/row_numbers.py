@@ -1,0 +1,51 @@
+"""The number of a table's row in messages, the data panel and the history of a run.
+
+It is the row's line in its file, or else its index plus one. The lines belong to the output of a
+node and not to the table, because code may renumber a table.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+Jumps = Sequence[Sequence[int]]
+"""The index and line of each row that is not on the line after the previous row's."""
+
+_MAX_OUTPUTS = 4096
+_jumps: dict[tuple[str, str], Jumps] = {}
+
+
+def jumps_in(lines: Sequence[int]) -> Jumps:
+    """Return the short form of the lines of all rows.
+
+    >>> jumps_in([2, 3, 5, 6])
+    [(0, 2), (2, 5)]
+    """
+    if lines and lines[-1] - lines[0] == len(lines) - 1:
+        return [(0, lines[0])]
+    return [(at, line) for at, line in enumerate(lines) if not at or line != lines[at - 1] + 1]
+
+
+def row_number(index: int, jumps: Jumps) -> int:
+    """Return the number of the row with an index."""
+    passed = bisect_right(jumps, index, key=lambda jump: jump[0])
+    start, line = jumps[passed - 1] if passed else (0, 1)
+    return line + index - start
+
+
+def note_jumps(node: str, msg: Mapping[str, Any], jumps: Jumps) -> None:
+    """Record the lines of the table that a node sends; empty if it has none."""
+    key = node, str(msg.get("_msgid"))
+    _jumps.pop(key, None)
+    if jumps:
+        _jumps[key] = jumps
+    if len(_jumps) > _MAX_OUTPUTS:
+        for old in list(_jumps)[: _MAX_OUTPUTS // 4]:
+            _jumps.pop(old, None)
+
+
+def jumps_of(node: str, msg: Mapping[str, Any]) -> Jumps:
+    """Return the lines of a table that a node has sent recently."""
+    return _jumps.get((node, str(msg.get("_msgid"))), ())
