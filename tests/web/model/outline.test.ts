@@ -28,7 +28,7 @@ describe('the outline', () => {
       '  Machines',
       '    Start',
       'Later',
-      '  debug',
+      '  b',
       'Subflows',
       '  Cleaning',
       '    Inner',
@@ -42,7 +42,7 @@ describe('the outline', () => {
       'Main',
       '  Machines',
       'Later',
-      '  debug',
+      '  b',
       'Subflows',
       'Config nodes',
       '  plant:1883'
