@@ -173,7 +173,7 @@ def test_the_keyboard_adds_a_step_and_nothing_is_hidden(lab: Lab, page: Page) ->
     expect(editor.get_by_test_id("data-panel").get_by_role("columnheader").first).to_be_visible()
     page.keyboard.press("Control+0")  # only what is in view is drawn
     expect(editor.get_by_test_id("status-last")).to_contain_text("60 rows")
-    expect(editor.locator(".react-flow__edge")).to_have_count(6)
+    expect(editor.locator(".react-flow__edge")).to_have_count(5)
     stand_still(page)
     assert page.evaluate(HIDDEN_WIRES) == []
     assert violations(page, "a table in the data panel") == []
