@@ -92,7 +92,9 @@ async def test_a_node_that_never_gets_ready_has_not_started():
     clock = VirtualClock()
     async with sensor(lambda ctx: ctx.report_starting("dialing"), clock=clock) as (run, ctx, _):
         await clock.advance(START_LIMIT_S + 1)
-        assert faults(run) == [("not-started", "it was not ready after 30 s (dialing)")]
+        assert faults(run) == [
+            ("not-started", "it was not ready after 30 s and is still trying (dialing)")
+        ]
         ctx.report_ready()
         assert faults(run) == []
 

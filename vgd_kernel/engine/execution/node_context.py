@@ -62,7 +62,7 @@ class NodeContext(CooperationMixin):
     """One node's access to the run; `vgd_kernel.model.context.Context` documents each method."""
 
     __slots__ = (
-        "_emit", "_node", "_world", "flow_id", "id", "name", "new_id", "node_type",
+        "__weakref__", "_emit", "_node", "_world", "flow_id", "id", "name", "new_id", "node_type",
         "now", "outputs", "random", "run_name", "send", "time",
     )  # fmt: skip
 

@@ -187,7 +187,8 @@ class Readiness:
                 continue
             kind, cause = note.kind, redact(note.cause)[:MAX_CAUSE_CHARS]
             if kind == "starting" and self._now() - note.since_s > START_LIMIT_S:
-                kind, cause = "not-started", f"it was not ready after {START_LIMIT_S:g} s ({cause})"
+                kind = "not-started"
+                cause = f"it was not ready after {START_LIMIT_S:g} s and is still trying ({cause})"
             yield Fault(id, node.type, node.name, kind, cause)
         yield from self.missing_modules.faults(nodes)
 

@@ -253,10 +253,16 @@ def listed_names(msg: Mapping[str, Any], own: Iterable[str]) -> list[str]:
     return list(dict.fromkeys((*_passed(msg).get("names", ()), *own)))
 
 
-def tool_context(msg: Mapping[str, Any], names: Collection[str]) -> dict[str, Any]:
+def tool_context(msg: Mapping[str, Any], names: Collection[str], reset: str = "") -> dict[str, Any]:
     """Return the message properties that an agent passes to its tools, bypassing the model."""
     values = {name: msg[name] for name in (*ALWAYS_PASSED, *names) if msg.get(name) is not None}
-    return {**values, _PASSED: {"names": list(names), "session": msg.get("session")}}
+    passed = {"names": list(names), "session": msg.get("session"), "reset": reset or reset_of(msg)}
+    return {**values, _PASSED: passed}
+
+
+def reset_of(msg: Mapping[str, Any]) -> str:
+    """Return the ID that the calling agent's session got at its last reset; empty without one."""
+    return str(_passed(msg).get("reset", "")) if own_session(msg) is None else ""
 
 
 def own_session(msg: Mapping[str, Any]) -> Any:

@@ -191,10 +191,10 @@ def test_an_agent_answers_a_remote_agents_question_in_its_task(server, tmp_path)
     remote = desk.a2a_agent(hotel.offer("a2a").url, name="hotel")
     desk["node"].set(tools=[remote])
 
-    def say(session, *texts, **arguments):
+    def say(session, *texts, reset=False, **arguments):
         server.script(*(Call("hotel", message=text, **arguments) for text in texts), "Done")
         with desk.run(state=tmp_path) as run:
-            desk.follow("Go", session=session)
+            desk.follow("Go", session=session, reset=reset)
             while run.wait(60) and (questions := run.questions()):
                 run.answer(questions[0], "yes")
             return desk.settled()[-1]["tools"][-1]["result"]
@@ -206,6 +206,8 @@ def test_an_agent_answers_a_remote_agents_question_in_its_task(server, tmp_path)
         assert say("ada", "Friday") == "a suite for Friday"
         assert say("bob", "Monday") == "a double for Monday"
         assert say("ada", "a cot") == "Which night?"
+        assert say("ada", "a loft", reset=True) == "Which night?"
+        assert say("ada", "Monday") == "a loft for Monday"
         assert say(None, "a tent", "Sunday") == "a tent for Sunday"
     finally:
         hotel.stop()

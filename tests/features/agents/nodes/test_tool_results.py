@@ -1,6 +1,7 @@
 """What a model reads when each kind of tool returns each kind of value."""
 
 import json
+from types import SimpleNamespace
 from typing import Literal
 
 import pytest
@@ -307,7 +308,7 @@ def test_langchain_tools_keep_their_names_schemas_and_defaults(server):
         ("{'t': pd.DataFrame({'a': range(300)})}", '{"a": 299}]}'),
         (
             "pd.DataFrame({'a': range(90_000)})",
-            "[The rest is left out]\n[The whole table has 90000 rows]",
+            "[The rest is left out]\n[The whole table has 90000 rows; 3162 are shown]",
         ),
         ("[Trip(city='Oslo')]", '[{"city": "Oslo", "nights": 2}]'),
         ("[ValueError('x' * 300 + 'end')]", "xend')\"]"),
@@ -561,6 +562,19 @@ def test_keys_with_the_same_text_are_all_read():
 def test_a_short_field_after_a_long_one_survives_shortening():
     text = ResultReader(ToolResult({"rows": list(range(20_000)), "total": 42})).text
     assert text.startswith('{"total": 42, "rows": [0, 1')
+
+
+@pytest.mark.parametrize("length", [10, 4500, 9000])
+def test_a_cut_table_is_logged_and_its_note_counts_the_rows_that_are_shown(length):
+    import pandas as pd
+
+    logs = []
+    ctx = SimpleNamespace(log=lambda text, level: logs.append(level))
+    result = {"data": {"rows": pd.DataFrame({"n": range(length)}), "total": 4242}}
+    text = ResultReader(ToolResult(result), ctx).text
+    assert '"total": 4242' in text
+    assert logs == ["warn"] * (length > 10)
+    assert length == 10 or text.endswith(f"{length} rows; {text.count('}')} are shown]")
 
 
 def test_a_lazy_frame_is_not_passed_off_as_its_query_plan():

@@ -123,6 +123,31 @@ def test_an_answer_at_the_limit_of_tokens_says_so_and_missing_counts_are_estimat
     assert (answer["usage"]["input_tokens"], answer["usage"]["output_tokens"]) == (3, 3)
 
 
+@pytest.mark.integration
+@pytest.mark.parametrize("kind", ["agent", "langgraph"])
+def test_an_estimate_counts_tool_definitions_and_is_logged_once(server, kind):
+    server.keeps_alive = False
+    about = "Explains the policy. " * 200
+    code = f"""from langchain.agents import create_agent
+from langchain_openai import ChatOpenAI
+def policy():
+    {about!r}
+graph = create_agent(ChatOpenAI(base_url={server.url!r}, api_key='x', streaming=True), [policy])"""
+    flow = ModelFlow(server.url, "agent")
+    tool = flow.tool(about, name="policy", any_payload=True)
+    tool.link_out(mode="return")
+    flow["node"].set(tools=[tool])
+    flow.inject(name="graph").langgraph(code=code).debug(name="end")
+    server.script(*[Say("Yes", has_usage=False)] * 2)
+    with flow.run() as run:
+        for _ in range(2):
+            answer = (
+                flow.ask("Q") if kind == "agent" else run.call("Q", input="graph", output="end")
+            )
+            assert answer["usage"]["input_tokens"] > 1000
+        assert sum("use estimates" in line.text for line in run.logs()) == 1
+
+
 def test_sessions_are_apart_limited_and_can_be_reset(server):
     flow = ModelFlow(server.url, memory=2)
     with flow.run() as run:

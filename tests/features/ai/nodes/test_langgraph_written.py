@@ -816,3 +816,23 @@ def test_a_tools_records_are_not_taken_for_content_blocks(server, result, is_con
         say(run, "a")
     content = server.requests[-1]["messages"][-1]["content"]
     assert content == (result if is_content else json.dumps(result))
+
+
+@pytest.mark.integration
+def test_a_call_that_a_budget_refuses_leaves_no_python_warning(server, recwarn):
+    server.keeps_alive = False
+    code = (
+        "from langchain.agents import create_agent\nfrom langchain_openai import ChatOpenAI\n"
+        "from langchain_core.callbacks import BaseCallbackHandler\n"
+        f"model = ChatOpenAI(base_url={server.url!r}, api_key='x',"
+        " callbacks=[BaseCallbackHandler()])\ngraph = create_agent(model)"
+    )
+    flow = ModelFlow(server.url, model={"budget_tokens": 1})
+    flow.add("langgraph", id="graph", code=code) >> flow["out"]
+    flow["catch"].set(scope=["graph"])
+    with flow.run() as run:
+        flow.ask("Hi")
+        run.send("graph", {"payload": "Hi"})
+        assert "budget is exhausted" in flow.settled()[-1]["error"]["message"]
+    gc.collect()
+    assert not [each for each in recwarn if "never awaited" in str(each.message)]

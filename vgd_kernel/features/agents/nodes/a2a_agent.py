@@ -25,7 +25,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.llm.questions import DURABLE_PREFIX
-from vgd_kernel.model.llm.tools import Tool, ToolResult, shortened, tool_name
+from vgd_kernel.model.llm.tools import Tool, ToolResult, reset_of, shortened, tool_name
 from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.security.guard import Reach
 from vgd_kernel.model.telemetry.tracing import TraceContext
@@ -174,7 +174,8 @@ class RemoteAgent:
         return [Tool(name, description, _SCHEMA, self._run, is_untrusted=True)]
 
     async def _run(self, arguments: dict[str, Any], properties: Mapping[str, Any]) -> ToolResult:
-        session, state = str(properties.get("session") or ""), self._ctx.state
+        session = reset_of(properties) or str(properties.get("session") or "")
+        state = self._ctx.state
         trace = TraceContext.parse(properties)  # without a session, a task lasts for one question
         conversation = session or (trace.trace_id if trace else self._ctx.new_id())
         key = f"{_KEY}{properties.get('caller')!r}:{conversation}"

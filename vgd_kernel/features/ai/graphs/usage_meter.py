@@ -6,6 +6,7 @@ import asyncio
 import logging
 import sys
 import threading
+import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
@@ -26,6 +27,7 @@ from vgd_kernel.features.ai.models.spending import (
     check_budgets,
     need_price,
     record_usage,
+    warn_of_estimate,
 )
 from vgd_kernel.features.ai.models.streaming import (
     REPORT_ENDINGS,
@@ -91,10 +93,15 @@ class UsageMeter(BaseCallbackHandler):
             patches.runs.apply(patches.openai_stream_refusal)
         settings = self._settings_of(run.get("metadata") or {})
         budgets = [model.budget for model in self._models]
-        need_price(settings, budgets, _REMEDY)
-        with self._lock:
-            check_budgets(self.ctx, budgets, *self._unrecorded)
-        self._calls[run_id] = settings, prompts, TokenCount(), self.ctx.now()
+        try:
+            need_price(settings, budgets, _REMEDY)
+            with self._lock:
+                check_budgets(self.ctx, budgets, *self._unrecorded)
+        except Exception:  # LangChain then drops the coroutine that it made for other callbacks
+            warnings.filterwarnings("ignore", "coroutine 'ahandle_event' was never awaited")
+            raise
+        tools = map(str, (run.get("invocation_params") or {}).get("tools") or ())
+        self._calls[run_id] = settings, [*prompts, *tools], TokenCount(), self.ctx.now()
 
     def _settings_of(self, metadata: dict[str, Any]) -> ModelSettings:
         """Return the chat model of the same name, or else settings that find the list price."""
@@ -122,6 +129,9 @@ class UsageMeter(BaseCallbackHandler):
         count, message = self._calls[run_id][2], getattr(answers[0], "message", None)
         if hasattr(message, "usage_metadata") and not count.tokens["input_tokens"]:
             count.add(message)
+        if not count.tokens["input_tokens"]:
+            with suppress(RuntimeError):  # the flow has stopped meanwhile
+                self._loop.call_soon_threadsafe(warn_of_estimate, self.ctx)
         metadata = (answers[0].generation_info or {}) | getattr(message, "response_metadata", {})
         self._count(run_id, [answers[0].text, *map(str, getattr(message, "tool_calls", ()))])
         self._check(message or AIMessage(""), chunks, ending_of(metadata))

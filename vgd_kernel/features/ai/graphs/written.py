@@ -346,7 +346,8 @@ class WrittenProgram:
                 forget = [*forget, *_exchanges(state["messages"])[-1]]
                 record["forget"] = [turn.id for turn in forget]
                 break
-            self._ctx.log(f"Repeating {step} without {len(forget)} turns: {failure}", level="warn")
+            without = f" without {len(forget)} turns" if len(forget) > 1 else ""
+            self._ctx.log(f"Repeating {step}{without}: {failure}", level="warn")
             input = Command(update={"messages": [RemoveMessage(t.id) for t in forget]}, goto=step)
             config["configurable"].pop("checkpoint_id", None)
         raise failure

@@ -36,6 +36,7 @@ from vgd_kernel.features.ai.models.spending import (
     need_price,
     record_usage,
     spending,
+    warn_of_estimate,
 )
 from vgd_kernel.features.ai.models.streaming import Request
 from vgd_kernel.features.ai.models.tool_usage import count_for_caller
@@ -217,6 +218,8 @@ class Client:
                     on_text(reply.text)
                 return replace(reply, usage=Usage(cached=1))
         reply, request = await self._request(ctx, turns, functions, parameters, on_text)
+        if reply.usage.is_estimate:
+            warn_of_estimate(self._ctx)
         schemas = {tool.name: tool.schema for tool in tools}
         for call in reply.turn.get("tool_calls", ()):
             if call["name"] in schemas:
@@ -296,7 +299,9 @@ class Client:
                 sent = parameters.without({*self._omitted, *rejected})
                 messages = outgoing(settings, turns, earlier_reasoning=bool(sent.earlier_reasoning))
                 with self._circuit() as call:
-                    request = Request(settings, turns, is_last=attempt >= settings.retries)
+                    request = Request(
+                        settings, turns, functions, is_last=attempt >= settings.retries
+                    )
                     began = ctx.now()
                     try:
                         chunks = connection.stream(messages, functions, sent)

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime
 from typing import Any
+from weakref import WeakSet
 
 from vgd_kernel.features.ai.chat_models import Budget, BudgetError, ModelSettings, Period, Usage
 from vgd_kernel.features.ai.models.providers import is_compatible
@@ -27,6 +28,7 @@ _PERIODS: dict[Period, tuple[str, str]] = {
     "month": ("%Y-%m", "this month"),
     "total": ("all", "in total"),
 }
+_warned: WeakSet[Context] = WeakSet()
 
 
 def spending(ctx: Context) -> dict[str, dict[str, Any]]:
@@ -60,6 +62,14 @@ def record_usage(ctx: Context, usage: Usage) -> None:
     amounts = usage.to_json()
     del amounts["is_estimate"]
     platform(ctx).count({name: amount or 0 for name, amount in amounts.items()})
+
+
+def warn_of_estimate(ctx: Context) -> None:
+    """Log, once for each node, that an answer came without token counts."""
+    if ctx not in _warned:
+        _warned.add(ctx)
+        text = "The model reported no token counts, so usage, costs and budgets use estimates."
+        ctx.log(text, level="warn")
 
 
 def check_budgets(ctx: Context, budgets: Iterable[Budget], *unrecorded: Usage) -> None:

@@ -11,6 +11,7 @@ import re
 import sys
 from collections.abc import AsyncGenerator, Callable, Collection, Mapping, Sequence
 from contextlib import aclosing
+from itertools import chain
 from typing import Any
 
 from vgd_kernel.features.ai.chat_models import ModelSettings, Reply, Turn, Usage
@@ -35,13 +36,14 @@ class Request:
     """
 
     def __init__(
-        self, settings: ModelSettings, turns: Sequence[Turn], *, is_last: bool = True
+        self, settings: ModelSettings, turns: Sequence[Turn], tools: Sequence[Any], *, is_last: bool
     ) -> None:
         """Only the last try may replace an empty answer with the text beside earlier calls."""
         self._is_last = is_last
         self.uses_earlier_text = False
         self._settings = settings
         self._turns = turns
+        self._tools = tools
         self._chunks: list[Any] = []
         self._count = TokenCount()
         self.is_heard = False
@@ -102,9 +104,10 @@ class Request:
         return self._chunks[0]
 
     def _usage(self, message: Any) -> Usage:
-        prompt = (turn.get("content") for turn in self._turns)
+        calls = (call for turn in self._turns for call in turn.get("tool_calls", ()))
+        prompt = chain((turn.get("content") for turn in self._turns), map(str, calls))
         answer = () if message is None else (message.content, *map(str, message.tool_calls))
-        return self._count.usage(self._settings, prompt, answer)
+        return self._count.usage(self._settings, chain(prompt, map(str, self._tools)), answer)
 
     def _reply(self) -> Reply:
         message = self._merged()

@@ -9,6 +9,7 @@ import io
 import re
 from collections.abc import Mapping
 from contextlib import suppress
+from itertools import accumulate
 from pathlib import PurePath
 from typing import Any
 
@@ -58,22 +59,27 @@ class ResultReader:
         """
         self.images: dict[str, dict[str, str]] = {}
         self._ctx = ctx
-        self._long_tables: list[int] = []
+        self._long_tables: list[tuple[int, Any]] = []  # the length, and the converted rows
         self._unreadable: set[str] = set()
         self._labels: dict[int, tuple[Any, str]] = {}  # a figure is drawn once
         self.value = to_jsonable(self._labeled(result.value, ()))
         parts = [*(result.parts or [result.value]), *result.images]
-        text = "\n".join(filter(None, (_text_of(self._readable(part, ())) for part in parts)))
+        texts = (as_text(_long_last(self._readable(part, ()))) for part in parts)
+        text = "\n".join(filter(None, texts))
         self.text = shortened(text, MAX_RESULT_CHARS) if text.strip() else NO_RESULT
-        if any(rows > MAX_ROWS for rows in self._long_tables):  # not all characters were counted
+        if any(n > MAX_ROWS for n, _ in self._long_tables):  # not all characters were counted
             self.text = f"{text[:MAX_RESULT_CHARS]}\n[The rest is left out]"
         if len(text) > MAX_RESULT_CHARS:
-            self.text += "".join(f"\n[The whole table has {n} rows]" for n in self._long_tables)
+            self.text += "".join(_table_note(text, *table) for table in self._long_tables)
+            if ctx:
+                cut = f"The model reads only {MAX_RESULT_CHARS:,} characters of a tool's result."
+                ctx.log(f"{cut} Filter or summarize the result in the tool.", level="warn")
 
     def _labeled(self, value: Any, parents: tuple[int, ...]) -> Any:
         """Return a value with a label in place of each image."""
         if not isinstance(value, (dict, list, tuple)):
-            return self._label(value) or (labeled_table(value) if _is_series(value) else value)
+            is_series = hasattr(type(value), "to_frame")
+            return self._label(value) or (labeled_table(value) if is_series else value)
         if id(value) in parents or len(parents) >= MAX_DEPTH:
             return value
         parents = (*parents, id(value))
@@ -98,7 +104,13 @@ class ResultReader:
             value = File(data=bytes(value))
         if isinstance(value, File):
             return self._file(value)
-        value = self._unpacked(native_value(named_row(value), zone=None))
+        value = labeled_table(native_value(named_row(value), zone=None), keeps_numbers=True)
+        if any(hasattr(type(value), name) for name in ("itertuples", "to_dicts", "column_names")):
+            rows = self._readable(self._rows(value), parents)
+            if len(value) > MAX_ROWS // 50:
+                self._long_tables.append((len(value), rows))
+            return rows
+        value = self._unpacked(value)
         if isinstance(value, datetime.datetime):  # in its own zone, or without one
             return value.isoformat()
         if isinstance(value, Mapping):
@@ -126,10 +138,8 @@ class ResultReader:
         return f"[left out: a {kind}, which has no readable form]"
 
     def _unpacked(self, value: Any) -> Any:
-        """Return a table as its rows, an array as its items, and a record as its fields."""
-        value, kind = labeled_table(value, keeps_numbers=True), type(value)
-        if any(hasattr(type(value), name) for name in ("itertuples", "to_dicts", "column_names")):
-            return self._rows(value)
+        """Return an array as its items, and a record as its fields."""
+        kind = type(value)
         if dataclasses.is_dataclass(kind):
             return {field.name: getattr(value, field.name) for field in dataclasses.fields(kind)}
         for method in ("model_dump", "_asdict", "tolist", "to_list"):
@@ -142,8 +152,6 @@ class ResultReader:
         is_arrow = hasattr(type(table), "column_names")
         if not len(table):
             return {"columns": list(table.column_names if is_arrow else table.columns), "rows": []}
-        if len(table) > MAX_ROWS // 50:
-            self._long_tables.append(len(table))
         if is_arrow:
             return table[:MAX_ROWS].to_pylist()
         head = table.head(MAX_ROWS)
@@ -179,15 +187,19 @@ class ResultReader:
         return label
 
 
-def _text_of(value: Any) -> str:
+def _long_last(value: Any) -> Any:
     """Put the long fields of a record last if it will be shortened, so that a total survives."""
-    if len(text := as_text(value)) <= MAX_RESULT_CHARS or not isinstance(value, dict):
-        return text
-    return as_text(dict(sorted(value.items(), key=lambda item: max(len(str(item[1])), 1000))))
+    if not isinstance(value, dict) or len(as_text(value)) <= MAX_RESULT_CHARS:
+        return value
+    fields = sorted(value.items(), key=lambda item: max(len(str(item[1])), 1000))
+    return {key: _long_last(item) for key, item in fields}
 
 
-def _is_series(value: Any) -> bool:
-    return hasattr(type(value), "to_frame")
+def _table_note(text: str, length: int, rows: Any) -> str:
+    """Return a note on how many whole rows of a table are in the shortened text."""
+    ends = accumulate((len(as_text(row)) + 2 for row in rows), initial=text.find(as_text(rows)) - 1)
+    shown = sum(end <= MAX_RESULT_CHARS for end in list(ends)[1:])
+    return f"\n[The whole table has {length} rows; {shown} are shown]"
 
 
 def _as_image(value: Any) -> Any:

@@ -33,7 +33,7 @@ from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.llm.questions import DURABLE_PREFIX, QUESTION, Question
 from vgd_kernel.model.llm.schemas import Property, check_rows, object_schema, rows_form
-from vgd_kernel.model.llm.sessions import Sessions, session_of
+from vgd_kernel.model.llm.sessions import MAX_SESSIONS, Sessions, session_of
 from vgd_kernel.model.llm.streaming import Pieces
 from vgd_kernel.model.llm.tools import (
     ALWAYS_PASSED,
@@ -53,6 +53,9 @@ from vgd_kernel.system.tasks import cancel_and_wait
 
 _APPROVED = f"{DURABLE_PREFIX}approved:"
 """State key prefix of a question's ID; the value is the `Outcome` of the approved call."""
+
+_RESET = f"{DURABLE_PREFIX}reset:"
+"""State key prefix of a session that was reset; the value is its new ID for remote agents."""
 
 Call = dict[str, Any]
 """``id``, ``name`` and ``args``; ``malformed`` has the arguments' text when it is not JSON."""
@@ -246,6 +249,13 @@ class AgentLoop:
     async def work(self, msg: Message) -> Message | None:
         """Return the answer to a message; None when it waits for a person."""
         async with self._sessions.turn(session_of(msg)):
+            if msg.get("reset") is True and (session := session_of(msg)):
+                state, key = self._ctx.state, _RESET + session
+                stale = [each for each in state if each.startswith(_RESET)][:-MAX_SESSIONS]
+                for each in (*stale, key):
+                    state.pop(each, None)
+                state[key] = self._ctx.new_id()
+                await self._ctx.persist(key, *stale)
             exchange = await Exchange.begin(msg, self._system, self._sessions)
             if exchange is None:
                 return None
@@ -325,7 +335,7 @@ class AgentLoop:
                 "waited. Use only strings, numbers, lists and objects, and ask again."
             )
         names = listed_names(msg, self._config.pass_on)
-        context = tool_context(msg, names)
+        context = tool_context(msg, names, self._ctx.state.get(_RESET + session_of(msg), ""))
         progress.passed = [name for name in (*ALWAYS_PASSED, *names) if name in context]
         tools = {name: tool.supplying(names) for name, tool in (await self._tools()).items()}
         if self._unavailable and _UNAVAILABLE not in str(system := progress.exchange.system):
