@@ -10,6 +10,7 @@ import datetime
 import operator
 import re
 from collections.abc import Callable, Iterable
+from decimal import Decimal
 from difflib import get_close_matches
 from typing import TYPE_CHECKING, Any
 
@@ -451,6 +452,8 @@ def _column(value: Any) -> Column:
         value = value / datetime.timedelta(days=1)  # formulas count in days
     if value is None or isinstance(value, bool):
         return Column("", {None: "null", True: "true", False: "false"}[value])
+    if isinstance(value, Decimal) and value.is_finite() and Decimal(str(float(value))) != value:
+        return Column("", str(value), 7 if value < 0 else _ATOM)
     if (number := as_number(value)) is not None:
         return Column("", repr(number), 7 if number < 0 else _ATOM)
     if isinstance(value, datetime.date):

@@ -9,6 +9,7 @@ from __future__ import annotations
 import datetime
 import math
 import re
+from decimal import Decimal
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.tables.nodes._helpers import functions
@@ -61,6 +62,17 @@ def _warn_of_unclear_point(table: Table, name: str, texts: pd.Series[str]) -> No
             f'Column "{name}" is text, and the point in "{marked.iloc[0]}" was read as a decimal '
             'point. If it separates thousands, set the column type to number in "read table".'
         )
+
+
+def warn_of_rounding(table: Table, name: str) -> None:
+    """Warn if floats, which a column is about to become, cannot hold its integers or decimals."""
+    assert table.frame is not None, "only a known table has values"
+    column, to_decimal = table.frame[name].dropna(), functions()["to_decimal"]
+    if not is_decimal(table, name):
+        column = column[column.abs() > 2**53] if column.dtype.kind in "iu" else column.head(0)
+    if any(to_decimal(float(cell)) != cell for cell in column.tolist()):
+        advice = "To keep all digits, convert it to text first."
+        table.warn(f'Column "{name}" was rounded to floats, which have about 15 digits. {advice}')
 
 
 def is_arrow_decimal(table: Table, name: str) -> bool:
@@ -134,8 +146,11 @@ def texts(table: Table, name: str) -> str:
     code = table.column(name)
     if table.frame is None or isinstance(table.frame[name].dtype, pd.StringDtype):
         return code
-    if getattr(getattr(table.frame[name].dtype, "pyarrow_dtype", None), "num_fields", 0):
-        return f'as_objects({code}.to_frame())[{literal(name)}].astype("string")'
+    column = table.frame[name]
+    is_nested = getattr(getattr(column.dtype, "pyarrow_dtype", None), "num_fields", 0)
+    is_mixed = column.dtype == object and pd.api.types.infer_dtype(column).startswith("mixed")
+    if is_nested or is_mixed or is_decimal(table, name):
+        return f'spell_cells({code}).astype("string")'
     return f'{without_fractions(table, name)}.astype("string")'
 
 
@@ -246,10 +261,13 @@ def bad_rows(frame: pd.DataFrame, name: str, mask: Any) -> BadRows | None:
     return BadRows(rows, name, len(places)) if len(places) else None
 
 
-class LongInteger(float):
-    """An integer beyond 64 bits: a float in arithmetic, with all its digits for comparisons."""
+class LongNumber(float):
+    """A number that no float or int64 holds: a float in arithmetic, exact in comparisons."""
 
     digits: str
+
+    def __repr__(self) -> str:
+        return self.digits
 
 
 def read_duration(text: str) -> pd.Timedelta | None:
@@ -269,10 +287,11 @@ def read_number(text: str) -> int | float | None:
     if not math.isfinite(number):
         return None
     if not re.fullmatch(r"[-+]?\d{1,400}", text):
-        return number
-    if abs(int(text)) < 2**63:
+        if not number or Decimal(text := text.replace(",", ".")) == Decimal(repr(number)):
+            return number
+    elif abs(int(text)) < 2**63:
         return int(text)
-    long = LongInteger(number)
+    long = LongNumber(number)
     long.digits = text
     return long
 

@@ -16,7 +16,7 @@ from typing import Annotated, Any
 
 from pydantic import AfterValidator, ValidationInfo
 
-from vgd_kernel.features.tables.nodes._columns import LongInteger, looks_like_numbers, read_number
+from vgd_kernel.features.tables.nodes._columns import LongNumber, looks_like_numbers, read_number
 from vgd_kernel.features.tables.nodes._expression_functions import call, is_empty
 from vgd_kernel.features.tables.nodes._expression_parser import Span, Syntax, parse
 from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, Value, constant
@@ -99,7 +99,7 @@ def operate(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None =
     if sign == "negative":
         if parts[0].is_decimal or parts[0].kind == "duration":
             return operate(scope, "-", [constant(0), parts[0]], span)
-        if isinstance(fixed := parts[0].constant, LongInteger) and fixed > 0:
+        if isinstance(fixed := parts[0].constant, LongNumber) and fixed > 0:
             return constant(read_number(f"-{fixed.digits}"))
         number = operand(scope, parts[0])
         if number.constant is not UNDEFINED:

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
 
+from vgd_kernel.features.tables.nodes._columns import warn_of_rounding
 from vgd_kernel.features.tables.nodes._expression_parser import WORDS, Span, wrong
 from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, Value, constant
 from vgd_kernel.features.tables.nodes._helpers import functions
@@ -235,6 +236,7 @@ def _mixable(scope: Scope, *values: Value) -> list[Value]:
     if any(value.is_decimal for value in values):
         return _common_decimals(scope, values)
     same = scope.alike(*values)
+    _warn_of_merging(scope, values, same)
     if same[0].kind == "number" and scope.table.frame is not None:
         frames = {scope.table.name: scope.table.frame}
         columns = (evaluate(value.code, frames) for value in same if not value.is_single)
@@ -244,6 +246,22 @@ def _mixable(scope: Scope, *values: Value) -> list[Value]:
         dtype = "Int64" if are_whole else "Float64"  # the first takes no 0.5, the second no long id
         same[0] = Value(f"{scope.series(same[0]).within()}.astype({literal(dtype)})", "number")
     return same
+
+
+def _warn_of_merging(scope: Scope, values: Sequence[Value], same: Sequence[Value]) -> None:
+    """Warn of columns whose different values become equal in the type that they share."""
+    table = scope.table
+    if table.frame is None or same[0].kind != "number":
+        return
+    parts = [evaluate(scope.series(each).code, {table.name: table.frame}) for each in same]
+    for value, part in zip(values, parts, strict=True):
+        if (name := value.column) and value.kind == "text":
+            cells = table.frame[name][part.notna()]
+            if functions()["has_codes"](cells) or cells.nunique() > part.nunique():
+                advice = "To keep it as text, put the other values in quotes or in text(…)."
+                table.warn(f'Column "{name}" became numbers, so "007" and "7.0" are 7. {advice}')
+        elif name and any(each.dtype.kind == "f" for each in parts):
+            warn_of_rounding(table, name)
 
 
 def _common_decimals(scope: Scope, values: Sequence[Value]) -> list[Value]:
@@ -334,6 +352,7 @@ def _extreme(name: str) -> Write:
         if len(same) == 1:
             code = f"{first.within()}.{name}()"
             return Value(code, first.kind, is_single=True, has_zone=first.has_zone)
+        _warn_of_merging(scope, arguments, same)
         columns = ", ".join(scope.series(value).code for value in same)
         code = f"pd.concat([{columns}], axis=1).{name}(axis=1)"
         return Value(code, first.kind, has_zone=first.has_zone)

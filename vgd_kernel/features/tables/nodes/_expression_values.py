@@ -157,7 +157,7 @@ class Scope:
     def exact(self, value: Value) -> str:
         """Return the code of a column of numbers with all their digits, for the decimal helpers."""
         number = value if value.is_decimal else self.to("number", value)
-        if isinstance(number.constant, _columns.LongInteger):
+        if isinstance(number.constant, _columns.LongNumber):
             number = constant(number.constant.digits)
         if value.kind == "text" and value.column:
             return f"plain_numbers({value.code})"
@@ -246,7 +246,9 @@ class Scope:
             if value.constant is not UNDEFINED:
                 return constant(str(value.constant), value.span)
             self.may_be_na = True
-            return Value(f'{self.series(value).within()}.astype("string")', kind, span=value.span)
+            cells = self.series(value)
+            code = f"spell_cells({cells.code})" if value.is_decimal else cells.within()
+            return Value(f'{code}.astype("string")', kind, span=value.span)
         if kind == "number" and value.kind == "boolean":
             return Value(f'{self.series(value).within()}.astype("int64")', kind, span=value.span)
         raise self._type_error(kind, value)
@@ -301,7 +303,7 @@ class Scope:
         dtype = table.frame[name].dtype
         if kind == "number":
             code = _columns.numbers(table, name, self.field)
-            if value.kind == "boolean":
+            if value.kind == "boolean" or dtype.name == "null[pyarrow]":
                 code += '.astype("int64")' if dtype.name == "bool" else '.astype("Int64")'
             self.may_be_na |= code != table.column(name) and dtype.name != "bool"
         elif kind == "date":

@@ -14,6 +14,7 @@ from vgd_kernel.features.tables.nodes._columns import (
     read_number,
     stray_word_columns,
     texts,
+    warn_of_rounding,
 )
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, constant
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
@@ -259,6 +260,8 @@ def _with_fractions(table: Table, name: str, code: str) -> str:
         return code
     column = table.frame[name]
     needs_none = column.dtype.kind in "fm" or (column.dtype.kind in "iu" and not column.hasnans)
+    if not needs_none:
+        warn_of_rounding(table, name)
     return code if needs_none else f'{code}.astype("float64")'
 
 
@@ -267,6 +270,7 @@ def _taking(table: Table, name: str, value: Value | None, code: str) -> str:
     if table.frame is None or value is None:
         return code
     if isinstance(value.constant, float) and table.frame[name].dtype.kind in "iu":
+        warn_of_rounding(table, name)
         return f'{code}.astype("float64")'
     is_void = table.kind(name) == "number" and isinstance(value.constant, str)
     return f'{code}.astype("string")' if is_void else code

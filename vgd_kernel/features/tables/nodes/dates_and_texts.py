@@ -66,7 +66,7 @@ class DatesAndTexts(TableStep):
     - **Dates**: parse dates from text, extract a part such as the year or weekday, round down to
       the start of a week or month (for grouping), add months, format as text, or convert the zone
     - **Text**: change the case, trim, count characters, replace text, split and keep one part,
-      split into one row per part, extract with a regular expression, or pad with zeros
+      split into one row per part or list element, extract with a regex, or pad with zeros
 
     If a date such as `01/02/2024` is ambiguous, the node asks you to choose the order. Weeks start
     on Monday. When converting time zones, times without a zone are treated as UTC.
@@ -172,8 +172,9 @@ class DatesAndTexts(TableStep):
         table.need([self.column], "column")
         target = self.to.strip() or self.column
         if self.action == "rows":
-            source = texts(table, self.column)
-            yield f"split_rows({table}, {literal(target)}, {source}, {literal(self.separator)})"
+            source = f"{texts(table, self.column)}, {literal(self.separator)}"
+            source = table.column(self.column) if _has_lists(table, self.column) else source
+            yield f"split_rows({table}, {literal(target)}, {source})"
             return
         if self.action == "read":
             code = read_dates(table, self.column, self.order, self.format)
@@ -297,6 +298,12 @@ def _guess(table: Table, name: str, order: Order) -> str:
                 field="order",
             )
     return best
+
+
+def _has_lists(table: Table, name: str) -> bool:
+    if table.frame is None or (column := table.frame[name]).dtype != object:
+        return table.frame is not None and bool(re.match(r"\w*list<", column.dtype.name))
+    return {type(cell).__name__ for cell in column.dropna()} in ({"list"}, {"ndarray"})
 
 
 def _time_format(text: str) -> str:

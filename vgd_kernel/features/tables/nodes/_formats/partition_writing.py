@@ -22,8 +22,8 @@ from vgd_kernel.features.tables.nodes._formats.partitions import (
 from vgd_kernel.features.tables.nodes._formats.script_writing import plain
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, partition_files, suffix_of
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
+from vgd_kernel.features.tables.nodes._helpers.strings import spell_cell
 from vgd_kernel.features.tables.nodes._table import Table, kind_of
-from vgd_kernel.model.values.table_values import native_value
 from vgd_kernel.system.files import replace_file
 
 
@@ -90,8 +90,8 @@ def _partitions(
             text = "Partition by columns with simple values, and leave at least one for the files."
             raise TableError(text, field="partitionBy")
         for values, rows in frame.groupby(list(keys), dropna=False, observed=True):
-            own: tuple[Any, ...] = values
-            cells = [None if pd.isna(x) else value_text(native_value(x, zone=None)) for x in own]
+            own: list[Any] = [x.item() if hasattr(x, "item") else x for x in values]
+            cells = [None if pd.isna(x) else value_text(spell_cell(x)) for x in own]
             for key, cell in zip(keys, cells, strict=True):
                 texts[key].add(cell)
             yield Path(*map(folder_name, keys, cells)), rows.drop(columns=list(keys))

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import datetime
 import json
-import math
 import re
 import sqlite3
 import zipfile
@@ -16,6 +15,7 @@ import pandas as pd
 from pandas.io.common import get_handle  # type: ignore[import-not-found]  # not in the stubs
 
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, to_arrow
+from vgd_kernel.features.tables.nodes._helpers.strings import for_json, spell_cell, spell_cells
 from vgd_kernel.features.tables.stored_times import with_stored_time_format
 
 FORMULA = r"^('*[=+\-@\t\r])"
@@ -67,6 +67,8 @@ def for_csv(frame: pd.DataFrame, decimal: str = ".") -> pd.DataFrame:
         if column.dtype.kind in "iuf" and decimal == ".":
             continue
         kind = pd.api.types.infer_dtype(getattr(column.dtype, "categories", column))
+        if kind in ("decimal", "mixed", "mixed-integer"):
+            frame[name] = column = spell_cells(column)
         if kind.startswith("timedelta"):
             frame[name] = column.map(duration_text, na_action="ignore")
         elif kind in ("decimal", "floating", "integer", "mixed-integer-float"):
@@ -79,28 +81,6 @@ def for_csv(frame: pd.DataFrame, decimal: str = ".") -> pd.DataFrame:
         ):
             frame[name] = column.astype("string").str.replace(FORMULA, GUARD, regex=True)
     return frame.set_axis(frame.columns.astype(str).str.replace(FORMULA, GUARD, regex=True), axis=1)
-
-
-def for_json(cell: Any) -> Any:
-    """Return a cell as a JSON value with all its digits; a time keeps its UTC offset."""
-    if isinstance(cell, float) and not math.isfinite(cell):
-        return None if math.isnan(cell) else json.dumps(cell)
-    if cell is None or isinstance(cell, str | int | float):
-        return cell
-    if isinstance(cell, dict):
-        return {str(key): for_json(item) for key, item in cell.items()}
-    if isinstance(cell, list | tuple | set):
-        return [for_json(item) for item in cell]
-    if isinstance(cell, datetime.date) and not pd.isna(cell):
-        unit: Any = "nanoseconds" if getattr(cell, "nanosecond", 0) else "microseconds"
-        return pd.Timestamp(cell).isoformat(timespec=unit).replace("+00:00", "Z")
-    if isinstance(cell, Decimal):
-        return str(cell)
-    if isinstance(cell, bytes):
-        return cell.decode(errors="backslashreplace")
-    if hasattr(cell, "tolist") and cell.dtype.kind not in "mM":
-        return for_json(cell.tolist())
-    return json.loads(pd.Series([cell]).to_json(orient="records", date_format="iso"))[0]
 
 
 def json_text(frame: pd.DataFrame, *, lines: bool = False) -> str:
@@ -147,7 +127,7 @@ def write_rows(
     kinds = {"i": "INTEGER", "u": "INTEGER", "b": "INTEGER", "f": "REAL", "M": "TIMESTAMP"}
     columns = [f"{sql_name(n)} {kinds.get(frame[n].dtype.kind, 'TEXT')}" for n in frame.columns]
     rows = (
-        [cell if isinstance(cell, int | float | bytes | None) else str(cell) for cell in row]
+        [x if isinstance(x, int | float | bytes | None) else str(spell_cell(x)) for x in row]
         for row in zip(*(cells_of(cells) for _, cells in frame.items()), strict=True)
     )
     database.execute("BEGIN IMMEDIATE")
@@ -238,7 +218,7 @@ def for_excel(column: pd.Series) -> list[Any]:
             is_date = isinstance(cell, datetime.date) and not getattr(cell, "tzinfo", None)
             is_exact = cell is None or (is_date and cell.year >= 1900)
         if not is_exact:
-            cells[at] = str(cell)
+            cells[at] = str(spell_cell(cell))
             if len(cells[at]) > EXCEL_CHARACTERS:
                 raise ValueError(
                     f'row {at + 1}, column "{column.name}" has {len(cells[at]):,} '

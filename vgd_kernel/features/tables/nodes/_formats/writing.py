@@ -11,6 +11,7 @@ from bisect import bisect_left
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
+from decimal import Decimal
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -56,7 +57,7 @@ from vgd_kernel.features.tables.nodes._formats.sources import (
     suffix_of,
     without_secrets,
 )
-from vgd_kernel.features.tables.nodes._helpers import arrow_columns
+from vgd_kernel.features.tables.nodes._helpers import arrow_columns, strings
 from vgd_kernel.features.tables.nodes._helpers.notation import numbers_beside_words
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table, literal
 from vgd_kernel.system.files import locked_folder
@@ -177,11 +178,18 @@ def _unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
         cells = column.dropna().head(1) if is_arrow else column if column.dtype == object else ()
         if format == "excel" and hasattr(column.dtype, "tz"):
             yield f"Column {quoted(name)} was written as local times: Excel has no time zones."
+        elif format == "excel" and column.dtype.kind == "O" and any(map(_is_rounded, column)):
+            yield f"Column {quoted(name)} was rounded: Excel has 15 digits. To keep all, use CSV."
         elif set(map(type, cells)) & (lacking if format == "sqlite" else {*lacking, bytes}):
             yield (
                 f"Column {quoted(name)} has lists, objects or bytes, which were written as text. "
                 "To keep them, use Parquet."
             )
+
+
+def _is_rounded(cell: Any) -> bool:
+    is_quotient = isinstance(cell, Decimal) and len(f"{cell:f}".partition(".")[2]) >= 12
+    return is_quotient and Decimal(str(float(cell))) != cell  # other long decimals become text
 
 
 def _stray_word_columns(frame: pd.DataFrame | None) -> list[str]:
@@ -346,5 +354,5 @@ def pandas_code(table: str, frame: pd.DataFrame | None, name: str, style: Style)
     if target.parent != Path():
         imports.append("from pathlib import Path")
         lines.insert(0, f"Path({path}).parent.mkdir(parents=True, exist_ok=True)")
-    imports += definitions(lines, arrow_columns, script_writing, stored_times)
+    imports += definitions(lines, arrow_columns, strings, script_writing, stored_times)
     return PandasCode(lines, imports=imports, hands_on=True)

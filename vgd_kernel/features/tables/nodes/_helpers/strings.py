@@ -2,9 +2,17 @@
 
 from __future__ import annotations
 
+import datetime
+import json
+import math
+from decimal import Decimal
 from typing import Any
 
+import numpy as np
 import pandas as pd
+
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects
+from vgd_kernel.features.tables.nodes._helpers.gaps import make_table
 
 
 def text_is_object() -> bool:
@@ -24,13 +32,53 @@ def as_strings(values: Any) -> Any:
     return values.astype("string" if text_is_object() else "str")
 
 
-def split_rows(table: Any, name: str, texts: Any, separator: str) -> Any:
-    """Repeat each row for each part of its text. An empty cell keeps its row."""
-    lists = texts.reset_index(drop=True).str.split(separator or None, regex=False)
-    parts = lists.explode()
+def for_json(cell: Any) -> Any:
+    """Return a cell as a JSON value with all its digits; a time keeps its UTC offset."""
+    if isinstance(cell, float) and not math.isfinite(cell):
+        return None if math.isnan(cell) else json.dumps(cell)
+    if cell is None or isinstance(cell, str | int | float):
+        return cell
+    if isinstance(cell, dict):
+        return {str(key): for_json(item) for key, item in cell.items()}
+    if isinstance(cell, list | tuple | set):
+        return [for_json(item) for item in cell]
+    if isinstance(cell, datetime.date) and not pd.isna(cell):
+        unit: Any = "nanoseconds" if getattr(cell, "nanosecond", 0) else "microseconds"
+        return pd.Timestamp(cell).isoformat(timespec=unit).replace("+00:00", "Z")
+    if isinstance(cell, Decimal):
+        return str(spell_cell(cell))
+    if isinstance(cell, bytes):
+        return cell.decode(errors="backslashreplace")
+    if hasattr(cell, "tolist") and cell.dtype.kind not in "mM":
+        return for_json(cell.tolist())
+    return json.loads(pd.Series([cell]).to_json(orient="records", date_format="iso"))[0]
+
+
+def spell_cell(cell: Any) -> Any:
+    """Return a list or an object as JSON, a decimal without an exponent, and others as they are."""
+    if isinstance(cell, Decimal) and abs(cell.adjusted()) < 100:
+        return f"{cell:f}"
+    if isinstance(cell, list | dict | np.ndarray):
+        return json.dumps(for_json(cell), ensure_ascii=False)
+    return cell
+
+
+def spell_cells(values: Any) -> Any:
+    """Apply `spell_cell` to the filled cells of a column."""
+    cells = as_objects(values.to_frame()).iloc[:, 0].to_numpy(object, na_value=None)
+    return pd.Series(list(map(spell_cell, cells)), values.index, dtype=object)
+
+
+def split_rows(table: Any, name: str, cells: Any, separator: str | None = None) -> Any:
+    """Repeat each row for each part of its text, or of its list. An empty cell keeps its row."""
+    cells, is_text = cells.reset_index(drop=True), separator is not None
+    parts = (cells.str.split(separator or None, regex=False) if is_text else cells).explode()
     rows = table.take(parts.index).reset_index(drop=True)
-    rows[name] = as_strings(parts).str.strip().array
+    if is_text:
+        rows[name] = as_strings(parts).str.strip().array
+    else:
+        rows[name] = make_table({name: list(parts.to_numpy(object, na_value=None))})[name]
     return rows
 
 
-__all__ = ("as_strings", "is_strings", "split_rows", "text_is_object")
+__all__ = ("as_strings", "is_strings", "spell_cells", "split_rows", "text_is_object")

@@ -1,0 +1,132 @@
+"""Different values stay different, or a warning names their column."""
+
+from decimal import Decimal
+
+import pandas as pd
+import pyarrow as pa
+import pytest
+
+from vgd_kernel import Flow, col
+from vgd_kernel.features.tables.nodes._formats import partition_writing, writing
+from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, for_excel, json_text
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, from_arrow
+from vgd_kernel.features.tables.nodes._table import Table
+from vgd_kernel.features.tables.nodes.add_column import AddColumn
+from vgd_kernel.features.tables.nodes.clean_table import CleanTable
+from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
+from vgd_kernel.model.convert.python_script import python_script
+
+LONG, BIG = "1.000000000000000001", 2**53 + 1
+TABLE = from_arrow(
+    pa.table(
+        {
+            "w": pa.array([Decimal(LONG), Decimal(1), Decimal(0), None], pa.decimal128(38, 18)),
+            "price": pa.array([Decimal("1.10"), None, None, None], pa.decimal128(38, 2)),
+            "big": [BIG, BIG - 1, None, 1],
+            "small": [1, 2, None, 3],
+            "void": pa.nulls(4),
+            "code": ["007", "7", None, "8"],
+            "count": ["1", "2", None, "3"],
+            "ids": [[BIG, None], [], None, [1]],
+            "tags": [["a, b", "é"], [], None, ["c"]],
+            "point": [{"v": [0.123456789012]}, None, None, None],
+        }
+    )
+)
+
+
+def cells(column):
+    return [None if pd.isna(cell) else cell for cell in column.tolist()]
+
+
+def formula(expression):
+    frame, warnings = AddColumn(column="x", mode="expression", expression=expression).apply(TABLE)
+    return cells(frame["x"]), warnings
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [
+        ("w", [LONG, "1." + "0" * 18, "0." + "0" * 18, None]),
+        ("ids", [f"[{BIG}, null]", "[]", None, "[1]"]),
+        ("tags", ['["a, b", "é"]', "[]", None, '["c"]']),
+        ("point", ['{"v": [0.123456789012]}', None, None, None]),
+    ],
+)
+def test_a_cell_has_one_text(name, expected):
+    assert formula(f"text({name})") == (expected, [])
+    assert cells(for_csv(TABLE)[name]) == expected
+    assert name == "w" or for_excel(as_objects(TABLE)[name]) == expected
+
+
+def test_decimals_have_no_exponent():
+    assert formula("text(w * 1)")[0][2] == "0." + "0" * 18
+    assert "E-" not in json_text(TABLE)
+
+
+@pytest.mark.parametrize("table", [TABLE, as_objects(TABLE)], ids=["arrow", "objects"])
+def test_a_list_is_split_into_its_elements(table):
+    for name, expected in (
+        ("ids", [BIG, None, None, None, 1]),
+        ("tags", ["a, b", "é", None, None, "c"]),
+    ):
+        frame, _ = DatesAndTexts(column=name, action="rows", separator=",").apply(table)
+        assert cells(frame[name]) == expected
+        assert cells(frame["small"]) == [1, 1, 2, None, 3]
+
+
+def test_exported_scripts_have_the_functions_that_they_call(tmp_path):
+    step = DatesAndTexts(column="ids", action="rows")
+    split = step.to_pandas([Table("t", TABLE)], "t")
+    save = writing.pandas_code("t", None, str(tmp_path / "t.csv"), writing.Style())
+    lines = ["from __future__ import annotations", *split.imports, *save.imports]
+    exec("\n".join([*lines, *split.lines, *save.lines]), {"t": TABLE})
+    assert pd.read_csv(tmp_path / "t.csv")["tags"][0] == '["a, b", "é"]'
+
+
+def test_a_number_in_a_formula_keeps_its_digits():
+    for condition in (f"w = {LONG}", f"w = '{LONG}'", f"w in ({LONG}, 5)", f"-w <= -{LONG}"):
+        assert formula(condition) == ([True, False, False, False], []), condition
+    for condition in (f"w == {LONG}", col("w") == Decimal(LONG)):
+        flow = Flow("digits")
+        flow.inject().filter_rows(condition)
+        script = python_script(flow)
+        assert f'{LONG}"' in script, script
+
+
+def test_an_empty_column_does_not_round_integers():
+    for expression in ("coalesce(void, big)", "if(true, big, void)", "max(big, void)"):
+        assert formula(expression) == ([BIG, BIG - 1, None, 1], []), expression
+
+
+def test_mixing_types_warns_if_it_changes_values():
+    for name, expression in (
+        ("big", "if(small = 1, big, 0.5)"),
+        ("big", "max(big, 0.5)"),
+        ("code", "coalesce(code, 0)"),
+        ("code", "if(small = 1, code, small)"),
+    ):
+        (warning,) = formula(expression)[1]
+        assert f'Column "{name}"' in warning
+    for expression in ("coalesce(count, 0)", "coalesce(small, 0.5)", "coalesce(big, 0)"):
+        assert not formula(expression)[1]
+
+
+@pytest.mark.parametrize("action", ["mean", "median", "interpolate"])
+def test_filling_warns_if_it_rounds_filled_cells(action):
+    rule = {"action": action, "columns": ["w", "price", "big", "small"]}
+    _, warnings = CleanTable(rules=[rule]).apply(TABLE)
+    assert [warning.split('"')[1] for warning in warnings] == ["w", "big"]
+
+
+def test_excel_warns_of_rounded_decimals():
+    (warning,) = writing._unsupported(TABLE[["w", "price", "small"]], "excel")
+    assert 'Column "w" was rounded' in warning
+
+
+def test_partitions_keep_nanoseconds_and_plain_decimals():
+    table = TABLE[["w", "big"]].iloc[[2, 2]].assign(at=pd.to_datetime([1, 2]), on=True)
+    folders = partition_writing._partitions([table], ("at", "w", "on"), [])
+    assert [folder.as_posix() for folder, _ in folders] == [
+        f"at=1970-01-01%2000%3A00%3A00.00000000{n}/w=0.{'0' * 18}/on=true" for n in (1, 2)
+    ]
