@@ -5,15 +5,19 @@ from decimal import Decimal
 import pandas as pd
 import pyarrow as pa
 import pytest
+from table_chains import query_of, run
 
 from vgd_kernel import Flow, col
 from vgd_kernel.features.tables.nodes._formats import partition_writing, writing
 from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, for_excel, json_text
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, from_arrow
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, from_arrow, to_arrow
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes.add_column import AddColumn
+from vgd_kernel.features.tables.nodes.append_tables import AppendTables
 from vgd_kernel.features.tables.nodes.clean_table import CleanTable
 from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
+from vgd_kernel.features.tables.nodes.join_tables import JoinTables
+from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.model.convert.python_script import python_script
 
 LONG, BIG = "1.000000000000000001", 2**53 + 1
@@ -130,3 +134,20 @@ def test_partitions_keep_nanoseconds_and_plain_decimals():
     assert [folder.as_posix() for folder, _ in folders] == [
         f"at=1970-01-01%2000%3A00%3A00.00000000{n}/w=0.{'0' * 18}/on=true" for n in (1, 2)
     ]
+
+
+def test_times_after_dates_are_written_with_their_hours():
+    day, noon = pd.Timestamp("2024-01-01"), pd.Timestamp("2024-01-01 12:00")
+    days, times = (from_arrow(pa.table({"at": [cell]})) for cell in (day.date(), noon))
+    for step in (AppendTables(), JoinTables(on="at", how="outer")):
+        table, _ = step.apply(days, times)
+        assert to_arrow(table)["at"].to_pylist() == [day, noon]
+
+
+@pytest.mark.integration
+def test_a_query_does_not_round_integers_that_need_no_filling():
+    step = AddColumn(column="x", mode="expression", expression="coalesce(v, z)")
+    for values, expected in (([BIG, 1], [BIG, 1]), ([2, None], [2, 0.5])):
+        table = from_arrow(pa.table({"v": values, "z": [None, 0.5]}))
+        result = lowering.collect(query_of(table, [(step, [])]), run)
+        assert cells(result.frame["x"]) == expected

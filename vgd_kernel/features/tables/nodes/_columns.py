@@ -72,7 +72,7 @@ def warn_of_rounding(table: Table, name: str) -> None:
         column = column[column.abs() > 2**53] if column.dtype.kind in "iu" else column.head(0)
     if any(to_decimal(float(cell)) != cell for cell in column.tolist()):
         advice = "To keep all digits, convert it to text first."
-        table.warn(f'Column "{name}" was rounded to floats, which have about 15 digits. {advice}')
+        table.warn(f'Column "{name}" may be rounded, as floats have about 15 digits. {advice}')
 
 
 def is_arrow_decimal(table: Table, name: str) -> bool:

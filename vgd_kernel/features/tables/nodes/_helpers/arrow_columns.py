@@ -85,8 +85,11 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
     table = pa.Table.from_pandas(frame, schema, preserve_index=False)
     for at, field in enumerate(table.schema):
         column = frame.iloc[:, at]
+        is_inferred_date = schema is None and column.dtype == object and field.type == pa.date32()
         if pa.types.is_decimal128(field.type) and column.dtype == object:
             cells = table[at].cast(pa.decimal128(38, field.type.scale))
+        elif is_inferred_date and any(hasattr(cell, "hour") for cell in column.dropna()):
+            cells = pa.array(pd.to_datetime(column, utc=True).dt.tz_localize(None))
         elif (is_stored := stored_nans(column)) is not None:
             cells = pa.array(column.to_numpy(), mask=column.isna().to_numpy() & ~is_stored)
         elif field.name in strings and field.type in _string_types() and table[at].nbytes < 2**31:

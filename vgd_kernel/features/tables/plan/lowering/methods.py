@@ -140,7 +140,7 @@ ROW_WISE: dict[str, Method] = {
     "isna": lambda x: x.exact.is_null(),
     "notna": lambda x: x.exact.is_not_null(),
     "isin": _isin,
-    "fillna": lambda x, other: pl.coalesce(x.exact, other.exact),
+    "fillna": lambda x, y: x.exact if x.dtype == "int64" else pl.coalesce(x.exact, y.exact),
     "where": _where,
     "mask": lambda x, condition, other=_EMPTY: _where(other, condition, x),
     "np.where": lambda condition, then, other: _where(then, condition, other),
