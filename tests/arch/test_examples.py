@@ -63,7 +63,7 @@ def test_every_link_leads_to_a_file_and_a_heading() -> None:
 def test_every_notebook_shows_a_small_screenshot_that_make_regenerates() -> None:
     names = sorted(file.stem for file in GUIDE.glob("[0-9]*.ipynb"))
     assert [picture.name for picture in PICTURES] == names
-    assert sorted(file.stem for file in GUIDE.glob("images/*.png")) == names
+    assert sorted(file.stem for file in GUIDE.glob("images/*.png")) == [*names, "report_flow"]
     texts = documents()
     for picture in PICTURES:
         assert f"](images/{picture.name}.png)" in texts[f"notebooks/{picture.name}.ipynb"]

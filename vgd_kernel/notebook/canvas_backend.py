@@ -241,7 +241,9 @@ class CanvasBackend:
                 return
         self.freshness.edited()  # a draft that the page sent is in the flow by now
         stale, retention = self.freshness.state()[0], flow.inspection.retention
-        update = stale and engine_loop().call(plan_update, flow, flow.registry, stale, retention)
+        if not stale:
+            return
+        update = engine_loop().call(plan_update, flow, flow.registry, stale, retention)
         if not update:
             return
         try:

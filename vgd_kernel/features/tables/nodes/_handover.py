@@ -33,7 +33,8 @@ async def hand_over(
 
 async def convert_payload(msg: Message, *, keeps_arrow: bool) -> None:
     """Convert a table's Arrow columns to objects, or mark them as those of a table node."""
-    if not hasattr(frame := msg.get("payload"), "isetitem"):
+    frame: Any = msg.get("payload")
+    if not hasattr(frame, "isetitem"):
         return
     from vgd_kernel.features.tables.nodes._helpers import arrow_columns  # imports pandas
 
