@@ -37,6 +37,8 @@ HEADER = {"keyType": "other", "keyValue": "Tenant", "valueType": "other"}
         {"source": ["get(url, headers={\n", "  'Tenant': 'abc'},\n", "  params=dict(a='abc'))"]},
         "Max retries exceeded with url: /b?appid=abc&code=abc (refused)",
         "https://plant.example/feed?abc",
+        "client_secret=abc&grant_type=client_credentials",
+        "<login><password>abc</password></login>",
         '--- cell 9: VENDOR = "abc84viaVariable9"',
         'url = base + "&sid=abc"; msg.headers.Tenant = "abc"; r.setHeader("Tenant", "abc")',
         "curl -H 'Tenant: abc' https://plant.example/hooks/abc",

@@ -72,6 +72,8 @@ _IN_TEXT = [
     re.compile(pattern, re.IGNORECASE)
     for pattern in (
         rf"(?:[?&#]|&(?:amp;)+)(?P<name>[\w.%$\[\]-]+)=(?P<value>(?:(?![&#]){_WORD})+)",
+        r"^(?P<name>[\w.-]+)=(?P<value>[^\s&]+)(?=&[\w.-]+=)",  # the first field of a form
+        r"<(?P<name>[\w:]*(?:password|secret|token|apikey))>(?P<value>[^<\n]+)(?=</)",
         rf"://[^\s?]{{1,500}}\?(?P<value>[\w%+-]++)(?!{_WORD})",
         rf"(?=://[^\s?]{{0,100}}hook){_PATH}",
         rf"(?:(?:header|cookie)s(?:\.|\[{_QUOTE})|{_SETTER}\({_QUOTE}|(?=\bx-)){_PAIR}",
