@@ -42,10 +42,11 @@ export function nodeLabel(entry: Entry, type: LabeledType | undefined): string {
 }
 
 function buildLabel(entry: Entry, type: LabeledType | undefined): string {
-  const own = textOf(entry['name']) || textOf(entry['label']) || chosenId(entry);
+  const own = textOf(entry['name']) || textOf(entry['label']);
   if (!type) return own || entry.type;
   const config = { ...type.defaults, ...entry };
-  return (own || firstOf(type.labels, config) || type.label) + firstOf(type.marks, config);
+  const label = own || chosenId(entry) || firstOf(type.labels, config) || type.label;
+  return label + firstOf(type.marks, config);
 }
 
 /** The text of the first label that applies, empty when none does. */
