@@ -1,10 +1,9 @@
 /**
- * Builds a node's label from its name or chosen ID, or from its fields and its type's templates. Mirrors
+ * Builds a node's label from its name, or from its fields and its type's templates. Mirrors
  * `vgd_kernel/model/catalog/labels.py`, which documents the rules.
  */
 
 import { isObject, textOf, type Entry, type Json, type JsonObject } from './entry.js';
-import { chosenId } from './nodeNames.js';
 
 export interface Label {
   readonly text: string;
@@ -45,8 +44,7 @@ function buildLabel(entry: Entry, type: LabeledType | undefined): string {
   const own = textOf(entry['name']) || textOf(entry['label']);
   if (!type) return own || entry.type;
   const config = { ...type.defaults, ...entry };
-  const label = own || chosenId(entry) || firstOf(type.labels, config) || type.label;
-  return label + firstOf(type.marks, config);
+  return (own || firstOf(type.labels, config) || type.label) + firstOf(type.marks, config);
 }
 
 /** The text of the first label that applies, empty when none does. */

@@ -7,13 +7,6 @@ const GENERATED = /[0-9a-f]{8}|[0-9a-f]{5}\.[0-9a-f]{3}/;
 
 const ID_FIELDS = new Set('wires z g links scope nodes tools in out status'.split(' '));
 
-/** The ID by which errors and logs name an unnamed node; empty if it is generated or its type. */
-export function chosenId(entry: Entry): string {
-  const isType = entry.id.replace(/-\d+$/, '') === entry.type.replace(/\W+/g, '-');
-  const namesItsFile = ['notebook', 'job'].includes(entry.type);
-  return !entry['wires'] || namesItsFile || isType || GENERATED.test(entry.id) ? '' : entry.id;
-}
-
 export type Naming = (field: string, value: Json | undefined) => Json | undefined;
 
 /** Returns a function that replaces the ids in a field's value by the names of their entries. */

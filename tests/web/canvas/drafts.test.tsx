@@ -81,7 +81,7 @@ describe('what runs the flow', () => {
     fireEvent.click(screen.getByTestId('tool-run'));
     expect(run).not.toHaveBeenCalled();
     expect(screen.getByTestId('notice').textContent).toMatch(
-      /The flow was not run.*“s”.*The maximum is 9/
+      /The flow was not run.*“switch”.*The maximum is 9/
     );
     expect(doc.getSnapshot().byId.get('s')?.['limit']).toBe(3);
   });

@@ -28,7 +28,7 @@ describe('the outline', () => {
       '  Machines',
       '    Start',
       'Later',
-      '  b',
+      '  debug',
       'Subflows',
       '  Cleaning',
       '    Inner',
@@ -42,7 +42,7 @@ describe('the outline', () => {
       'Main',
       '  Machines',
       'Later',
-      '  b',
+      '  debug',
       'Subflows',
       'Config nodes',
       '  plant:1883'

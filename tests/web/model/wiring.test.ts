@@ -98,10 +98,10 @@ describe('a wire', () => {
       const found = check(source, target);
       return found.allowed ? '' : found.reason;
     };
-    expect(reason('i', 'f')).toMatch(/“f” does not accept .*payload as string, but/);
+    expect(reason('i', 'f')).toMatch(/“frame” does not accept .*payload as string, but/);
     expect(reason('li', 'f')).toMatch(/payload as string/);
-    expect(reason('r', 'j')).toMatch(/payload as string, which is passed on to “f”/);
-    expect(reason('r', 'n')).toMatch(/does not accept .* passed on to “ef”/);
+    expect(reason('r', 'j')).toMatch(/payload as string, which is passed on to “frame”/);
+    expect(reason('r', 'n')).toMatch(/does not accept .* passed on to “frame”/);
   });
 
   it('in the void offers only types that fit', () => {

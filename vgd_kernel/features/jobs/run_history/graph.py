@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.running.cache import files_in_key
-from vgd_kernel.model.catalog.labels import reported_name
+from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, expand
 from vgd_kernel.model.document.pins import without_pin
 from vgd_kernel.model.document.wiring import reachable, wires_of
@@ -60,7 +60,7 @@ class Graph:
         """Return a node's name, or else its label on the canvas."""
         if (entry := self.nodes.get(id)) is None:
             return id
-        return reported_name(entry, self.kind(id))
+        return str(entry.get("name") or node_label(entry, self.kind(id)))
 
     def upstream(self, ids: Iterable[str]) -> list[str]:
         """Return the given nodes and all nodes upstream of them, nearest first."""
