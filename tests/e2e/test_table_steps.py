@@ -99,7 +99,7 @@ flow"""
     user.done()
     expect(grid.get_by_role("columnheader", name="Trip")).to_be_visible()
     code = source_of(page, 0)
-    calls = ["read_table", "sort_rows", "select_columns", "clean_table", "Trip", "write_table"]
+    calls = ["read_table", "sort_rows", "Note", "clean_table", "Trip", "write_table"]
     assert sorted(calls, key=code.index) == calls
     expect(editor.get_by_test_id("stale-write")).to_be_visible()
     expect(editor.get_by_test_id("stale-copy")).to_be_visible()

@@ -354,7 +354,7 @@ def test_a_missing_column_that_is_a_python_variable_is_named_as_one(monkeypatch)
 
 
 def test_a_column_of_words_is_no_column_of_numbers():
-    with pytest.raises(FieldError, match=r'"city" contains "Bonn" in row 1 .*instead of numbers'):
+    with pytest.raises(FieldError, match=r'"city" contains "Bonn" in row 1, .*instead of numbers'):
         result("group rows", SALES, summaries=[{"column": "city"}])
 
 
