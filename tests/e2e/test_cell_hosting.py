@@ -37,7 +37,7 @@ def test_a_cell_s_canvas_deploys_and_schedules_as_a_document_s_does(lab: Lab, pa
     picture(page, "cell-deployed")
 
     # 2. With a placement that no worker has, it says why it waits.
-    editor.locator(".react-flow__pane").click(button="right", position={"x": 60, "y": 200})
+    editor.locator(".react-flow__pane").click(button="right", position={"x": 60, "y": 40})
     editor.get_by_test_id("menu-for-tab").click()
     editor.get_by_test_id("menu-deploy-to").click()
     dialog = editor.get_by_test_id("deploy-dialog")
@@ -101,7 +101,7 @@ def test_a_cell_s_canvas_deploys_and_schedules_as_a_document_s_does(lab: Lab, pa
     expect(editor.get_by_text("1 imported.")).to_be_visible()
 
     # 6. Deploy has the switch too, and grants what the sandbox would refuse.
-    editor.locator(".react-flow__pane").click(button="right", position={"x": 60, "y": 200})
+    editor.locator(".react-flow__pane").click(button="right", position={"x": 60, "y": 40})
     editor.get_by_test_id("menu-for-tab").click()
     editor.get_by_test_id("menu-deploy-to").click()
     reach.get_by_test_id("sandbox-switch").check()
