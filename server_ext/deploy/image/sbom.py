@@ -19,8 +19,8 @@ from urllib.parse import quote
 Component = dict[str, Any]
 
 SANDBOX_LIBRARIES = (
-    "js-yaml", "jsonata", "moment", "moment-timezone", "node-inspect-extracted", "sax", "sucrase",
-    "whatwg-url",
+    "assert", "events", "js-yaml", "jsonata", "moment", "moment-timezone", "node-inspect-extracted",
+    "path-unified", "readable-stream", "sax", "sucrase", "whatwg-url",
 )  # fmt: skip
 """The packages that ``labextension/libraries`` bundles for V8. They are dev dependencies."""
 
