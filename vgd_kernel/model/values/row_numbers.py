@@ -23,9 +23,9 @@ def jumps_in(lines: Sequence[int]) -> Jumps:
     >>> jumps_in([2, 3, 5, 6])
     [(0, 2), (2, 5)]
     """
-    if lines and lines[-1] - lines[0] == len(lines) - 1:
-        return [(0, lines[0])]
-    return [(at, line) for at, line in enumerate(lines) if not at or line != lines[at - 1] + 1]
+    if len(lines) and lines[-1] - lines[0] == len(lines) - 1:  # it may be a NumPy array
+        return [(0, int(lines[0]))]
+    return [(at, int(line)) for at, line in enumerate(lines) if not at or line != lines[at - 1] + 1]
 
 
 def row_number(index: int, jumps: Jumps) -> int:
