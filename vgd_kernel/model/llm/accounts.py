@@ -1,4 +1,4 @@
-"""What models have done for each call or chat turn in progress; messages lose such facts."""
+"""Records the model usage and truncation of each call or chat turn in progress."""
 
 from __future__ import annotations
 
