@@ -444,16 +444,6 @@ def compared_names(sql: str, dialect: str) -> list[tuple[str, str]]:
     return [(unquoted(column), unquoted(key)) for column, key in pairs]
 
 
-def changed_tables(sql: str, dialect: str) -> tuple[set[str], set[str]]:
-    """Return the lowercase names of the tables that SQL writes to, and of those it deletes from."""
-    text = " ".join(word for word in _words(sql, dialect) if not word.startswith("'"))
-    name = r'"[^"]+"|`[^`]+`|\w+'
-    written = re.findall(rf"\b(?:into|update) ({name})", text)
-    verbs = r"delete from|truncate(?: table)?|(?:drop|replace) table(?: if exists)?"
-    lists = re.findall(rf"\b(?:{verbs})(?: only)? ((?:{name})(?: , (?:{name}))*)", text)
-    return {*map(unquoted, written)}, {*map(unquoted, re.findall(name, " ".join(lists)))}
-
-
 def inserted_names(
     sql: str, dialect: str, tables: Mapping[str, Mapping[str, str]], incoming: Sequence[str]
 ) -> Iterator[tuple[str, str]]:

@@ -51,6 +51,7 @@ class AppendLog:
         writes: All of them, oldest first.
         unmatched: The appends of earlier attempts that this attempt has not reached yet.
         parts: The file and part of each of them.
+        latest: This attempt's last write for each node, file and part.
         is_incomplete: The record of an earlier attempt is lost.
         is_job: Every message belongs to the run, since no user can send others.
         is_strict: Rows that may repeat earlier ones fail the node, rather than cause a warning.
@@ -62,6 +63,7 @@ class AppendLog:
         self.writes, self._file, self.is_job = writes, file, file is not None
         self.is_strict, self.is_nested = True, False
         self.parts = {(write.file, write.part) for write in writes}
+        self.latest: dict[tuple[str, str, str], Write] = {}
         self.is_incomplete = UNKNOWN in writes
         self.unmatched: list[Write] = []
         self.noted: set[str] = set()  # the nodes that have called `warn_of_repeat`
@@ -76,12 +78,14 @@ class AppendLog:
         """Return the log of the last attempt in a file, in which a blank line begins each."""
         log, reached = cls(read_writes([file]), is_repeat=True, file=file), last_attempt(file)
         log.unmatched = [write for write in log.unmatched if write not in reached]
+        log.latest = {(write.node, write.file, write.part): write for write in reached}
         log.is_strict, log.is_nested = is_strict, is_nested
         return log
 
     def add(self, write: Write) -> None:
         self.writes.append(write)
         self.parts.add((write.file, write.part))
+        self.latest[write.node, write.file, write.part] = write
         if not write.rows:
             self._forget(write)
         if self._file is not None:

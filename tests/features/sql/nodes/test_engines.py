@@ -683,6 +683,74 @@ def test_a_retry_that_cannot_skip_writes_and_warns(
     assert "in the node" in warning_of(tmp_path)
 
 
+@pytest.mark.parametrize(
+    ("desk", "query", "warns"),
+    [
+        pytest.param(*case, marks=pytest.mark.needs(case[0]) if case[0] != "sqlite" else [])
+        for case in (
+            ("sqlite", "INSERT OR IGNORE INTO @ (id) VALUES (1)", True),
+            ("sqlite", "INSERT INTO @ (id) VALUES (1) ON CONFLICT (k) DO NOTHING", True),
+            ("sqlite", "INSERT INTO @ VALUES (1, 1) ON CONFLICT (k) DO UPDATE SET id = 2", False),
+            ("sqlite", "INSERT OR IGNORE INTO @ VALUES (1, 1)", False),
+            ("sqlite", "DELETE FROM @ WHERE id = 9; INSERT INTO @ (id) VALUES (1)", True),
+            ("sqlite", "UPDATE @ SET id = NOT id", True),
+            ("sqlite", "UPDATE @ SET id = 2", False),
+            ("postgresql", "DO $$BEGIN INSERT INTO @ VALUES (1); END$$", True),
+            ("postgresql", "WITH x AS (INSERT INTO @ VALUES (1) RETURNING id) TABLE x", True),
+            ("postgresql", "SELECT @_add()", True),
+            ("postgresql", "SELECT count(*) AS n, max(random()) AS r FROM @", False),
+            ("mariadb", "CALL @_add()", True),
+            ("mariadb", "REPLACE INTO @ (id) VALUES (1)", True),
+            ("mariadb", "SELECT count(*) AS n FROM @", False),
+        )
+    ],
+    indirect=["desk"],
+)
+def test_a_repeated_write_warns_unless_it_is_harmless(desk, tmp_path, monkeypatch, query, warns):
+    desk.config["setup"] = ""
+    desk.rows("CREATE TABLE @ (id INT, k INT UNIQUE); INSERT INTO @ (id) VALUES (0)")
+    insert = "INSERT INTO @ (id) VALUES (1)"
+    if query == "SELECT @_add()":
+        desk.rows(f"CREATE FUNCTION @_add() RETURNS void LANGUAGE sql AS $${insert}$$")
+    if query == "CALL @_add()":
+        desk.rows(f"CREATE PROCEDURE @_add() {insert}")
+    monkeypatch.setenv(APPENDS_VARIABLE, str(tmp_path / APPENDS))
+    for is_retry in (False, True):
+        store(tmp_path / APPENDS, [None])
+        desk.rows(query)
+        assert ("may have added the same" in warning_of(tmp_path)) == (is_retry and warns)
+
+
+@only("sqlite")
+@pytest.mark.parametrize(
+    ("first", "query", "stored", "warning"),
+    [
+        ("DELETE FROM @", "", [1], ""),
+        ("INSERT OR IGNORE INTO days VALUES (2)", "", [1], ""),
+        ("UPDATE @ SET id = 0", "", [0, 1], "may have added the same"),
+        ("DELETE FROM days; INSERT INTO days VALUES (1)", "", [1], "no rows are missing"),
+        ("INSERT INTO days VALUES (NULL)", "INSERT INTO @ SELECT * FROM days", [1], "no rows are"),
+    ],
+)
+def test_a_retry_knows_what_other_nodes_have_changed_again(
+    desk, attempt, tmp_path, first, query, stored, warning
+):
+    desk.config["setup"] += "; CREATE TABLE IF NOT EXISTS days (id INTEGER PRIMARY KEY)"
+    for _ in range(2):
+        store(tmp_path / APPENDS, [None])
+        flow = Flow("load")
+        settings = desk.config
+        step = flow.inject([{"id": 1}], once=True, id="go")
+        step = step.sql(first.replace("@", desk.table), id="first", **settings)
+        writes = {"query": query.replace("@", desk.table)} if query else {"table": desk.table}
+        step.change(payload=[{"id": 1}]).sql(id="second", exactly_once=True, **writes, **settings)
+        with flow.run() as run:
+            run.wait(30)
+    assert [row["id"] for row in desk.rows()] == stored
+    assert warning in warning_of(tmp_path)
+    assert bool(warning) == ('"second"' in warning_of(tmp_path))
+
+
 def test_a_float_that_becomes_text_keeps_its_digits_or_is_named(desk):
     desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (s VARCHAR(9), t TEXT)"
     frame = pd.DataFrame({"s": [4711, None], "t": "1.0"})
@@ -1138,7 +1206,7 @@ def test_a_retry_that_adds_an_amount_again_warns(desk, tmp_path, monkeypatch):
         upsert, new = "INSERT INTO @_x VALUES (1, :n) ON DUPLICATE KEY UPDATE", "VALUES(n)"
     for query, adds in (
         ("UPDATE @_x SET n = :n + 1 WHERE n >= 0", False),
-        (f"{upsert} n = {new} * 2", False),
+        (f"{upsert} n = {new} * 2", desk.engine == "mariadb"),  # it names no key
         ("UPDATE @_x SET n = coalesce(n, 0) + :n", True),
         (f"{upsert} n = @_x.n + {new}", True),
     ):

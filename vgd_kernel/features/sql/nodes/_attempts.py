@@ -1,4 +1,8 @@
-"""Lets a job's retry skip the writes that an earlier attempt has committed."""
+"""Lets a job's retry skip the writes that an earlier attempt has committed.
+
+Neither skipping nor repeating a write is always right. So each causes a warning, unless it is
+known to leave the same rows as a single attempt.
+"""
 
 from __future__ import annotations
 
@@ -10,19 +14,22 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import Any
 
+from vgd_kernel.features.sql.effects import effects_of
 from vgd_kernel.features.sql.incoming import Bound, bind
-from vgd_kernel.features.sql.model import Arguments, Database, Result
-from vgd_kernel.features.sql.statements import changed_tables, parse_script
+from vgd_kernel.features.sql.model import Arguments, Connection, Database, Result, SqlError
+from vgd_kernel.features.sql.statements import parse_script
 from vgd_kernel.model import Context
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.runtime.append_log import AppendLog, Write, warn_of_repeat
 from vgd_kernel.model.runtime.platform_context import platform
 
-_MERGES = re.compile(r"(?i)\b(conflict|duplicate key|or replace|ignore)\b")
-_ACCUMULATES = re.compile(  # SET n = n + 1
-    r"""(?i)(?:\bset|\bupdate|,)\s*(?:\w+\.)?["`]?(\w+)["`]?\s*=(?=[^=;]*[-+*/|])"""
-    r"(?:(?!\bwhere\b)[^=;])*?(?<![:\w])(?<!excluded\.)(?<!values\()\1\b"
-)
+_WRITING_FUNCTIONS = {
+    "postgresql": """SELECT 1 FROM pg_proc WHERE provolatile = 'v' AND lower(proname) IN :names
+        AND pronamespace <> CAST('pg_catalog' AS regnamespace) LIMIT 1""",
+    "mysql": "SELECT 1 FROM information_schema.routines WHERE routine_name IN :names LIMIT 1",
+}
+_MARK = "changed"
+"""In place of a hash: the entry only says how a node has changed the database."""
 
 
 class Attempts:
@@ -37,30 +44,34 @@ class Attempts:
         with contextlib.suppress(PlatformError, KeyError):  # the run has no log
             self._log = ctx.service(AppendLog)
         self._earlier: dict[str, list[Write]] = {}
-        for write in (each for each in self._log.unmatched if each.node == ctx.id):
-            self._earlier.setdefault(write.rows, []).append(write)
-        self._targets, self._cleared = changed_tables(f"{database.setup};{sql}", database.dialect)
-        inserts = "insert" in sql.lower() and not _MERGES.search(sql)
-        self._adds = inserts or bool(_ACCUMULATES.search(sql))
-        if database.table:
-            self._targets = {database.table.lower().rpartition(".")[2]}
-            self._cleared |= self._targets if database.if_exists == "replace" else set()
-            self._adds = database.if_exists == "append"
+        for write in self._log.unmatched:
+            if write.node == ctx.id and write.rows != _MARK:
+                self._earlier.setdefault(write.rows, []).append(write)
+        self._effects = effects_of(sql, database)
         self._store = f"sql:{database.engine}:{database.file}"
-        self._is_lasting = self._log.is_job and bool(database.file or database.engine == "server")
-        self._unrecorded = set(self._cleared)
+        is_stored = bool(database.file or database.engine == "server")
+        self._is_lasting = self._log.is_job and is_stored and not database.read_only
+        self._name = self._ctx.name or ctx.id
+        self._has_begun = False
         self._reused, self._warned = set[str](), set[str]()
 
-    async def before(self, values: Sequence[Arguments], ids: list[str]) -> list[str]:
+    async def before(
+        self, connection: Connection, values: Sequence[Arguments], ids: list[str]
+    ) -> list[str]:
         """Record a transaction before it begins, and return its IDs for *Exactly once*."""
-        while self._is_lasting and self._unrecorded:
-            self._record(self._unrecorded.pop(), "cleared", "")
-        if not (ids and self._is_lasting and self._can_skip):
+        if not self._is_lasting:
+            return ids
+        if not self._has_begun:
+            self._effects.is_opaque |= await self._calls_writing_function(connection)
+            self._has_begun = True
+            for table in self._effects.deleted:
+                self._record(table, _MARK)
+        if not (ids and self._can_skip):
             return ids
         script = parse_script(self._sql, self._database.dialect)
         digests = (_digest(bind(script, each, self._database)) for each in values)
         for at, rows in enumerate(await asyncio.to_thread(list[str], digests)):
-            if (same := self._earlier.get(rows)) and not self._was_cleared():
+            if (same := self._earlier.get(rows)) and not self._was_reset():
                 self._log.reach(write := same.pop(0))
                 ids[at] = write.after
                 self._reused.add(write.after)
@@ -69,16 +80,24 @@ class Attempts:
         return ids
 
     def after(self, ids: Sequence[str], results: Sequence[Result]) -> None:
-        """Report what was skipped, and warn if rows may have been added again."""
+        """Report what was skipped, and warn if skipping or repeating may have been wrong."""
+        if not self._is_lasting:
+            return
         pairs = list(zip(ids or [""] * len(results), results, strict=True))
         if any(each.is_repeat and id in self._reused for id, each in pairs):
-            self._ctx.log("Skipped what an earlier attempt of this run has written.")
-        is_new = any(each.changed and id not in self._reused for id, each in pairs)
-        if not (is_new and self._is_lasting and self._adds) or self._targets & self._cleared:
+            self._report_skip()
+        effects, executed = self._effects, [each for each in results if not each.is_repeat]
+        has_changed = any(effects.is_opaque or each.changed for each in executed)
+        if has_changed or (executed and effects.deleted):
+            self._mark_changes()
+        is_emptied = effects.written and all(self._has("emptied", x) for x in effects.written)
+        is_new = has_changed and any(id not in self._reused for id, _ in pairs)
+        if not (is_new and (effects.is_opaque or (effects.adds and not is_emptied))):
             return
         if not (ids and self._can_skip) or any(self._earlier.values()) or self._log.is_incomplete:
-            target, node = self._database.table or "a database", self._ctx.name or self._ctx.id
-            warn_of_repeat(self._ctx, f'added the same rows to {target} in the node "{node}"')
+            target = ", ".join(sorted(effects.written)) or "a database"
+            effect = f'added the same rows or amounts to {target} in the node "{self._name}"'
+            warn_of_repeat(self._ctx, effect)
 
     def add_warnings(self, warnings: Sequence[str]) -> None:
         """Add warnings about changed values to the job's run, since nobody watches its log."""
@@ -86,20 +105,70 @@ class Attempts:
             self._warned.add(text)
             self._log.add_warning(text)
 
-    def _record(self, table: str, rows: str, id: str) -> None:
-        log = self._log
-        log.add(Write(self._ctx.id, self._store, table, rows, "", id, is_nested=log.is_nested))
+    def _report_skip(self) -> None:
+        """Warn if another node's change may have undone the skipped write, or changed its input."""
+        self._ctx.log("Skipped what an earlier attempt of this run has written.")
+        depends = self._effects.reads_stored or self._effects.is_opaque
+        for write in self._log.latest.values():
+            is_other = write.file == self._store and write.node != self._ctx.id
+            if is_other and (write.part == "altered:" or (depends and write.part == "added:")):
+                text = (
+                    f'The node "{self._name}" skipped what an earlier attempt wrote, although '
+                    f'"{write.before}" has changed the database again. Check that no rows are '
+                    "missing."
+                )
+                if text not in self._warned:
+                    self._ctx.log(text, level="warn")
+                self.add_warnings([text])
 
-    def _was_cleared(self) -> bool:
-        """Return whether any sql node of the run has deleted rows from this node's tables."""
-        return any((self._store, table) in self._log.parts for table in self._targets)
+    def _mark_changes(self) -> None:
+        """Let the nodes that follow in this attempt know how the database has changed."""
+        effects = self._effects
+        parts = [
+            "altered:" if effects.alters or effects.is_opaque else "added:",
+            *(f"updated:{table}" for table in effects.updated),
+            *(f"emptied:{table}" for table in effects.emptied),
+        ]
+        for part in parts:
+            if (self._ctx.id, self._store, part) not in self._log.latest:
+                self._record(part, _MARK)
+
+    def _has(self, change: str, table: str, *, by_other: bool = False) -> bool:
+        """Return whether a node has made this change to a table in this attempt."""
+        key = self._store, f"{change}:{table}"
+        nodes = {node for node, *rest in self._log.latest if tuple(rest) == key}
+        return bool(nodes - {self._ctx.id} if by_other else nodes)
+
+    def _record(self, part: str, rows: str, id: str = "") -> None:
+        log, name = self._log, "" if id else self._name
+        log.add(Write(self._ctx.id, self._store, part, rows, name, id, is_nested=log.is_nested))
+
+    def _was_reset(self) -> bool:
+        """Return whether its tables lost rows in any attempt, or were updated in this one."""
+        return any(
+            (self._store, table) in self._log.parts or self._has("updated", table, by_other=True)
+            for table in self._effects.written
+        )
+
+    async def _calls_writing_function(self, connection: Connection) -> bool:
+        """Return whether a query calls a function of the user's that the server allows to write."""
+        query, names = _WRITING_FUNCTIONS.get(self._database.dialect), self._effects.functions
+        if not (query and names):
+            return False
+        try:
+            [result] = await connection.run(query, [Arguments({"names": sorted(names)}, None)])
+        except SqlError as error:
+            if error.code == "sql-unreachable":
+                raise
+            return True
+        return result.count > 0
 
     @cached_property
     def _can_skip(self) -> bool:
         """Return False if later nodes need its result or its deletions, or if it stores events."""
         last = parse_script(self._sql, self._database.dialect).statements[-1:]
         returns = any(x.may_only_read or re.search(r"(?i)\breturning\b", x.text) for x in last)
-        if self._cleared or (returns and not self._database.table):
+        if self._effects.deleted or (returns and not self._database.table):
             return False
         sources = (node.config for node in self._ctx.upstream().values() if not node.senders)
         return not any(source and source.listens_or_repeats() for source in sources)

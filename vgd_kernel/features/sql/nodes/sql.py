@@ -453,7 +453,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
                 payload = await typed_payload(ctx, msg, sql, database, connection)
                 values.append(Arguments(msg.get("params", payload), payload, bool(inputs)))
             ids = [write_id(ctx, msg) for msg in msgs] if node.exactly_once else []
-            ids = await attempts.before(values, ids)
+            ids = await attempts.before(connection, values, ids)
         results = await connection.run(sql, values, ids)
         attempts.after(ids, results)
         if node.if_exists == "replace" and node.transaction == "sequence" and len(msgs) > 1:

@@ -1,0 +1,111 @@
+"""Analyzes which tables a node's SQL changes, and whether running it twice may differ from once."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field
+
+from vgd_kernel.features.sql.model import Database
+from vgd_kernel.features.sql.statements import Statement, parse_script, words_of
+
+_REPEATABLE = re.compile(
+    r"alter|analyze|attach|checkpoint|comment|create|detach|drop|grant|install|lock|optimize|pragma"
+    r"|refresh|reindex|rename|revoke|set|truncate|use|vacuum"
+)
+_COUNTED = frozenset({"insert", "replace", "update", "delete", "merge"})
+_ACCUMULATES = re.compile(  # SET n = n + 1
+    r"""(?i)(?:\bset|\bupdate|,)\s*(?:\w+\.)?["`]?(\w+)["`]?\s*=(?=[^=;]*(?:[-+*/|(]|\bnot\b))"""
+    r"(?:(?!\bwhere\b)[^=;])*?(?<![:\w])(?<!excluded\.)(?<!values\()\1\b"
+)
+_REMOVES = re.compile(
+    r"\b(delete from|truncate(?: table)?|(?:drop|replace) table(?: if exists)?)(?: only)? "
+    r"(\S+(?: , \S+)*)( .)?"
+)
+
+
+@dataclass(slots=True)
+class Effects:
+    """The changes that a script may make. Names are lowercase and unqualified.
+
+    Attributes:
+        written: The tables that it inserts into or updates.
+        updated: Those in which it changes existing rows.
+        deleted: The tables that it removes rows from.
+        emptied: Those that lose all rows.
+        functions: The functions that its queries call.
+        adds: Changing rows a second time may add rows or amounts twice.
+        alters: It changes existing rows, which may reach other tables through keys and triggers.
+        is_opaque: Its changes are unknown or are not counted, as with a procedure.
+        reads_stored: Its writes may depend on stored tables.
+    """
+
+    written: set[str] = field(default_factory=set)
+    updated: set[str] = field(default_factory=set)
+    deleted: set[str] = field(default_factory=set)
+    emptied: set[str] = field(default_factory=set)
+    functions: set[str] = field(default_factory=set)
+    adds: bool = False
+    alters: bool = False
+    is_opaque: bool = False
+    reads_stored: bool = False
+
+
+def effects_of(sql: str, database: Database) -> Effects:
+    """Return the effects of a node's SQL, and the deletions of its setup."""
+    effects, dialect = Effects(), database.dialect
+    for statement in parse_script(database.setup, dialect).statements:
+        _add_removals(effects, statement, dialect)
+    if database.table:
+        effects.written = {database.table.lower().rpartition(".")[2].replace(" ", "_")}
+        effects.adds = database.if_exists == "append"
+        if database.if_exists == "replace":
+            effects.deleted |= effects.written
+            effects.emptied |= effects.written
+        return effects
+    script = parse_script(sql, dialect)
+    effects.reads_stored = bool(script.sources - {"payload"})
+    for statement in script.statements:
+        _add_removals(effects, statement, dialect)
+        _add_writes(effects, statement, dialect)
+    return effects
+
+
+def _text(statement: Statement, dialect: str) -> str:
+    """Return the words of a statement with one space between them, and without its strings."""
+    words = words_of(statement.text, dialect)
+    return " ".join("?" if word[:1] in "'$" else word.replace(" ", "_") for word in words)
+
+
+def _add_removals(effects: Effects, statement: Statement, dialect: str) -> None:
+    for verb, names, rest in _REMOVES.findall(_text(statement, dialect)):
+        tables = set(names.split(" , "))
+        effects.deleted |= tables
+        effects.alters = True
+        if not (verb == "delete from" and rest):
+            effects.emptied |= tables
+
+
+def _add_writes(effects: Effects, statement: Statement, dialect: str) -> None:
+    text = _text(statement, dialect)
+    changes = re.search(r"\b(insert|merge|delete|(?<!for )update|into)\b", text)
+    if statement.may_only_read and not changes:
+        effects.functions.update(re.findall(r"(\w+) \(", text))
+        return
+    if _REPEATABLE.fullmatch(statement.verb):
+        effects.alters |= statement.verb != "create"
+        return
+    effects.is_opaque |= statement.verb not in _COUNTED
+    tables = set(re.findall(r"(?:\binto|^update|^insert(?! into| or| ignore)) (\S+)", text))
+    effects.written |= tables
+    if statement.verb in ("update", "merge", "replace") or re.search(r" (update|replace) ", text):
+        effects.updated |= tables
+        effects.alters = True
+    inserts = statement.verb == "replace" or re.search(r"\binsert\b", text)
+    effects.adds |= bool((inserts and not _has_key(text)) or _ACCUMULATES.search(statement.text))
+
+
+def _has_key(text: str) -> bool:
+    """Return whether an insert supplies the columns of the unique key that ON CONFLICT names."""
+    key = re.search(r" on conflict \( ([^()]+) \)", text)
+    columns = re.search(r"\binto \S+(?: as \S+)? \( ([^()]+) \)", text)
+    return bool(key and (not columns or {*key[1].split(" , ")} <= {*columns[1].split(" , ")}))
