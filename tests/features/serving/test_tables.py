@@ -137,11 +137,12 @@ def test_a_model_that_was_fitted_with_days_as_text_takes_dates(type):
     assert np.allclose(model(rows)["probabilities"], estimator.predict_proba(table))
 
 
-def test_a_model_that_was_fitted_with_booleans_takes_0_and_1():
+@pytest.mark.parametrize("cells", [[1, 0, None, 1], ["true", "False", None, "TRUE"]])
+def test_a_model_that_was_fitted_with_booleans_takes_numbers_and_text(cells):
     vip = pd.Series([True, False, np.nan, True] * 5, dtype=object)
     table = pd.DataFrame({"vip": vip, "age": [1, 2, 3, 4] * 5})
     estimator = pipeline().fit(table, LABELS)
-    rows = plain(table.assign(vip=pd.Series([1, 0, None, 1] * 5, dtype="Int64")))
+    rows = plain(table.assign(vip=pd.Series(cells * 5).convert_dtypes()))
     model = SklearnModel(*saved(estimator), ())
     assert np.allclose(model(rows)["probabilities"], estimator.predict_proba(table))
 

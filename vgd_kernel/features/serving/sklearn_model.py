@@ -85,6 +85,8 @@ class SklearnModel:
                     row[at] = codes.get(None, row[at])
                 elif type(row[at]) in (int, float):
                     row[at] = codes.get(row[at], row[at])
+                elif isinstance(row[at], str) and type(codes.get(row[at].lower())) is bool:
+                    row[at] = codes[row[at].lower()]
                 elif type(row[at]) is date and str(row[at]) in codes:
                     row[at] = str(row[at])
         # NumPy and pandas infer types from all rows, so only rows of the same types share a call
@@ -212,6 +214,7 @@ def _spellings(categories: Any) -> dict[object, object]:
     texts = [x for x in categories if isinstance(x, str) and _NUMBER.fullmatch(x)]
     codes: dict[object, object] = {_number(x): x for x in sorted(texts, key=len)[::-1]}
     codes |= {int(x): x for x in categories if type(x) is bool}  # some databases return 0 and 1
+    codes |= {str(x).lower(): x for x in categories if type(x) is bool}  # and files have text
     codes |= {x: x for x in categories if isinstance(x, str) and len(x) == len("2026-03-01")}
     if any(x is None for x in categories) and not any(map(_is_missing, categories)):
         codes[None] = None

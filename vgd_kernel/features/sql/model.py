@@ -21,6 +21,7 @@ Purpose = Literal["passage", "question", "prompt"]
 AskModel = Callable[[Purpose, Sequence[str]], Awaitable[list[Any]]]
 """Returns a result per string: the bytes of a float32 vector, or the response to a prompt."""
 
+_DIALECTS = {"postgres": "postgresql", "mariadb": "mysql"}
 _ADDRESS = re.compile(r"[\w+]+://(?:.*@)?([^/?@]*)")
 _PLAIN_POSTGRESQL = re.compile(
     r"postgres(?:ql)?(?:\+psycopg)?://(?:[^@/?]*@)?(?P<host>[a-zA-Z0-9_.-]+|\[[0-9a-fA-F:]+\])"
@@ -90,8 +91,10 @@ class Database:
     @property
     def dialect(self) -> str:
         """The SQL syntax: the embedded engine, or the scheme of a server's URL."""
-        scheme = re.split(r"[+:]", self.url)[0] if self.engine == "server" else self.engine
-        return {"postgres": "postgresql", "mariadb": "mysql"}.get(scheme, scheme)
+        if self.engine != "server":
+            return self.engine
+        scheme = self.url.partition(":")[0].partition("+")[0]
+        return _DIALECTS.get(scheme, scheme)
 
     def oversteps(self, policy: Policy) -> str:
         """Describe how opening it would violate a policy; empty if it would not."""

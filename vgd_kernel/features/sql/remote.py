@@ -226,8 +226,9 @@ class ServerDriver:
             return self._execute_batch(text, parameters, most)
         is_change = statement.verb in ("insert", "update", "delete")
         if is_change and self._engine.driver == "psycopg" and "returning" not in text.lower():
-            sent = connection.exec_driver_sql(_compiled(text, self._engine.dialect), parameters)
-            return Fetched(changed=max(sent.rowcount, 0))
+            with self._cursor(text) as cursor:
+                cursor.execute(_compiled(text, self._engine.dialect), parameters)
+                return Fetched(changed=max(cursor.rowcount, 0))
         is_mysql = self._is_mysql
         misread = _misread(statement.text, self._mode) if is_mysql else ()
         options = {"stream_results": statement.is_query}
@@ -297,8 +298,7 @@ class ServerDriver:
         bound = [(number, "", value) for number, value in enumerate(values)]
         if values and self._engine.driver == "psycopg":
             bound = list(parameters_of(statement, values, self._described))
-        escaped = replace(statement, pieces=tuple(x.replace(":", r"\:") for x in statement.pieces))
-        text = escaped.with_marks(f":p{number} {cast}" for number, cast, _ in bound)
+        text = _escaped(statement).with_marks(f":p{number} {cast}" for number, cast, _ in bound)
         return text, {f"p{number}": value for number, _, value in bound}
 
     def _describe(self, *arguments: Any, shares_all: bool) -> list[tuple[int, int]]:
@@ -418,7 +418,7 @@ class ServerDriver:
             yield row
 
     @contextlib.contextmanager
-    def _cursor(self) -> Iterator[Any]:
+    def _cursor(self, statement: str = "") -> Iterator[Any]:
         """Yield a cursor of the server's own library in the open transaction."""
         try:
             with contextlib.closing(self._raw.cursor()) as cursor:
@@ -426,6 +426,7 @@ class ServerDriver:
         except self._engine.dialect.loaded_dbapi.Error as error:
             is_lost = self._engine.dialect.is_disconnect(error, self._raw, None)
             if self._connection is None or not is_lost:
+                error.statement = statement  # for `explain`, as on SQLAlchemy's errors
                 raise
             self._connection.invalidate()
             raise exc.DBAPIError(None, None, error, connection_invalidated=True) from None
@@ -532,6 +533,11 @@ def _with_names(query: str, names: frozenset[str]) -> str:
     from psycopg import sql
 
     return query.replace(":names", f"({', '.join(map(sql.quote, _spellings(names)))})")
+
+
+@lru_cache(64)
+def _escaped(statement: Statement) -> Statement:
+    return replace(statement, pieces=tuple(x.replace(":", r"\:") for x in statement.pieces))
 
 
 @lru_cache(64)

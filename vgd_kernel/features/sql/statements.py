@@ -356,8 +356,9 @@ _NUMERIC_BEFORE = re.compile(r"(?:[-+*/%]|\b\d+ [<>]( =)?)$")
 _NUMERIC_AFTER = re.compile(r"[-+*/%]|(?:[<>]( =)?|(not )?between) (- )?\d")
 
 
+@lru_cache(maxsize=256)
 def _words(sql: str, dialect: str) -> list[str]:
-    """Return the tokens without spaces, comments and the qualifiers of names."""
+    """Return the tokens without spaces, comments and qualifiers; do not change the list."""
     words: list[str] = []
     for word in tokens_of(sql.lower(), dialect):
         if words[-1:] == ["."] and not word[0].isdigit():
