@@ -52,6 +52,7 @@ def test_code_that_cannot_tell_a_copy_from_the_original_stays(nodes):
         ["flow.get('m', (error, m) => { msg.m = m })", "Object.assign(msg.m, {})"],
         ["const o = msg.payload; setTimeout(() => o.n++, 1); return msg"],
         ["global.get('log')(this)"],
+        ["if (!(flow.get('all') instanceof Array)) flow.set('all', [])"],
         ["msg.payload = {toJSON() { return 1 }}"],
         ["msg.payload = {get n() { return 1 }}"],
         ["msg.payload = Object.freeze({})"],

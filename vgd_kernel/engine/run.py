@@ -885,7 +885,7 @@ async def start(
         undo.pop_all()
     if options.strict:
         try:
-            refuse(run.problems, strict=True)
+            refuse((*run.problems, *run._starter.hosts.syntax_errors()), strict=True)
         except FlowInvalidError:
             await run.stop()
             raise

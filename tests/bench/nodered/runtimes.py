@@ -56,6 +56,7 @@ class Output:
             with self._more:
                 self._lines.append((perf_counter(), line.decode("utf-8", "replace").rstrip()))
                 self._more.notify_all()
+        self._process.stdout.close()
         with self._more:
             self._ended = True
             self._more.notify_all()

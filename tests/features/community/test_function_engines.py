@@ -7,6 +7,7 @@ import pytest
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.measurement.live_frames import LiveFrames
+from vgd_kernel.model.errors import FlowInvalidError
 from vgd_kernel.services.contexts.persistence import FilePersister
 from vgd_kernel.services.inspection.contexts import context_questions
 
@@ -101,13 +102,12 @@ async def test_a_waiting_message_keeps_its_types_over_a_restart(make_palette, tm
 
 
 @pytest.mark.asyncio
-async def test_the_log_names_what_saving_the_state_changes(make_palette, tmp_path, caplog):
+async def test_the_log_names_what_saving_the_state_changes(make_palette, tmp_path):
     entries = joining(
         """context.count = 1;
-        const pump = {n: 0}, plant = context.get('plant') || {list: [pump], byId: new Map()};
-        plant.byId.set('p', plant.list[0]);
+        const plant = context.get('plant') || {};
         context.set('plant', plant);
-        context.set('plain', {a: {}, b: {}});
+        plant.n = 1;
         msg.payload = plant""",
         "each => 1",
     )
@@ -117,5 +117,35 @@ async def test_the_log_names_what_saving_the_state_changes(make_palette, tmp_pat
         log = "\n".join(flow.log)
     assert "A restart does not restore context.count" in log
     assert "It collects copies" in log
-    assert "'plant' in the context" in caplog.text
-    assert "'plain'" not in caplog.text
+
+
+RESTORED = """if (!flow.get('plant')) {
+  const pump = {n: 0}, byId = new Map([['p', pump]]);
+  flow.set('plant', {list: [pump], byId, error: new TypeError('x'), raw: new Int16Array(1)});
+}
+const {list, byId, error, raw} = flow.get('plant'), hadTimer = !!flow.get('timer');
+flow.set('timer', setTimeout(() => {}, 1));
+list[0].n++;
+node.send({payload: `${byId.get('p').n} ${hadTimer} ${CHECK}`});"""
+CLASSES = """list instanceof Array && list[0] instanceof Object && byId instanceof Map &&
+  error instanceof Error && raw instanceof Int16Array && !(list instanceof Map)"""
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("in_node_red", [False, True])
+async def test_a_restart_keeps_classes_and_shared_objects(make_palette, tmp_path, in_node_red):
+    entries = [FUNCTION | {"func": RESTORED.replace("CHECK", CLASSES if in_node_red else "true")}]
+    palette = make_palette() if in_node_red else make_palette(node="no-such-node")
+    for n in (1, 2):
+        async with palette.run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+            assert (await flow.ask("f"))[0]["payload"] == f"{n} false true"
+            snapshot = flow.run.snapshot()
+    async with palette.run(entries, snapshot=snapshot) as flow:
+        assert (await flow.ask("f"))[0]["payload"] == "3 false true"
+
+
+@pytest.mark.asyncio
+async def test_a_strict_run_refuses_a_syntax_error_in_node_red_too(make_palette):
+    with pytest.raises(FlowInvalidError, match="line 2: SyntaxError"):
+        async with make_palette().run([FUNCTION | {"func": "this.a;\nreturn (;"}], strict=True):
+            pass

@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from vgd_kernel.model import UNDEFINED
-from vgd_kernel.services.contexts.encoding import decode, encode
+from vgd_kernel.services.contexts.encoding import decode, encode, encode_context
 
 surrogates = st.text(st.characters(codec=None, min_codepoint=0xD7FE, max_codepoint=0xE001))
 leaves = st.one_of(
@@ -136,3 +136,12 @@ def test_what_has_no_bytes_is_refused(value, why):
 def test_foreign_bytes_give_a_value_or_a_value_error(data):
     with contextlib.suppress(ValueError):
         decode(data)
+
+
+def test_a_context_value_keeps_its_shared_objects():
+    pump, row = {"n": 0}, [1]
+    value = {"all": [pump, {"n": 0}], 1: {"pump": pump}, "rows": [row, row], math.nan: [row]}
+    back = decode(encode_context(value))
+    assert back[1]["pump"] is back["all"][0] is not back["all"][1]
+    assert back["rows"][0] is back["rows"][1]
+    assert encode_context([{"n": 0}, {"n": 0}]) == encode([pump, pump])

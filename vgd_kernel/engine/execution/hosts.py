@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Callable, Collection, Coroutine, Iterable, Mapping
+from collections.abc import Callable, Collection, Coroutine, Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -18,7 +18,7 @@ from vgd_kernel.engine.scheduling.clock import LoopClock
 from vgd_kernel.engine.scheduling.ports import Port, Target
 from vgd_kernel.engine.state.context_loans import Loans
 from vgd_kernel.model.catalog.community import Host, Interest, StandingPackages, WatchState
-from vgd_kernel.model.errors import FlowError, Problem
+from vgd_kernel.model.errors import FlowError, Problem, field_problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Receive
@@ -112,6 +112,14 @@ class Hosts:
             id: (Problem("error", id, "function", "", f"Failed to start: {text}", "", action),)
             for id, text in failures.items()
         }
+
+    def syntax_errors(self) -> Iterator[Problem]:
+        """Yield the errors in hosted functions that Node.js finds only after the run has begun."""
+        for id in sorted(self.islands.hosted - self.problems().keys()):
+            node = self._world.nodes[id]
+            if node.plan.builtin_type == "function" and node.plan.config is not None:
+                for error in node.plan.config.examine(NodeContext(self._world, node).service):
+                    yield field_problem(id, "function", *error)
 
     def changed(self) -> None:
         if self._host is None and self.standing_packages():

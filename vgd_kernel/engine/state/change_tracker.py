@@ -19,7 +19,6 @@ from typing import Any, Protocol, cast
 from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.engine.state.custody import DEAD_LETTERS, PENDING, RECEIPTS
 from vgd_kernel.engine.state.snapshot import HELD
-from vgd_kernel.model.js.kinds import has_repeated_object
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.net.http import HttpResponse
 from vgd_kernel.model.runtime.buffering import Backlog, placeholder
@@ -91,6 +90,7 @@ class ChangeTracker:
         volatile: Iterable[str] = (),
         on_warning: Callable[[str], object] = _warn,
         encode_piece: Callable[[Any], bytes] | None = None,
+        encode_typed: Callable[[Any], bytes] | None = None,
         encode_context: Callable[[Any], bytes] | None = None,
     ) -> None:
         """Track the node states and the stores without a backend.
@@ -101,14 +101,16 @@ class ChangeTracker:
             volatile: The names of stores that are not saved.
             on_warning: Logs a warning, once for each value that cannot be saved.
             encode_piece: A fallback for held messages that ``encode`` rejects, such as tables.
-            encode_context: Keeps JavaScript's types; only node states fall back to ``encode``.
+            encode_typed: Keeps JavaScript's types in node states, which fall back to ``encode``.
+            encode_context: Replaces ``encode`` for context values.
         """
         self._warn = on_warning
         self._encode_piece = encode_piece
         self._pending: dict[tuple[int, ...], tuple[Any, bytes | str]] = {}  # or the error
         self._contexts = contexts
-        self._encode_plain, self._encode_context = encode, encode_context or encode
-        self._inexact: set[Key | str] = set()  # what has been reported
+        self._encode_plain, self._encode_typed = encode, encode_typed or encode
+        self._encode_context = encode_context or encode
+        self._inexact: set[str] = set()  # what has been reported
         self._digests = {key: hash(data) for key, data in known.items() if key[0] != LOGS}
         stored: dict[str, list[str]] = {}
         for kind, name, key in known:
@@ -223,7 +225,7 @@ class ChangeTracker:
 
     def _encode(self, value: Any) -> bytes:
         try:
-            return self._encode_context(value)
+            return self._encode_typed(value)
         except ValueError as error:
             data = self._encode_plain(value)
             if str(error) not in self._inexact:
@@ -284,13 +286,6 @@ class ChangeTracker:
             return
         digest = hash(data)
         if self._digests.get(key) != digest:
-            limit = 500 if key in self._digests else 50_000  # a value may change with every message
-            if key[0][0] != ":" and key not in self._inexact and has_repeated_object(value, limit):
-                self._inexact.add(key)
-                self._warn(
-                    f"{key[2]!r} in the context {key[1]} has one object at several places, which "
-                    "will be separate copies after a restart. Store it once, and refer to it by ID"
-                )
             self._digests[key] = digest
             yield key, data
 

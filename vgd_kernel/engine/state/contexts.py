@@ -284,7 +284,11 @@ class Contexts:
         if store.borrower is not None:
             store.borrower.update(store)
         states = self.all_states() if held else self.states
-        memory = {name: s.values for name, s in self.stores.items() if s.backend is None}
+        memory = {
+            name: {id: {key: s.exact(id, key) for key in tuple(s.record(id))} for id in s.values}
+            for name, s in self.stores.items()
+            if s.backend is None
+        }
         entries = {id: self.fingerprint(id) for id, state in states.items() if state}
         return make_snapshot(states, entries, memory)
 

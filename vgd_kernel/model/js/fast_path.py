@@ -38,6 +38,9 @@ _FOREIGN = Difference(
 _UNTYPED = Difference(
     "imports a module and may store a Map, Set or typed array", "the stored copy lacks that type"
 )
+_CLASS_TEST = Difference(
+    "tests the class of a value and uses a context", "a restored value fails that test"
+)
 _SANDBOX = Difference("uses `this` or its global object", "that object lacks msg, node and env")
 
 
@@ -267,6 +270,8 @@ def _analyze(source: str, modules: _Modules) -> tuple[_Use, Difference | None]:
         return use, _BEHAVIOR
     if _SEES_SANDBOX.search(code):
         return use, _SANDBOX
+    if gets and re.search(r"\binstanceof\s+(?!Date\b|Buffer\b)", code):
+        return use, _CLASS_TEST
     if modules and "$store" in code and re.search(_COLLECTION, code):
         return use, _UNTYPED
     packages = [name for name, module in modules if module not in FALLBACK_MODULES]

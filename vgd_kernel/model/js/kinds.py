@@ -7,7 +7,6 @@ Node-RED: a Map is an object without properties, and a typed array has its indic
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from itertools import chain, islice
 from typing import Any, ClassVar, NoReturn
 from weakref import finalize
 
@@ -132,20 +131,6 @@ class ObjectValue(dict[str, Any]):
         if self.kind == "date":
             return str(self.held[1])
         return {"map": "[object Map]", "set": "[object Set]"}.get(self.kind)
-
-
-def has_repeated_object(value: Any, limit: int) -> bool:
-    """Return whether one object or array occurs twice among the first parts of a value."""
-    seen, parts = set[int](), [value]
-    for part in parts:
-        if isinstance(part, (dict, list)):
-            if id(part) in seen:
-                return True
-            seen.add(id(part))
-            items = part.values() if isinstance(part, dict) else part
-            held = part.held if isinstance(part, ObjectValue) else ()
-            parts += islice(chain(items, held), max(0, limit - len(parts)))
-    return False
 
 
 _EXACT = 0

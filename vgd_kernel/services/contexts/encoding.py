@@ -8,7 +8,9 @@ these, with any such key. Sockets, tables and cyclic values are not. Decoding ne
 from __future__ import annotations
 
 import datetime
+import gc
 from collections.abc import Callable, Iterable
+from functools import reduce
 from typing import Any
 
 from vgd_kernel.model.js.kinds import ArrayValue, BigInt, ErrorValue, Lent, ObjectValue
@@ -44,9 +46,48 @@ def encode(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
     return packed
 
 
-def encode_context(value: Any) -> bytes:
+def encode_typed(value: Any) -> bytes:
     """Like `encode`, but a JavaScript value keeps its type, or else is rejected."""
     return encode(value, _extend_javascript)
+
+
+def encode_context(value: Any) -> bytes:
+    """Like `encode_typed`, but an object at several places is decoded as one object."""
+    import msgpack
+
+    data = encode_typed(value)
+    if not _has_repeats(value):
+        return data
+    return encode(msgpack.ExtType(_JAVASCRIPT, encode(["shared", data, _repeats(value)])))
+
+
+def _has_repeats(value: Any) -> bool:
+    """Return whether a dict or list occurs twice; this costs a fraction of `_repeats`."""
+    seen, count, level = set[int](), 0, [value]
+    while count == len(seen) and (level := [p for p in level if isinstance(p, (dict, list))]):
+        seen.update(map(id, level))
+        count, level = count + len(level), gc.get_referents(*level)
+    return count > len(seen)
+
+
+def _repeats(value: Any) -> list[list[list[Any]]]:
+    """Return the path of each repeated object, with the path of its first occurrence."""
+    first, repeats = dict[int, list[Any]](), []
+    places: list[tuple[list[Any], Any]] = [([], value)]
+    for path, part in places:
+        if first.setdefault(id(part), path) is not path:
+            repeats.append([path, first[id(part)]])
+            continue
+        for key, item in part.items() if isinstance(part, dict) else enumerate(part):
+            if isinstance(item, (dict, list)) and type(key) in (str, int):
+                places.append(([*path, key], item))
+        if isinstance(part, ObjectValue) and part.held:
+            places.append(([*path, None], part.held))
+    return repeats
+
+
+def _part(value: Any, key: Any) -> Any:
+    return value.held if key is None else value[key]
 
 
 def _extend_javascript(value: Any) -> Any:
@@ -64,8 +105,8 @@ def _extend_javascript(value: Any) -> Any:
     elif isinstance(value, BigInt):
         parts = ["bigint", int(value)]
     else:
-        return extend(value, encode_context)
-    return msgpack.ExtType(_JAVASCRIPT, encode_context(parts))
+        return extend(value, encode_typed)
+    return msgpack.ExtType(_JAVASCRIPT, encode_typed(parts))
 
 
 def _javascript(data: bytes, decode: Decode) -> Any:
@@ -73,6 +114,10 @@ def _javascript(data: bytes, decode: Decode) -> Any:
     match decode(data):
         case ["bigint", number]:
             return BigInt(number)
+        case ["shared", tree, repeats]:
+            value = decode(tree)
+            for (*path, key), first in repeats:
+                reduce(_part, path, value)[key] = reduce(_part, first, value)
         case ["array", length, properties]:
             value = ArrayValue()
             value.fill(length, properties)

@@ -169,3 +169,30 @@ async def scenario(served, flows):
     assert (await served.processes()).keys() == {"b"}
     assert await served.counts() == [[5, 1], [6, 1]]
     assert [await served.echoes(id) for id in "ab"] == [True, True]
+
+
+@pytest.mark.long("tests/features/community/test_function_engines.py")
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows runs all tabs in one process")
+@pytest.mark.asyncio
+async def test_a_map_outlives_its_process_and_a_function_does_not(tmp_path):
+    code = """const seen = flow.get('seen') || new Map(), had = typeof flow.get('helper');
+      flow.set('seen', seen.set(seen.size, 0));
+      flow.set('helper', () => {});
+      msg.payload = `${seen.size} ${had}`;
+      return msg;"""
+    flows = [
+        entry | {"type": "function", "func": code} if entry["type"] == "python" else entry
+        for entry in (*tab("a"), *tab("b"))
+    ]
+    (tmp_path / "flows.json").write_text(json.dumps(flows), "utf-8")
+    values = {"network": {"http_port": 0}, "serve": {"processes": 2, "state": "state.sqlite"}}
+    settings = read_settings(tmp_path, {}).with_values(values)
+    for size in (1, 2):
+        runtime = await open_runtime(settings, RuntimeFiles(tmp_path), installed())
+        try:
+            async with aiohttp.ClientSession(runtime.url) as session:
+                assert await Served(session).processes()
+                async with session.get("/b/count") as answer:
+                    assert await answer.text() == f"{size} undefined"
+        finally:
+            await runtime.close()

@@ -26,6 +26,8 @@ const stores = new Map();
 const unsaved = new Set();
 const unjournaled = [];
 const identities = new WeakMap();
+/** The objects that came from Python, and so were not made by the function that stored them. */
+const restored = new WeakSet();
 let journal;
 let journalBytes = 0;
 let budgetMs = BUDGET_MS;
@@ -42,6 +44,11 @@ const probe = new (class extends codec.Packer {
     if (typeof value === 'symbol') return 0;
     if (!identities.has(value)) identities.set(value, ++this.last);
     return identities.get(value);
+  }
+
+  value(value, depth) {
+    if (isObject(value)) this.restored?.add(value);
+    return super.value(value, depth);
   }
 
   held(value, depth) {
@@ -110,7 +117,9 @@ class Key {
     if (!answer.length) return;
     if (answer[0] === undefined) delete values[this.name];
     else values[this.name] = answer[0];
+    probe.restored = restored;
     this.hasChanged();
+    probe.restored = null;
   }
 
   touch() {
@@ -291,6 +300,7 @@ module.exports = {
   configure,
   digestOf,
   recall,
+  restored,
   remove: (...place) => removed.push(place),
   saveAll,
   writeJournal,

@@ -4,6 +4,7 @@ const path = require('node:path');
 const vm = require('node:vm');
 const modules = require('../../../services/nodejs/functions/modules');
 const border = require('../../../services/nodejs/scripts/border');
+const { restored } = require('./contexts');
 
 const PACKAGE = 'node-red';
 const FILES = {
@@ -61,10 +62,17 @@ const TRANSFORMS = new Set([
   'switch'
 ]);
 
-/** A function's `instanceof` for Map and Set; it accepts restored ones, which this realm makes. */
+/** The classes of which each function has its own, so that `instanceof` misses restored values. */
+const classesOf = ({ Array, Error, Int8Array, Map, Object, RegExp, Set }) => [
+  ...[Array, Error, Map, Object, RegExp, Set],
+  Object.getPrototypeOf(Int8Array)
+];
+
 function isInstance(value) {
-  const isOurs = (this.name === 'Map' || this.name === 'Set') && value instanceof global[this.name];
-  return isOurs || Function.prototype[Symbol.hasInstance].call(this, value);
+  if (Function.prototype[Symbol.hasInstance].call(this, value)) return true;
+  return (
+    restored.has(value) && Object.hasOwn(global, this.name) && value instanceof global[this.name]
+  );
 }
 
 /** Give functions an ordinary global object: `vm` intercepts every access to any other. */
@@ -73,7 +81,7 @@ function speedUpFunctions() {
   vm.createContext = (sandbox, options) => {
     if (!sandbox?.__node__?.linkcall) return createContext(sandbox, options);
     const realm = createContext(vm.constants.DONT_CONTEXTIFY, options);
-    for (const kind of [realm.Map, realm.Set])
+    for (const kind of classesOf(realm))
       Object.defineProperty(kind, Symbol.hasInstance, { value: isInstance });
     return Object.assign(realm, sandbox);
   };

@@ -88,9 +88,9 @@ class Child:
         """Deploy new entries; a process that is down gets them when it restarts."""
         self._take_problems(await self._send_command("deploy", entries, kind, values))
 
-    async def park(self, entries: list[Entry], leaving: set[str]) -> None:
-        """Stop the nodes that the entries disable, and collect the ``leaving`` scopes' values."""
-        await self._send_command("park", entries, leaving)
+    async def park(self, entries: list[Entry]) -> None:
+        """Stop the nodes that the entries disable, and collect their values."""
+        await self._send_command("park", entries)
 
     async def look(self, *call: Any) -> dict[str, Any] | None:
         """Return the response to a query, or None if the process is down or busy."""

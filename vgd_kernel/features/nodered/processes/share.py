@@ -6,7 +6,7 @@ import asyncio
 import logging
 import time
 from collections import deque
-from collections.abc import Callable, Container, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import AsyncExitStack
 from dataclasses import asdict, replace
 from typing import TYPE_CHECKING, Any
@@ -100,11 +100,11 @@ class Share:
             self._send_values(whole=True)
             return self._problems()
 
-    async def _park(self, entries: list[Entry], leaving: set[str]) -> None:
+    async def _park(self, entries: list[Entry]) -> None:
         async with self._turn:
             self._events.stopped(await park(self._run, {entry["id"]: entry for entry in entries}))
             self._events.flush()
-            self._send_values(whole=True, leaving=leaving)
+            self._send_values(whole=True)
 
     async def stop(self) -> None:
         """Stop the flows, and send their final values and events."""
@@ -142,13 +142,13 @@ class Share:
     async def _reading(self) -> dict[str, Any]:
         return {"process": read_process(), "run": self._run.meter.read(LATENCY_BOUNDS_S)}
 
-    def _send_values(self, *, whole: bool = False, leaving: Container[str] = ()) -> None:
+    def _send_values(self, *, whole: bool = False) -> None:
         if self._timer is not None:
             self._timer.cancel()
         if self._changes is None:
             return
         began_s = time.perf_counter()
-        if values := self._changes.look(whole=whole, leaving=leaving):
+        if values := self._changes.look(whole=whole):
             self._link.notify("values", values)
         pause_s = max(VALUES_S, IDLE_SHARE * (time.perf_counter() - began_s))
         self._timer = asyncio.get_running_loop().call_later(pause_s, self._send_values)

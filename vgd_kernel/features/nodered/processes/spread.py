@@ -31,6 +31,7 @@ from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.runtime.context_stores import ContextBackend
 from vgd_kernel.model.telemetry.events import Event, StatusChanged
+from vgd_kernel.services.contexts.local_files import LocalFiles
 from vgd_kernel.system.host import CAN_PASS_SOCKETS, usable_cores
 
 logger = logging.getLogger(__name__)
@@ -147,7 +148,7 @@ class SpreadRun:
         moving = {id for id, number in before.homes.items() if plan.homes.get(id, MAIN) != number}
         staying = (needed for tab, needed in before.needs.items() if tab not in moving)
         moving -= set[str]().union(*staying)  # a config node does not stop before its users
-        await self._park(moving, plan.homes)
+        await self._park(moving)
         self._forget_restarted(moving, plan, kind)
         for number in self.children.keys() - set(plan.numbers):
             await self.children[number].stop()
@@ -217,7 +218,9 @@ class SpreadRun:
         contexts, server = self._main.contexts, self._options.services[HttpServer]
         setup = {
             **self._processes.setup,
-            "stores": {name: store.backend is not None for name, store in contexts.stores.items()},
+            "stores": {
+                name: isinstance(s.backend, LocalFiles) for name, s in contexts.stores.items()
+            },
             "default": contexts.default,
             "port": server.port,
             "root": server.root,
@@ -285,12 +288,11 @@ class SpreadRun:
         for number in new:
             await self.children[number].started.wait()
 
-    async def _park(self, moving: set[str], running_on: Collection[str]) -> None:
-        plan, arriving = self._plan, moving.intersection(running_on)
+    async def _park(self, moving: set[str]) -> None:
+        plan = self._plan
         losing = {plan.homes[id] for id in moving}
-        scopes = {id for id, owner in self._owners.items() if owner in arriving}
         shares = {number: [*plan.share(number, moving).values()] for number in losing - {MAIN}}
-        await asyncio.gather(*(self.children[n].park(share, scopes) for n, share in shares.items()))
+        await asyncio.gather(*(self.children[n].park(share) for n, share in shares.items()))
         if MAIN in losing:
             for id in await park(self._main, plan.share(MAIN, moving)):
                 self.observe(StatusChanged(id, "", "", "", 0.0))

@@ -19,7 +19,7 @@ from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.model.document.expand import Expanded
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.values.serialize import to_jsonable
-from vgd_kernel.services.contexts.encoding import decode, encode
+from vgd_kernel.services.contexts.encoding import decode, encode, encode_context, encode_typed
 
 logger = logging.getLogger(__name__)
 
@@ -53,9 +53,17 @@ def _keys(tables: Mapping[str, Mapping[str, Mapping[Any, Any]]]) -> Iterator[Key
             yield from ((store, scope, key) for key in values)
 
 
+def _encode(contexts: Contexts, key: Key, value: Any) -> bytes:
+    if key[0] != STATES:
+        return encode_context(contexts.stores[key[0]].exact(*key[1:]))
+    try:
+        return encode_typed(value)
+    except ValueError:
+        return encode(value)
+
+
 def _left_behind(key: Key, error: ValueError) -> None:
-    text = "%r of %s could not be moved with its tab to another process: %s"
-    logger.warning(text, key[2], key[1], error)
+    logger.warning("Could not save %r of %s outside its process: %s", key[2], key[1], error)
 
 
 def take(contexts: Contexts, scopes: Container[str]) -> list[Value]:
@@ -64,7 +72,7 @@ def take(contexts: Contexts, scopes: Container[str]) -> list[Value]:
     for key in _keys(tables):
         if key[1] in scopes:
             try:
-                values.append([*key, encode(tables[key[0]][key[1]][key[2]])])
+                values.append([*key, _encode(contexts, key, tables[key[0]][key[1]][key[2]])])
             except ValueError as error:
                 _left_behind(key, error)
     return values
@@ -106,11 +114,12 @@ class Changes:
     """Tracks the changes to a child's contexts."""
 
     def __init__(self, contexts: Contexts, lasting: Collection[str]) -> None:
-        """Watch all stores; the main process writes the ``lasting`` ones to the disk."""
+        """Watch all stores; the main process writes the ``lasting`` ones as JSON."""
         self._contexts = contexts
         self._lasting = lasting
         self._digests: dict[Key, int] = {}
         self._marked: dict[Key, None] = {}
+        self._refused: set[Key] = set()
         for name, store in contexts.stores.items():
             store.on_set = store.on_got = partial(self._mark, name)
 
@@ -122,13 +131,8 @@ class Changes:
         put(self._contexts, values)
         self._digests.update({(name, scope, key): hash(data) for name, scope, key, data in values})
 
-    def look(self, *, whole: bool = False, leaving: Container[str] = ()) -> list[Value]:
-        """Return the changes since the last call.
-
-        Args:
-            whole: Compare everything, not only states and the values that were set or read.
-            leaving: The scopes and nodes that are moving; their unserializable values are logged.
-        """
+    def look(self, *, whole: bool = False) -> list[Value]:
+        """Return the changes since the last call; ``whole`` also compares what no node has used."""
         tables, keys = _tables(self._contexts), self._marked
         self._marked = {}
         keys |= dict.fromkeys(_keys(tables if whole else {STATES: tables[STATES]}))
@@ -136,9 +140,7 @@ class Changes:
         changed: list[Value] = []
         for key in keys:
             values = tables[key[0]].get(key[1], {})
-            data = None
-            if key[2] in values:
-                data = self._encoded(key, values[key[2]], is_leaving=key[1] in leaving)
+            data = self._encoded(key, values[key[2]]) if key[2] in values else None
             if data is None:
                 if self._digests.pop(key, None) is not None:
                     changed.append([*key, None])
@@ -147,12 +149,13 @@ class Changes:
                 changed.append([*key, data])
         return changed
 
-    def _encoded(self, key: Key, value: Any, *, is_leaving: bool) -> bytes | None:
+    def _encoded(self, key: Key, value: Any) -> bytes | None:
         try:
-            return encode(value)
+            return _encode(self._contexts, key, value)
         except ValueError as error:
             if key[0] in self._lasting:  # retain the JSON form, as a file store would
                 return encode(to_jsonable(value))
-            if is_leaving:
+            if key not in self._refused:
+                self._refused.add(key)
                 _left_behind(key, error)
             return None

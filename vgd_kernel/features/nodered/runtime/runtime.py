@@ -135,7 +135,7 @@ class Runtime:
         async with self._lock:
             if self.run is not None:
                 logger.info("Stopping flows")
-                await self._end()
+                await self._end(is_final=True)
                 logger.info("Stopped flows")
         if self._saving_renewed is not None:
             await self._saving_renewed
@@ -429,11 +429,12 @@ class Runtime:
         if not muted:
             self.run.commons.readiness.when_loaded(partial(logger.info, "Started %s", what))
 
-    async def _end(self) -> None:
+    async def _end(self, *, is_final: bool = False) -> None:
         run, self.run = self.run, None
         if run is not None:
             await run.stop()
-            self._snapshot = run.contexts.snapshot(held=False)  # Node-RED also drops held messages
+            if not is_final:  # Node-RED also drops held messages
+                self._snapshot = run.contexts.snapshot(held=False)
             self.events.notify("runtime-state", {"state": "stop"})
 
 

@@ -393,17 +393,15 @@ def _simple(value: Any, counts: dict[int, int]) -> bool:
         return True
     if kind is float:
         return math.isfinite(value)
-    if kind is not dict and kind is not list:
-        for item in value.values() if kind is HttpRequest else ():
-            _simple(item, counts)
+    if not isinstance(value, (dict, list)):
         return False
     seen = counts.get(id(value), 0)
     counts[id(value)] = seen + 1
     if seen:
         return False
-    items = value.values() if kind is dict else value
-    simple = kind is list or all(type(key) is str and key != "$vgd" for key in value)
-    for item in items:
+    items = value.values() if isinstance(value, dict) else value
+    simple = kind is list or (kind is dict and all(type(k) is str and k != "$vgd" for k in value))
+    for item in (*items, *value.held) if isinstance(value, ObjectValue) else items:
         simple = _simple(item, counts) and simple
     return simple
 
