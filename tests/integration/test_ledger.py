@@ -2,7 +2,8 @@
 
 Numbered messages go into a mosquitto with its defaults. An edge worker subscribes, and a central
 worker writes rows. The server and the workers have the product's default settings. The ledger
-knows only what the broker acknowledged, the rows, and the dead-letter queue.
+knows only what the broker acknowledged, the rows, and the dead-letter queue. A broker keeps nothing
+for a clean session, so there the ledger counts what the edge worker acknowledged.
 """
 
 import asyncio
@@ -110,20 +111,23 @@ class Plant:
     async def running(self):
         async with contextlib.AsyncExitStack() as stack:
             await stack.enter_async_context(Broker(self.broker_port, self.folder))
-            stack.enter_context(self.cables.laid())
             stack.push_async_callback(self.cables.close)
             stack.callback(self.processes.end)
-            for site in SITES:
-                self.start(site)
-            cluster = {"workers": 0, "scheduler_port": self.scheduler_port}
-            self.platform = await start_platform(self.folder, cluster=cluster)
-            stack.push_async_callback(self.platform.stop)
+            await self.start_cluster(stack)
             await self.put()
             await self.recover()
             self.reader, self.writer = await asyncio.open_connection("127.0.0.1", self.broker_port)
             stack.callback(self.writer.close)
             await self.packet(0x10, b"\0\4MQTT\4\2\0\0\0\0")
             yield
+
+    async def start_cluster(self, stack):
+        stack.enter_context(self.cables.laid())
+        for site in SITES:
+            self.start(site)
+        cluster = {"workers": 0, "scheduler_port": self.scheduler_port}
+        self.platform = await start_platform(self.folder, cluster=cluster)
+        stack.push_async_callback(self.platform.stop)
 
     def start(self, site):
         options = "--label", f"site={site}"
@@ -172,6 +176,9 @@ class Plant:
     async def kill(self, rng):
         await self.end_worker(rng.choice(SITES), signal.SIGKILL)
 
+    async def kill_central(self, rng):
+        await self.end_worker("central", signal.SIGKILL)
+
     async def restart(self, rng):
         await self.end_worker(rng.choice(SITES), signal.SIGTERM)
 
@@ -213,6 +220,10 @@ class Plant:
 
     # the ledger
 
+    def owed(self):
+        """Return the numbers that must arrive."""
+        return self.sent
+
     def rows(self, table):
         """Return number and running total of each row, in the order of writing."""
         file = sqlite3.connect(self.folder / f"{table}.db", PATIENCE_S)
@@ -227,7 +238,7 @@ class Plant:
             assert letter["reason"]
             payload = letter["msg"]["payload"]
             dead[letter["node"]].add(payload if letter["node"] == "meter" else payload["n"])
-        expected = set(self.sent) - {n for n in dead["meter"] if n % BAD_EVERY == 0}
+        expected = set(self.owed()) - {n for n in dead["meter"] if n % BAD_EVERY == 0}
         gaps = {t: expected - dead[t] - {n for n, _ in self.rows(t)} for t in TABLES}
         return {table: sorted(numbers) for table, numbers in gaps.items() if numbers}
 
@@ -248,7 +259,7 @@ class Plant:
                 own = [n for n in firsts if n % 2 == source]
                 assert own == sorted(own), f"the order in {table}"
             assert table != "once" or numbers == firsts
-        good = sum(n % BAD_EVERY != 0 for n in self.sent)
+        good = sum(n % BAD_EVERY != 0 for n in self.owed())
         total = max(total for table in TABLES for _, total in self.rows(table))
         logger.warning("the running total is %d for %d messages", total, good)
         assert total >= good - self.unwritten_tail(), "the running total has lost messages"
@@ -256,7 +267,81 @@ class Plant:
     def unwritten_tail(self):
         """Return how many of the last messages are in no table, because the disk was full."""
         written = {n for table in TABLES for n, _ in self.rows(table)}
-        return sum(n not in written and n % BAD_EVERY != 0 for n in self.sent[-PER_FAULT:])
+        return sum(n not in written and n % BAD_EVERY != 0 for n in self.owed()[-PER_FAULT:])
+
+
+class RelayPlant(Plant):
+    """Both workers only dial out, so the server relays the wires. A cut breaks their uplinks."""
+
+    def __init__(self, folder, secured):
+        super().__init__(folder)
+        self.secured = secured
+
+    async def start_cluster(self, stack):
+        port = free_port()
+        address = self.cables.way_to(f"tcp://127.0.0.1:{port}").removeprefix("tcp://")
+        server = await stack.enter_async_context(
+            self.secured(workers=0, join_port=port, join_address=address)
+        )
+        await until(lambda: server.authority.address)
+        self.platform = server.platform
+        self.joins = {it: f"{server.authority.invite(it, 'worker')}@{address}" for it in SITES}
+        for site in SITES:
+            self.start(site)
+
+    def start(self, site):
+        options = f"--join={self.joins[site]}", f"--identity={site}", f"--label=site={site}"
+        self.workers[site] = self.processes.vgd("worker", "--dial-out", *options)
+
+
+class CleanPlant(Plant):
+    """The edge worker has a clean session, through a proxy that records its acknowledgments."""
+
+    PUBLISH, PUBACK = 3, 4
+
+    async def start_cluster(self, stack):
+        self.acknowledged, self.proxy_port = set(), free_port()
+        proxy = await asyncio.start_server(self.connect, "127.0.0.1", self.proxy_port)
+        stack.callback(proxy.close)
+        await super().start_cluster(stack)
+
+    async def connect(self, reader, writer):
+        far_reader, far_writer = await asyncio.open_connection("127.0.0.1", self.broker_port)
+        numbers = {}  # by packet ID
+        await asyncio.gather(
+            self.forward(reader, far_writer, numbers), self.forward(far_reader, writer, numbers)
+        )
+
+    async def forward(self, reader, writer, numbers):
+        with contextlib.closing(writer), contextlib.suppress(OSError, EOFError):
+            while True:
+                kind, size = head = await reader.readexactly(2)
+                assert size < 128, "the length has one byte"
+                body = await reader.readexactly(size)
+                if kind >> 4 == self.PUBLISH:
+                    rest = body[2 + len("plant/0") :]
+                    numbers[rest[:2]] = int(rest[2:])
+                elif kind >> 4 == self.PUBACK:
+                    self.acknowledged.add(numbers[body[:2]])
+                writer.write(head + body)
+
+    def entries(self):
+        tab, broker, *nodes = flow(self.folder, self.proxy_port, self.names)
+        return [tab, broker | {"cleansession": True}, *nodes]
+
+    def owed(self):
+        return sorted(self.acknowledged)
+
+    async def check(self):
+        async def is_subscribed():
+            await self.publish(2)
+            return len(self.acknowledged.intersection(self.sent[before:])) >= 10
+
+        before = len(self.sent)
+        await until(is_subscribed, "new messages")
+        await self.publish(10)
+        await until(lambda: self.acknowledged.issuperset(self.sent[-10:]), "the acknowledgments")
+        await super().check()
 
 
 class IslandPlant(Plant):
@@ -284,9 +369,6 @@ class IslandPlant(Plant):
     async def kill_edge(self, rng):
         await self.end_worker("edge", signal.SIGKILL)
 
-    async def kill_central(self, rng):
-        await self.end_worker("central", signal.SIGKILL)
-
     async def kill_nodejs(self, rng):
         for worker in self.workers.values():
             children = psutil.Process(worker.pid).children(recursive=True)
@@ -294,7 +376,9 @@ class IslandPlant(Plant):
             host.kill()
 
 
-FAULTS = ("kill", "kill", "restart", "deploy", "deploy", "cut", "full_disk", "long_call")
+FAULTS = (
+    "kill", "kill", "kill_central", "restart", "deploy", "deploy", "cut", "full_disk", "long_call"
+)  # fmt: skip
 
 
 @pytest.mark.needs("mosquitto")
@@ -311,8 +395,8 @@ async def test_no_message_is_lost_whatever_the_fault(tmp_path):
 @pytest.mark.long
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("seed", range(200))
-async def test_no_message_is_lost_in_a_random_history(tmp_path, seed):
-    plant = Plant(tmp_path)
+async def test_no_message_is_lost_in_a_random_history(tmp_path, secured, seed):
+    plant = (Plant(tmp_path), CleanPlant(tmp_path), RelayPlant(tmp_path, secured))[seed % 3]
     async with plant.running():
         await plant.play(seed, ())
         await plant.check()

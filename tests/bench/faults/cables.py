@@ -47,13 +47,14 @@ class Cables:
         def through(*args: Any) -> dict[str, Any]:
             wiring = wiring_of(*args)
             for out in wiring["out"]:
-                out["peers"] = [p and [self._way_to(p[0]), *p[1:]] for p in out["peers"]]
+                out["peers"] = [p and [self.way_to(p[0]), *p[1:]] for p in out["peers"]]
             return wiring
 
         with patch.object(wiring_publisher, "wiring_of", through):
             yield
 
-    def _way_to(self, address: str) -> str:
+    def way_to(self, address: str) -> str:
+        """Return the address of the proxy that leads to another one."""
         if address not in self._ways:
             listener = socket.create_server(("127.0.0.1", 0))
             self._ways[address] = f"tcp://127.0.0.1:{listener.getsockname()[1]}"

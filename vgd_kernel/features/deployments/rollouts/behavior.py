@@ -257,7 +257,7 @@ class Behavior(BaseModel):
         high, gap = max(base.mean, new.mean), abs(new.mean - base.mean)
         factor = rare_factor if gap < 0.05 else 1.25 if high < 0.5 else 1.1
         if self.is_in_place:
-            factor = max(factor, 1.25) * share.swing
+            factor = max(factor, 1.25, share.swing)
         variance, is_more = max(base.variance, new.variance), new.mean > base.mean
 
         def allowing(seconds: float) -> tuple[float, float]:
