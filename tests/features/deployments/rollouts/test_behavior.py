@@ -32,6 +32,12 @@ def test_with_little_traffic_a_canary_that_always_fails_gets_no_larger_share(fau
         assert (course.stage, course.ruling == "passed") == (0, False)
 
 
+@pytest.mark.parametrize("seed", [5, 8, 23, 31])
+def test_a_bad_moment_of_the_old_revision_does_not_excuse_dropping_half(seed):
+    rng = random.Random(seed)
+    assert is_stopped(simulate(rng, "judged", 1, step_s=2, fault="drops half", shape=SHAPES[0]))
+
+
 def counts(messages, reached, **more):
     return {"messages": messages, "received:out": reached, **more}
 

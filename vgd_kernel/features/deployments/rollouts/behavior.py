@@ -99,7 +99,10 @@ class Behavior(BaseModel):
             slices = [(counts.get("messages", 0), counts.get(source, 0)) for counts in past]
             for messages, events in slices:
                 share.before.add(messages, events)
-            share.swing = _swing(share.before.mean, slices)
+            lengths = range(1, max(1, len(slices) // 2) + 1)
+            share.swing, *share.longer_swings = (
+                _swing(share.before.mean, slices, length) for length in lengths
+            )
         for counts in past if is_in_place else ():
             self._add_times(counts, 20.0, is_new=False)
         if is_in_place:
@@ -257,7 +260,7 @@ class Behavior(BaseModel):
         high, gap = max(base.mean, new.mean), abs(new.mean - base.mean)
         factor = rare_factor if gap < 0.05 else 1.25 if high < 0.5 else 1.1
         if self.is_in_place:
-            factor = max(factor, 1.25, share.swing)
+            factor = max(factor, 1.25) * share.comparable_swing
         variance, is_more = max(base.variance, new.variance), new.mean > base.mean
 
         def allowing(seconds: float) -> tuple[float, float]:
@@ -339,9 +342,11 @@ def _blame(share: Share, variance: float) -> float | None:
     return math.inf if is_steady else score(more, fewer, 1.0, variance)
 
 
-def _swing(mean: float, slices: Sequence[tuple[float, float]]) -> float:
+def _swing(mean: float, slices: Sequence[tuple[float, float]], length: int) -> float:
+    """Return the largest factor by which ``length`` consecutive slices differ from the mean."""
     ratios = [1.0]
-    for messages, events in slices:
+    for first in range(len(slices) - length + 1):
+        messages, events = map(sum, zip(*slices[first : first + length], strict=True))
         if (expected := mean * messages) > 0:
             low, high = sorted((events, expected))
             noise = math.sqrt(high)  # a slice of few messages differs by chance

@@ -98,6 +98,7 @@ class Share(BaseModel):
     Attributes:
         before: The old revision before the rollout.
         swing: The factor by which its most unusual slice then differed from its mean.
+        longer_swings: The same for periods of two, three and more slices.
         old: The old revision since then.
         new: The new revision.
         expected: The events that the new one would have had at the old one's rate in each slice.
@@ -105,9 +106,19 @@ class Share(BaseModel):
 
     before: Rate = Field(default_factory=Rate)
     swing: float = 1.0
+    longer_swings: list[float] = Field(default_factory=list)
     old: Rate = Field(default_factory=Rate)
     new: Rate = Field(default_factory=Rate)
     expected: float = 0.0
+
+    @property
+    def comparable_swing(self) -> float:
+        """The swing of periods with as many messages as the new revision has had.
+
+        One bad slice of the old revision does not excuse minutes of the new one.
+        """
+        length = int(self.before.slices * self.new.messages / max(1.0, self.before.messages))
+        return [self.swing, *self.longer_swings][: max(1, length)][-1]
 
 
 class Times(BaseModel):
