@@ -14,6 +14,7 @@ from ports import free_port
 from waiting import until
 
 from vgd_kernel.equipment import runtime_services
+from vgd_kernel.features.deployments import state_sync
 from vgd_kernel.features.deployments.wires import Exchange
 from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.deployments.worker.host import FlowHost
@@ -311,6 +312,25 @@ async def test_a_total_has_every_acknowledged_message(worker):
     await worker.restart(crash=True)
     await worker.send(4)
     assert payloads()[-1] == 10
+
+
+async def test_a_flow_on_disk_does_not_wait_for_a_cut_link_and_catches_up(worker, monkeypatch):
+    monkeypatch.setattr(state_sync, "CONFIRM_LIMIT_S", 0.01)
+    await worker.deploy(chain(("python", {"code": "flow.set(msg['payload'], 1)\nreturn msg"})))
+    state, frames, link = worker.host.get("f").state, [], asyncio.Event()
+
+    async def push(frame):
+        frames.append(frame)
+        await link.wait()
+
+    await state.follow("server", push, version=0)
+    for key in "abcde":
+        await worker.send(key)
+    assert len(frames) == 1
+    link.set()
+    await state.sent()
+    assert [frame["version"] for frame in frames] == [1, 2]
+    assert set("abcde") <= {row[2] for frame in frames for row in frame["values"]}
 
 
 async def test_a_checkpoint_writes_only_what_changed(worker):

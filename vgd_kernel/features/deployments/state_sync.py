@@ -8,6 +8,7 @@ commits no version after one that it missed, so a confirmation also covers all e
 
 It also confirms the checkpoints of a flow whose sources wait for them. A replica that is saved on
 its worker's disk needs no confirmation, and waits for one only while the server responds promptly.
+Nor does it wait for a slow or cut link: its changes are merged until the link takes them.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ import contextlib
 import logging
 import sqlite3
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from vgd_kernel.engine.state.change_tracker import LOGS
@@ -53,6 +54,17 @@ def from_rows(rows: Iterable[Any]) -> dict[StateKey, bytes | None]:
         (str(store), str(scope), str(key)): None if data is None else base64.b64decode(data)
         for store, scope, key, data in rows
     }
+
+
+@dataclass(slots=True)
+class _Unsent:
+    """The merged writes that wait for the link, and the servers that followed at the last one."""
+
+    values: dict[StateKey, bytes | None] = field(default_factory=dict)
+    pushes: tuple[Push, ...] = ()
+    is_whole: bool = False
+    is_checkpoint: bool = False
+    needs_confirmation: bool = False
 
 
 class HostedState:
@@ -105,6 +117,8 @@ class HostedState:
         self._awaited = self._confirmed = first_version
         self._requested = first_version  # the last version that asked for a confirmation
         self._confirmation = asyncio.Event()
+        self._unsent: _Unsent | None = None
+        self._sending: asyncio.Future[None] | None = None
 
     async def follow(self, key: object, push: Push, *, version: int) -> None:
         """Push all future changes, preceded by the full state if ``version`` is outdated."""
@@ -112,11 +126,13 @@ class HostedState:
         def needs_full_state() -> bool:
             if key in self._followers:
                 self._followers[key] = push
-                self._is_whole = version != self._version or self._awaited > self._confirmed
+                is_behind = version != self._version or self._unsent is not None
+                self._is_whole = is_behind or self._awaited > self._confirmed
             return self._is_whole
 
         self._followers[key] = None
         await self.persister.begin_anew(needs_full_state)
+        await self.sent()
 
     def leave(self, key: object) -> None:
         self._followers.pop(key, None)
@@ -127,7 +143,13 @@ class HostedState:
         confirmation, self._confirmation = self._confirmation, asyncio.Event()
         confirmation.set()
 
+    async def sent(self) -> None:
+        """Wait until the link has taken all that was written."""
+        if self._sending is not None:
+            await asyncio.shield(self._sending)
+
     async def _committed(self) -> None:
+        await self.sent()
         self._awaited = self._requested
         await self._wait_for(self._requested)
 
@@ -137,40 +159,59 @@ class HostedState:
 
     async def _stored(self) -> bool:
         """Return whether the last checkpoint is where the replica would restart from."""
-        version = self._checkpoint
-        if self._confirmed < version and self._mirror is not None and not self._is_on_disk():
+        if self._unsent is None and self._confirmed >= self._checkpoint:
+            return True
+        if self._mirror is not None and not self._is_on_disk():
             await self._mirror({}, whole=False, is_sent=False)  # retry the failed write
         is_prompt = bool(self._followers) and self._confirmed >= self._timed_out
-        if self._confirmed < version and (is_prompt or not self._is_on_disk()):
+        if is_prompt or not self._is_on_disk():
             with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(self._wait_for(version), CONFIRM_LIMIT_S)
-            if self._confirmed < version:
-                self._timed_out = version
-        return self._confirmed >= version or self._is_on_disk()
+                async with asyncio.timeout(CONFIRM_LIMIT_S):
+                    await self.sent()
+                    await self._wait_for(self._checkpoint)
+                return True
+            self._timed_out = self._checkpoint
+        return self._is_on_disk()
 
     async def _write(self, batch: Mapping[StateKey, bytes | None]) -> None:
         if self._mirror is not None:
             await self._mirror(batch, whole=self._is_whole, is_sent=bool(self._followers))
-        chunks = list(split_state(batch))
-        has_checkpoints = self.persister.has_checkpoints
-        if has_checkpoints and batch:
-            if len(chunks) > 1:  # a server that gets only the first frames must lose nothing
-                chunks = list(split_state(dict(sorted(batch.items(), key=_is_final))))
-            self._checkpoint = self._awaited = self._version + len(chunks)
-        may_be_commit = self._is_whole or not batch or any(key[0] == REPLICATED for key in batch)
-        confirm = has_checkpoints or (self.persister.commits and may_be_commit)
-        for part in chunks:
-            self._version += 1
-            self._requested = self._version if confirm else self._requested
-            whole, self._is_whole = self._is_whole, False
+        if self._unsent is None:
+            self._unsent = _Unsent()
+            self._sending = asyncio.ensure_future(self._send(self._unsent, self._sending))
+        unsent, has_checkpoints = self._unsent, self.persister.has_checkpoints
+        if self._is_whole:
+            unsent.values, unsent.is_whole, self._is_whole = {}, True, False
+        unsent.values |= batch
+        unsent.pushes = tuple(filter(None, self._followers.values()))
+        unsent.is_checkpoint |= has_checkpoints and bool(batch)
+        may_be_commit = unsent.is_whole or not batch or any(key[0] == REPLICATED for key in batch)
+        unsent.needs_confirmation |= has_checkpoints or (self.persister.commits and may_be_commit)
+        if not self._is_on_disk():
+            await self.sent()
+
+    async def _send(self, unsent: _Unsent, previous: asyncio.Future[None] | None) -> None:
+        if previous is not None and not previous.done():
+            await asyncio.wait([previous])
+        chunks = list(split_state(unsent.values))
+        if unsent.is_checkpoint and len(chunks) > 1:
+            # a server that gets only the first frames must lose nothing
+            chunks = list(split_state(dict(sorted(unsent.values.items(), key=_is_final))))
+        first, self._unsent = self._version + 1, None
+        self._version += len(chunks)
+        if unsent.is_checkpoint:
+            self._checkpoint = self._awaited = self._version
+        if unsent.needs_confirmation:
+            self._requested = self._version
+        for version, part in enumerate(chunks, first):
             frame = {
-                "version": self._version,
-                "whole": whole,
+                "version": version,
+                "whole": unsent.is_whole and version == first,
                 "last": part is chunks[-1],
-                "confirm": confirm,
+                "confirm": unsent.needs_confirmation,
                 "values": to_rows(part),
             }
-            for push in tuple(filter(None, self._followers.values())):
+            for push in unsent.pushes:
                 await push(frame)
             await asyncio.sleep(0)
 

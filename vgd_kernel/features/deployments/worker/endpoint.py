@@ -52,7 +52,7 @@ HELLO_LIMIT_S = 5.0
 """A connection that sends no hello within this time is closed."""
 
 STALL_LIMIT_S = 10.0
-"""A server that reads no state for this long is disconnected: it blocks local disk writes."""
+"""A server that reads no state for this long is disconnected; it then gets the full state."""
 
 UPLINK_STALL_LIMIT_S = 45.0
 """The same for a device, whose buffers show progress only in steps of some 300 kB."""

@@ -291,6 +291,7 @@ class HostedFlow:
             await self.run.stop()
             if self.wires is not None:
                 await self.wires.settle()
+            await self.state.sent()
         finally:
             if self.wires is not None:
                 self.wires.wires.close()
