@@ -139,6 +139,7 @@ def test_it_joins_a_server_and_runs_a_deployed_flow(small, server):
     wait_until(lambda: [it["value"] for it in server.messages("mixed")["messages"]] == [1, 2, 4])
     wait_until(lambda: "cannot read a value" in str(server.status("mixed")["condition"]))
     wait_until(lambda: "visualgriddev[tables]" in str(server.set_aside("mixed")))
+    assert "'$python': 'table'" in str(server.set_aside("mixed"))
 
     server.deploy("table", [TAB, node("n", "dataframe")], ON_DEVICE)
     wait_until(lambda: "device lacks pandas. Install" in server.status("table")["reason"])

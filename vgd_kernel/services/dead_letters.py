@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import time
 from typing import Any
@@ -9,10 +10,12 @@ from typing import Any
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
 from vgd_kernel.model.message import SHARED_KEYS, Message
+from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.values.preview import preview
 from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.services import exact
+from vgd_kernel.services.parcels import Incomplete, Parcel, Unpacker, join, size
 
 Json = dict[str, Any]
 
@@ -24,7 +27,7 @@ def dead_letter(node: str, author: str, error: str | BaseException, msg: Message
     """Return a failed message as restorable JSON data, with secrets redacted."""
     own = {key: value for key, value in msg.items() if key not in SHARED_KEYS}
     data = _exact_form(own)
-    return {
+    letter = {
         "node": node,
         "author": author,
         "time": time.time(),
@@ -32,6 +35,35 @@ def dead_letter(node: str, author: str, error: str | BaseException, msg: Message
         "msg": {"payload": redact(str(preview(own.get("payload"))))} if data is None else data,
         "is_whole": data is not None,
     }
+    if isinstance(msg, Incomplete):
+        letter |= {"is_whole": False, **_packed(msg.parcel)}
+    return letter
+
+
+def _packed(parcel: Parcel) -> Json:
+    """Return the key for `completed`, unless the parcel is too large or has a secret."""
+    if size([parcel]) > MAX_BYTES:
+        return {}
+    text = b"".join(parcel).decode(errors="replace")
+    parts = [base64.b64encode(part).decode() for part in parcel]
+    return {"parcel": parts} if redact(text) == text else {}
+
+
+def completed(letter: Json) -> Json:
+    """Return a dead letter with the values that its worker could not read, if this process can."""
+    letter = dict(letter)
+    if parcel := tuple(map(base64.b64decode, letter.pop("parcel", ()))):
+        try:
+            (msg,) = Unpacker().unpack(join([parcel]), parcel[1:], _closed_response)
+        except Exception:  # noqa: BLE001 - a library may raise anything; it stays "not whole"
+            return letter
+        whole = dead_letter("", "", "", msg)
+        letter |= {"msg": whole["msg"], "is_whole": whole["is_whole"]}
+    return letter
+
+
+def _closed_response(name: int, request: HttpRequest) -> HttpResponse:
+    return HttpResponse(request, lambda *answer: False)
 
 
 def _exact_form(msg: Message) -> Any:

@@ -170,9 +170,10 @@ class _Apart:
 
 
 class Incomplete(dict[str, Any]):
-    """A message with None for each value that this worker cannot rebuild."""
+    """A message with None for each value that this worker cannot rebuild; ``parcel`` has all."""
 
     error: Exception
+    parcel: Parcel
 
 
 class Unpacker:
@@ -213,10 +214,11 @@ class Unpacker:
         lenient._apart, lenient._borrow = apart, borrow
         lenient._decode = msgspec.msgpack.Decoder(ext_hook=restore_or_omit).decode
         for packed in msgspec.msgpack.decode(body, type=list[msgspec.Raw]):
+            first = lenient._next
             msg = lenient._decode(packed)
             if errors:
                 msg = Incomplete(msg)
-                msg.error = errors[-1]
+                msg.error, msg.parcel = errors[-1], (bytes(packed), *apart[first : lenient._next])
                 errors.clear()
             messages.append(msg)
         return messages

@@ -18,7 +18,7 @@ from vgd_kernel.features.healing.incidents import Json
 from vgd_kernel.features.healing.monitor import ANSWER_LIMIT_S, ask_replica
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, VgdError
 from vgd_kernel.model.runtime.buffering import group_in, loss_in, message_in
-from vgd_kernel.services.dead_letters import dead_letter
+from vgd_kernel.services.dead_letters import completed, dead_letter
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.service import Deployments
@@ -73,13 +73,15 @@ class DeadLetterQueues:
                     if not (letters := await self._fetch(flow, copy, stored, room)):
                         break
                     stored = [letter.pop("key", "") for letter in letters]
-                    rows = [letter | {"copy": copy} for letter in letters]
-                    await asyncio.to_thread(self._tables.add_messages, flow, rows)
+                    await asyncio.to_thread(self._store, flow, copy, letters)
                     await self.count()
                 else:
                     await self._fetch(flow, copy, stored, 0)  # confirms the last batch
             await self._collect_leftovers(flow)
             self._warn_if_full(flow)
+
+    def _store(self, flow: str, copy: str, letters: list[Json]) -> None:
+        self._tables.add_messages(flow, [completed(each) | {"copy": copy} for each in letters])
 
     async def _may_have_letters(self, copy: str) -> bool:
         try:
@@ -113,12 +115,11 @@ class DeadLetterQueues:
                 if key[1] == DEAD_LETTERS or (is_removed and key[1] != RECEIPTS)
             }
             if letters := await asyncio.to_thread(list, dead_letters_in(values)):
-                rows = [letter | {"copy": copy.id} for letter in letters]
-                await asyncio.to_thread(self._tables.add_messages, flow, rows)
+                await asyncio.to_thread(self._store, flow, copy.id, letters)
                 await asyncio.to_thread(self._states.delete, copy.id, values)
                 await self.count()
                 self._deployments.journal(flow).note(
-                    f'{len(rows):,} messages from replica "{copy.id}", which is no longer '
+                    f'{len(letters):,} messages from replica "{copy.id}", which is no longer '
                     "running, are in the dead-letter queue.",
                     level="warn",
                 )

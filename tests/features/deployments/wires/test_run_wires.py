@@ -1,6 +1,7 @@
 """Flows that are cut: runs joined by wires, over real sockets."""
 
 import asyncio
+import json
 from dataclasses import replace
 from typing import ClassVar
 
@@ -16,6 +17,8 @@ from vgd_kernel.features.deployments.wires import Bounds, RunWires
 from vgd_kernel.model import FlowDocument, Node, NodeSpec, installed
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.services import exact
+from vgd_kernel.services.dead_letters import completed, dead_letter
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.testing.nodered.fixtures import Broker
@@ -313,9 +316,15 @@ async def test_a_table_for_a_worker_without_pandas_does_not_take_its_batch_along
     monkeypatch.setattr("vgd_kernel.services.tables.columns.put_together", without_pandas)
     crossing = await cluster.start([node("a", "b"), node("b", at="x")], tap=["b"])
     await cluster.connect("a", "b")
-    large = bytes(1_000_000)
-    for payload in (1, {"table": pd.DataFrame({"a": [1]})}, large, 4):
+    large, table, letters = bytes(1_000_000), pd.DataFrame({"a": [1, 2]}), []
+    cluster.runs[crossing.to].observe_errors(lambda *error: letters.append(dead_letter(*error[:4])))
+    for payload in (1, large, {"table": table}, large, 4):
         cluster.send("a", {"payload": payload})
     await cluster.until_settled()
-    assert [msg["payload"] for msg in cluster.got["b"]] == ["first", 1, large, 4]
+    assert [msg["payload"] for msg in cluster.got["b"]] == ["first", 1, large, large, 4]
     assert "No module named 'pandas'" in cluster.wires[crossing.to].faults()[0].cause
+    (letter,) = json.loads(json.dumps(letters))
+    assert not completed(letter)["is_whole"]
+    monkeypatch.undo()  # the server has pandas
+    assert completed(letter)["is_whole"]
+    assert exact.read(completed(letter)["msg"])["payload"]["table"].equals(table)

@@ -331,7 +331,7 @@ class RunWires:
         if isinstance(msg.error, ImportError):
             remedy = f"Send plain lists instead, or run {install_command('tables')} there"
         reason = f"the receiving worker cannot read a value ({msg.error!s:.200}). {remedy}"
-        self._give_up(id, dict(msg), reason)
+        self._give_up(id, msg, reason)
         return False
 
     def _accept(self, id: str, messages: list[Message], done: Callable[[], None]) -> None:
