@@ -1,6 +1,7 @@
 """The probes of a worker, and how it drains."""
 
 import asyncio
+from contextlib import closing
 
 import httpx
 import pytest
@@ -9,9 +10,11 @@ from patience import PATIENCE_S
 from waiting import until
 
 from vgd_kernel.features.deployments.planner import REPLICA_LABEL, Candidate, Requirements, plan
+from vgd_kernel.features.deployments.worker import monitoring
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.monitoring import Readiness, drain
 from vgd_kernel.features.deployments.worker.order import Order
+from vgd_kernel.features.edge.outbox import Outbox
 from vgd_kernel.model import installed
 from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.services.network.config import NetworkSettings
@@ -83,6 +86,20 @@ async def test_a_drain_waits_for_open_requests_until_its_timeout(host, method, i
         host.hold((), on=is_stuck)
         response, _ = await asyncio.gather(request, stopping)
     assert (response.status_code, response.headers["connection"]) == (status, "close")
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("is_receiver_up", [True, False])
+async def test_a_drain_waits_for_an_outbox_that_delivers(
+    host, tmp_path, monkeypatch, is_receiver_up
+):
+    monkeypatch.setattr(monitoring, "OUTBOX_STALL_S", PATIENCE_S if is_receiver_up else 0)
+    with closing(Outbox(tmp_path / "outbox")) as outbox:
+        outbox.put([(0.0, b"a"), (0.0, b"b")])
+        if is_receiver_up:
+            asyncio.get_running_loop().call_later(0.1, outbox.remove, [1, 2])
+        await drain(host)
+        assert monitoring.undelivered(host) == (0 if is_receiver_up else 2)
 
 
 def test_a_pinned_worker_takes_only_its_own_replica_of_the_main_part():

@@ -1279,6 +1279,7 @@ components:
         latency_s: {type: number, description: The response time.}
         packages: {type: object, additionalProperties: {type: string}, description: "Versions of its npm packages of community nodes, by name."}
         busy: {type: string, description: "The reason that it is not responding although its process is running, if any."}
+        undelivered: {type: integer, description: "The messages that wait on its disk, in outboxes and for other workers."}
         draining: {type: boolean, description: Whether its deployments are being moved elsewhere.}
         deployments: {type: array, items: {type: string}, description: "The replicas on this worker: NAME, NAME/PARTITION, NAME#REPLICA."}
     Frame:

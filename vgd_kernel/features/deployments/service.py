@@ -611,12 +611,26 @@ class Deployments:
         copies = await asyncio.to_thread(check_placement, last.flow, last.placement, counts)
         if copies > sum(part.placement.replicas for part in spec.parts):
             self.admit(name, copies, False)
+        has_outbox = any(entry["type"] == "outbox" for entry in last.flow)
+        warnings = self._left_behind(name, partition, replicas) if has_outbox else []
         async with self.rollouts.changing(name):
             self.rollouts.refuse_during(name)
             await asyncio.to_thread(
                 self._store[DeploymentTable].set_replicas, name, counts, now=self._clock()
             )
-            return self._with_warnings(name, await self._changed(name))
+            return self._with_warnings(name, await self._changed(name), *warnings)
+
+    def _left_behind(self, name: str, partition: str, replicas: int) -> list[str]:
+        """Return a warning for each surplus replica whose worker has undelivered messages."""
+        waiting = {worker["name"]: worker["undelivered"] for worker in self.workers()["workers"]}
+        return [
+            f"Worker {copy['worker']} has {count:,} undelivered messages. Those in the outbox of "
+            f"replica {copy['replica']} stay on its disk. Scale up again to deliver them."
+            for copy in self.describe(name)["partitions"]
+            if copy["name"] == partition
+            and copy["replica"] >= replicas
+            and (count := waiting.get(copy["worker"]))
+        ]
 
     async def drain(self, worker: str, *, on: bool) -> dict[str, Any]:
         """Drain a worker, for example before maintenance, or undo that; return it as JSON.

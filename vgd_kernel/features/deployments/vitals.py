@@ -49,6 +49,7 @@ class Vitals:
         packages: Versions of its npm packages, which may be installed while it runs.
         faults: The epoch and the failing nodes of each replica.
         tables: The file and the last change of each replicated table.
+        undelivered: The messages that wait on its disk, in outboxes and for other workers.
     """
 
     load: float = 0.0
@@ -60,6 +61,7 @@ class Vitals:
     packages: Mapping[str, str] = field(default_factory=dict)
     faults: Mapping[str, tuple[int, tuple[Fault, ...]]] = field(default_factory=dict)
     tables: Mapping[str, Any] = field(default_factory=dict)
+    undelivered: int = 0
 
 
 async def poll_vitals(
@@ -104,6 +106,7 @@ async def poll_vitals(
                 packages=answer.get("packages", {}),
                 faults={c: (of["epoch"], faults_of(of)) for c, of in reports.items()},
                 tables=answer.get("tables", {}),
+                undelivered=answer.get("undelivered", 0),
             )
         )
         handled = counts

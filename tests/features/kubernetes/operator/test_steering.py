@@ -1,6 +1,12 @@
 """What the server is asked so that each pod runs one copy."""
 
-from vgd_kernel.features.kubernetes.operator.scaling import Step, own_workers, pods_for, steps_for
+from vgd_kernel.features.kubernetes.operator.scaling import (
+    Step,
+    after_outboxes,
+    own_workers,
+    pods_for,
+    steps_for,
+)
 
 
 def deployment(*hosts, **fields):
@@ -74,6 +80,24 @@ def test_a_pinned_pod_keeps_its_replica_until_it_has_gone():
     assert pods_for(deployment(0, 1), pinned(0, 1), 1, 2) == 1
     assert steps_for(deployment(0, 1), pinned(0, 1), 1) == [drain(1)]
     assert steps_for(deployment(0, 1), pinned(0), 1) == [scale(1)]
+
+
+def test_a_pod_stays_until_it_has_delivered_its_outbox():
+    pods = pinned(0, 1, 2)
+    pods[1]["undelivered"] = 5
+    assert after_outboxes(pods, 1, 3) == 2
+    assert pods_for(deployment(0, 1, 2), pods, 2, 3) == 2
+    assert steps_for(deployment(0, 1, 2), pods, 2) == [drain(2)]
+    assert after_outboxes(pods, 1, 1) == 1, "a pod that is terminating does not return"
+    assert after_outboxes(pods, 0, 3) == 0
+    pods[1]["undelivered"] = 0
+    assert after_outboxes(pods, 1, 2) == 1
+
+
+def test_a_drained_pod_stays_without_a_replica_until_it_has_sent_its_backlog():
+    pods = workers(2, {1})
+    pods[1]["undelivered"] = 5
+    assert (after_outboxes(pods, 1, 2), pods_for(deployment(0), pods, 1, 2)) == (1, 2)
 
 
 def test_a_pinned_pod_gets_its_replica_in_whichever_order_the_pods_join():

@@ -152,6 +152,7 @@ def describe_worker(card: WorkerCard, machine: PlacementMachine, vitals: Vitals)
         "memory_bytes": int(vitals.memory_bytes),
         "latency_s": vitals.latency_s,
         "packages": dict(vitals.packages),
+        "undelivered": vitals.undelivered,
         "draining": card.address in machine.draining,
         "busy": machine.busy.get(card.address, ""),
         "deployments": sorted(copy.id for copy in machine.copies_on(card.address)),

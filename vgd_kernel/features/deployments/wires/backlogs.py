@@ -247,6 +247,14 @@ class Backlogs:
             return path.read_text("ascii", "replace")
         return ""
 
+    def waiting(self) -> int:
+        """Return how many messages are in backlogs, or on wires without a receiver."""
+        return sum(
+            lane.outlet.count
+            for name, lane in self._lanes.items()
+            if name in self.adopted or not lane.outlet.is_open
+        )
+
     def problems(self) -> list[str]:
         """Return warnings about waiting messages, for ``vgd worker status``."""
         stalled = {

@@ -32,7 +32,7 @@ from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.hosted_wires import UNWIRED, crossing_of, peers_of
 from vgd_kernel.features.deployments.worker.leaders import Leaders
 from vgd_kernel.features.deployments.worker.mesh_member import WorkerMesh
-from vgd_kernel.features.deployments.worker.monitoring import read_worker
+from vgd_kernel.features.deployments.worker.monitoring import read_worker, undelivered
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
 from vgd_kernel.services.cluster.card import WorkerCard
@@ -350,9 +350,11 @@ class Endpoint:
             self._lease.renew(since)
             self._free = free
             self._host.hold(free, on=self._lease.is_out)
-        counts = {"copies": self._host.counts(), "packages": self._packages.versions()}
+        counts: Json = {"copies": self._host.counts(), "packages": self._packages.versions()}
         if progress := self.table_progress():
             counts["tables"] = progress
+        if waiting := undelivered(self._host):
+            counts["undelivered"] = waiting
         return {
             **self._vitals.read(),
             **counts,

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
+import time
 
 from vgd_kernel.features.deployments.replicas import copy_labels
 from vgd_kernel.features.deployments.worker.host import FlowHost
@@ -16,6 +18,9 @@ POLL_S = 0.05
 
 IDLE_WAIT_S = 2.0
 """Time for the messages that nodes are handling. A flow with a busy source is never idle."""
+
+OUTBOX_STALL_S = 5.0
+"""A drain gives up on outboxes that do not shrink for this long: their receiver is down."""
 
 logger = logging.getLogger(__name__)
 
@@ -47,8 +52,25 @@ class Readiness:
         return ""
 
 
+def undelivered(host: FlowHost) -> int:
+    """Return how many messages wait on this worker's disk, in outboxes and for other workers."""
+    return waiting_messages() + (host.exchange.backlogs.waiting() if host.exchange else 0)
+
+
+async def _deliver_waiting(host: FlowHost) -> None:
+    before, deadline_s = math.inf, 0.0
+    while count := undelivered(host):
+        if count < before:
+            deadline_s = time.monotonic() + OUTBOX_STALL_S
+        elif time.monotonic() > deadline_s:
+            logger.warning("Stopping with %d undelivered messages, which stay on disk", count)
+            return
+        before = count
+        await asyncio.sleep(POLL_S)
+
+
 async def drain(host: FlowHost) -> None:
-    """Finish open requests and queued messages, for up to ``drain_timeout_s``."""
+    """Finish open requests, queued messages and outboxes, for up to ``drain_timeout_s``."""
     if (http := host.http) is None or not (timeout_s := http.settings.drain_timeout_s):
         return
     http.begin_drain()
@@ -59,6 +81,7 @@ async def drain(host: FlowHost) -> None:
             ):
                 await asyncio.sleep(POLL_S)
             await asyncio.gather(*(host.get(name).run.idle(IDLE_WAIT_S) for name in host.counts()))
+            await _deliver_waiting(host)
     except TimeoutError:
         logger.warning("Stopping with unfinished work after the drain timeout of %g s", timeout_s)
 

@@ -158,6 +158,7 @@ class Reconciler:
         target = self._target(spec, pods, deployment, workers)
         if request and accepted.holds and target > 1 and (refusal := self._uncopyable(request)):
             accepted, target = refusal, 1
+        requested, target = target, scaling.after_outboxes(workers, target, pods)
         pods = scaling.pods_for(deployment, workers, target, pods)
         authority = await self._certify(resource, pods)
         await self._objects.apply(manifests.service(resource))
@@ -197,8 +198,9 @@ class Reconciler:
         absent = await self._absent_pod(workers, target)
         unused = await self._unused_claim(stateful_set, target)
         return Observation(
-            accepted, deployment, stateful_set, len(workers), target, needs, moving, absent, unused
-        )
+            accepted, deployment, stateful_set, len(workers), target, needs, moving, absent, unused,
+            is_delivering=target > requested,
+        )  # fmt: skip
 
     async def _absent_pod(self, workers: Mapping[int, scaling.Json], target: int) -> Json | None:
         ordinal = next((n for n in range(target) if n not in workers), None)

@@ -123,8 +123,17 @@ def reading_of(deployment: Json, workers: Mapping[int, Json]) -> Reading:
     )
 
 
+def after_outboxes(workers: Mapping[int, Json], target: int, pods: int) -> int:
+    """Return the target, or more while the replicas of surplus pods have messages to deliver.
+
+    A target of 0 stops the flow at once.
+    """
+    sending = [n + 1 for n, w in workers.items() if w.get("undelivered") and not w["draining"]]
+    return target and max([target, *(count for count in sending if count <= pods)])
+
+
 def pods_for(deployment: Json, workers: Mapping[int, Json], target: int, pods: int) -> int:
-    """Return the target pod count, or more while the surplus pods still run replicas."""
+    """Return the target pod count, or more while surplus pods run replicas or send backlogs."""
     drains_itself = {} if deployment["rollout"] else _pinned(workers)
     busy = {
         copy["worker"]
@@ -132,6 +141,7 @@ def pods_for(deployment: Json, workers: Mapping[int, Json], target: int, pods: i
         if copy["state"] != "stopped"
         and not (copy["name"] == MAIN and copy["worker"] in drains_itself)
     }
+    busy |= {worker["name"] for worker in workers.values() if target and worker.get("undelivered")}
     in_use = [ordinal + 1 for ordinal, worker in workers.items() if worker["name"] in busy]
     return max(target, min(pods, max(in_use, default=0)))
 

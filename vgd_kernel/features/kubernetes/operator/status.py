@@ -48,6 +48,7 @@ class Observation:
         moving: The progress of a migration to volumes, if any.
         absent: The first pod that has not joined the server.
         unused_claim: The name of the first volume that a scale-down has left behind.
+        is_delivering: ``target`` includes surplus pods that still have messages to deliver.
     """
 
     accepted: Condition
@@ -59,6 +60,7 @@ class Observation:
     moving: Condition | None = None
     absent: Json | None = None
     unused_claim: str = ""
+    is_delivering: bool = False
 
 
 def status_of(resource: Json, seen: Observation, now: str) -> Json:
@@ -142,6 +144,8 @@ def _ready(seen: Observation) -> Condition:
         text += " It has no volume, so its data is lost when a pod is replaced; see spec.storage."
     elif seen.needs.stores_data and target > 1:
         text += " Each pod has its own tables and files."
+    if seen.is_delivering:
+        text += " Scaling down waits until the surplus pods have delivered their waiting messages."
     if seen.unused_claim:
         text += (
             " The rows, files and undelivered outbox messages of removed pods stay on their "

@@ -1,0 +1,36 @@
+"""What a real worker has in its outboxes reaches those who scale it down."""
+
+import pytest
+from device_flows import TAB, node
+from servers import run_platform
+from waiting import until
+
+from vgd_kernel.features.kubernetes.operator.scaling import after_outboxes
+from vgd_kernel.model.distribution.placement import Placement
+
+pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
+
+
+async def test_an_outbox_holds_a_pod_and_warns_a_user_until_it_is_empty(tmp_path):
+    flow = [
+        TAB,
+        node("box", "outbox", "out"),
+        node("out", "file", filename=str(tmp_path / "away/log")),
+    ]
+    async with run_platform(tmp_path, cluster={"workers": 1}) as platform:
+        service = platform.deployments
+        await service.put("f", flow, placement=Placement(replicas=2))
+        await until(lambda: service.describe("f")["state"] == "running")
+        (link,) = service.controller.links.values()
+        await link.request("send", name="f#1", node="box", msg={"payload": 1})
+
+        def pods_needed():
+            return after_outboxes({1: service.workers()["workers"][0]}, 1, 2)
+
+        await until(lambda: pods_needed() == 2)
+        (warning,) = (await service.scale("f", "main", 1))["warnings"]
+        assert "outbox of replica 1 stay on its disk" in warning
+        await until(lambda: pods_needed() == 1)
+        (tmp_path / "away").mkdir()
+        await service.scale("f", "main", 2)
+        await until((tmp_path / "away/log").exists)
