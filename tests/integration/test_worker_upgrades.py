@@ -70,23 +70,29 @@ class Site:
     def link(self):
         return next(iter(self.server.service.controller.links.values()), None)
 
-    async def cut_power(self):
+    async def power_off(self):
         link = self.link
         self.worker.kill()
         await until(lambda: self.worker.poll() and not is_alive(link.card.pid) and link.is_lost)
+
+    def power_on(self):
         self.worker = self._processes.start(*self._command)
 
-    async def upgrade(self, to, appended=None, **options):
+    async def cut_power(self):
+        await self.power_off()
+        self.power_on()
+
+    async def upgrade(self, to, appended=None, devices=("a",), **options):
         path = own_wheel(self.folder / "wheels", to, appended)
         upload = {"name": path.name, "content": b64encode(path.read_bytes())}
-        request = UpgradeRequest(wheel=upload, devices=["a"], **options)
+        request = UpgradeRequest(wheel=upload, devices=devices, **options)
         await self.upgrades.start(request, "mia")
 
     async def result(self):
         await until(lambda: not self.upgrades.is_running(), within_s=400)
         upgrade = self.upgrades.get("latest")
-        (device,) = upgrade["devices"]
-        return f"{upgrade['state']}, {device['state']} {device['version']}: {device['reason']}"
+        devices = (f"{it['state']} {it['version']}: {it['reason']}" for it in upgrade["devices"])
+        return f"{upgrade['state']}, {'; '.join(devices)}"
 
     def counts(self):
         return [line.split() for line in whole_lines(self.folder / "counts")]
@@ -184,6 +190,26 @@ async def test_a_power_cut_or_a_cancellation_ends_the_trial(site):
         await site.upgrades.cancel("latest")
         assert await site.result() == f"canceled, rolled-back {OLD}: The upgrade was canceled."
         await site.await_flow(OLD)
+
+
+async def test_a_device_that_was_offline_is_upgraded_when_it_returns(site, processes):
+    async with site.serving():
+        await site.enroll("--dial-out")
+        await site.power_off()
+        authority = site.server.authority
+        join = f"--join={authority.invite('b', 'worker')}@{authority.address}"
+        processes.start("env", "-u", "PYTHONPATH", *VGD, "worker", "--identity=b", "--reserved",
+                        "--label=name=b", "--dial-out", join)  # fmt: skip
+        await until(lambda: site.server.names() == ["b"])
+        await site.upgrade("9.1", devices=["a", "b"], soak_s=2)
+        assert await site.result() == (
+            f"partial, offline {OLD}: Not upgraded, because it is offline.; upgraded 9.1: "
+        )
+    async with site.serving():
+        site.power_on()
+        await until(site.upgrades.is_running)
+        assert await site.result() == "completed, upgraded 9.1: ; upgraded 9.1: "
+        await until(lambda: site.counts()[-1][1] == "9.1")
 
 
 @pytest.mark.defaults("upgrades")
