@@ -16,8 +16,9 @@ import json
 import re
 import zipfile
 import zlib
-from collections.abc import Awaitable, Callable, Hashable
+from collections.abc import Awaitable, Callable, Hashable, Iterator
 from functools import lru_cache
+from string import punctuation
 from typing import Any
 from urllib.parse import unquote
 
@@ -26,16 +27,20 @@ from tornado.websocket import WebSocketHandler
 
 from vgd_kernel.app import Platform
 from vgd_kernel.model.errors import FlowError, PlatformError
+from vgd_kernel.model.security.hidden_text import Hidden, is_ordinary, replaced, root_of
 from vgd_kernel.model.security.hidden_values import likely_secrets, map_values, masked_value
-from vgd_kernel.model.security.redaction import REDACTED, encoded_forms, without
+from vgd_kernel.model.security.redaction import REDACTED, SHORTEST, encoded_forms, without
 from vgd_kernel.services.inspection import describe
 from vgd_server.forwarding import ElsewhereError
 from vgd_server.hooks import hooks
 
 _BASE64 = re.compile(r"[A-Za-z0-9+/\n]{8,}={0,2}\n?")
 _COOKIE_VALUE = re.compile(r"(?:^|; ?)[\w.-]+=([^;]{8,})")
-_COMPUTED = re.compile(r"\.(?:results|parameters|payload)\b")
-_VERBATIM = re.compile(r"((?:<|&lt;)script\b.*?/script|;base64,[\w+/=\n]+)", re.DOTALL)
+_COMPUTED = re.compile(r"\.(?:results|parameters|payload|text|error|message|log)\b")
+_VERBATIM = re.compile(
+    r"((?:<|&lt;)s(?:cript|tyle)\b.*?/s(?:cript|tyle)|;base64,[\w+/=\n]+)", re.DOTALL
+)
+_LONGEST_INDEXED = 4096  # a longer value is data, and is recognized only by its start or whole
 
 _NO_SEARCH = "Only users who can edit may search a table, because that reveals hidden values."
 
@@ -49,9 +54,10 @@ class HiddenFileError(FlowError):
 class Mask:
     """Masks data for viewers. Every method may block."""
 
-    def __init__(self, forms: frozenset[str] = frozenset()) -> None:
-        self._forms = forms
-        self._secrets: frozenset[str] = frozenset()
+    def __init__(self, parent: Mask | None = None) -> None:
+        self._forms: dict[str, frozenset[str]] = dict(parent._forms) if parent else {}
+        """The encodings of the secrets, by each of their fragments of `SHORTEST` characters."""
+        self._secrets: frozenset[str] = parent._secrets if parent else frozenset()
         self._names: set[str] = set()
         self._learned: set[Hashable] = set()
 
@@ -66,16 +72,29 @@ class Mask:
     def learn(self, data: Any) -> None:
         """Hide the likely secrets in JSON data from now on, but never an item's ID or name."""
         rows = [row for row in data if isinstance(row, dict)] if isinstance(data, list) else []
-        self._names |= {str(row.get(key)) for row in rows for key in ("id", "name", "target")}
-        for secret in likely_secrets(data).keys() - self._secrets:
+        self._names |= {str(row.get(key)) for row in rows for key in ("id", "target")}
+        self._names |= {str(row.get("name")) for row in rows if "type" not in row}
+        for secret in likely_secrets(data, rows).keys() - self._secrets:
             texts = {secret, *_COOKIE_VALUE.findall(secret)}  # clients reorder cookies
             forms = {form for text in texts for form in (*encoded_forms(text), unquote(text))}
-            self._forms |= forms | {*map(html.escape, forms)}  # a report is a page in a page
+            for form in forms | {*map(html.escape, forms)}:  # a report is a page in a page
+                for _, fragment in _fragments(form[:_LONGEST_INDEXED]):
+                    self._forms[fragment] = self._forms.get(fragment, frozenset()) | {form}
             self._secrets |= {secret}
 
-    def known(self, text: str) -> str:
-        """Return a text without the secrets that were learned."""
-        return without(text, self._forms)
+    def known(self, text: str, *, fragments: bool = True) -> str:
+        """Return a text without the secrets that were learned, and without fragments of them.
+
+        A fragment stays if it is a word or two, because other text has those by chance.
+        """
+        matches = {part for _, part in _fragments(text) if part in self._forms}
+        text = without(text, {form for part in matches for form in self._forms[part]})
+        spans: list[Hidden] = []
+        for start, part in _fragments(text) if fragments and matches else ():
+            if part in matches:
+                first = spans.pop().start if spans and spans[-1].end > start else start
+                spans.append(Hidden(first, end := start + SHORTEST, "", text[first:end], ""))
+        return replaced(text, (span for span in spans if not _is_common(span.value)))
 
     def content(self, content: bytes, place: str = "") -> bytes:
         """Return a response or a file, masked. ``place`` is that of the ``value`` of a query.
@@ -88,7 +107,7 @@ class Mask:
         except UnicodeDecodeError:
             text = "\0"
         if "\0" in text:
-            if self.known(text := _text_in(content)) != text:
+            if self.known(text := _text_in(content), fragments=False) != text:
                 raise HiddenFileError(
                     "This file contains a secret, so only users who can edit may download it. Ask "
                     "its owner to remove the secret."
@@ -97,33 +116,38 @@ class Mask:
         try:
             data = json.loads(text)
         except ValueError:  # patterns would break a page's scripts and images
-            parts = _VERBATIM.split(self.known(text))
-            parts[::2] = [masked_value("", part) for part in parts[::2]]
+            parts = _VERBATIM.split(self.known(text, fragments=False))
+            parts[::2] = [self._scalar(place or ".text", part) for part in parts[::2]]
             return "".join(parts).encode()
+        original = json.dumps(data)
+        if isinstance(data, dict) and isinstance(answer := data.get("value"), dict):
+            answer |= {"may_search": False} if "has_display" in answer else {}  # a node's data
         if place and isinstance(data, dict) and "value" in data:
             data["value"] = map_values(data["value"], self._scalar, place)
         masked = json.dumps(map_values(data, lru_cache(None, typed=True)(self._scalar)))
-        return content if not place and masked == json.dumps(data) else masked.encode()
+        return content if masked == original else masked.encode()
 
     def _scalar(self, place: str, value: Any) -> Any:
         if _COMPUTED.search(place) and not isinstance(value, bool):  # also short ones and numbers
-            for secret in (secret for secret in self._secrets if secret in str(value)):
-                word = rf"(?<![\w.]){re.escape(secret)}(?!\w)"
+            for secret in (each for each in self._secrets if each in str(value)):
+                word = rf"(?<![\w.<])(?<!</){re.escape(secret)}(?!\w)"
                 if re.search(word, str(value)):
                     value = re.sub(word, REDACTED, self.known(str(value)))
         if not isinstance(value, str):
             return masked_value(place, value)
-        if value in self._names and "?" not in value:  # a node may be named after its URL
+        if value in self._names and "?" not in value:  # a job may be named after a URL
             return value
         is_encoded = place.endswith(("content", "data", "zlib", "png", "jpeg"))
         if is_encoded and _BASE64.fullmatch(value) and self.known(value) != REDACTED:
             with contextlib.suppress(ValueError):
                 return self._file(value, is_download=place == ".content")
+        if root_of(place):  # a gap would make the rest of a run look shorter
+            return self.known(masked_value(place, value))
         return masked_value(place, self.known(value))
 
     def _file(self, encoded: str, *, is_download: bool) -> str:
         """Mask a file in Base64. A notebook's outputs may repeat the secrets in its code."""
-        content, mask = base64.b64decode(encoded), Mask(self._forms)
+        content, mask = base64.b64decode(encoded), Mask(self)
         with contextlib.suppress(ValueError):
             mask.learn(json.loads(content))
         try:
@@ -133,6 +157,15 @@ class Mask:
                 raise
             masked = REDACTED.encode()
         return encoded if masked == content else base64.b64encode(masked).decode()
+
+
+def _fragments(text: str) -> Iterator[tuple[int, str]]:
+    return ((start, text[start : start + SHORTEST]) for start in range(len(text) - SHORTEST + 1))
+
+
+def _is_common(fragment: str) -> bool:
+    words = fragment.strip(punctuation).split()
+    return len("".join(words)) < 2 * SHORTEST and all(map(is_ordinary, words))
 
 
 def _text_in(content: bytes) -> str:
@@ -187,7 +220,7 @@ async def answer_viewer(
         chunk = json.dumps(chunk) if isinstance(chunk, dict) else chunk
         content = chunk.encode() if isinstance(chunk, str) else chunk
         if verbatim:
-            return mask.known(content.decode("latin-1")).encode("latin-1")
+            return mask.known(content.decode("latin-1"), fragments=False).encode("latin-1")
         return mask.content(content, place)
 
     handler.write = lambda chunk: write(masked(chunk))

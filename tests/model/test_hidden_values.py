@@ -4,7 +4,9 @@ import base64
 import html
 import json
 import pprint
+import random
 import re
+import string
 
 import nbformat
 import pandas as pd
@@ -17,6 +19,14 @@ from vgd_kernel.features.hub.extension import code_in, steps_of
 from vgd_kernel.model.security.hidden_values import likely_secrets, map_values, masked_value
 
 HEADER = {"keyType": "other", "keyValue": "Tenant", "valueType": "other"}
+
+
+def cell(source, cell_type="code"):
+    return {"cell_type": cell_type, "source": source}
+
+
+def entries(*rows):
+    return [{"id": f"n{number}", "type": "any"} | row for number, row in enumerate(rows)]
 
 
 @pytest.mark.parametrize(
@@ -39,7 +49,7 @@ HEADER = {"keyType": "other", "keyValue": "Tenant", "valueType": "other"}
         "https://plant.example/feed?abc",
         "client_secret=abc&grant_type=client_credentials",
         "<login><password>abc</password></login>",
-        '--- cell 9: VENDOR = "abc84viaVariable9"',
+        cell('VENDOR = "abc84viaVariable9"'),
         'url = base + "&sid=abc"; msg.headers.Tenant = "abc"; r.setHeader("Tenant", "abc")',
         "curl -H 'Tenant: abc' https://plant.example/hooks/abc",
         "<pre>{&#39;headers&#39;: {&#39;Tenant&#39;: &#39;abc&#39;}} /a?page=1&amp;b=abc</pre>",
@@ -78,16 +88,15 @@ def test_a_sentence_keeps_its_period():
 
 
 def test_the_sources_of_header_and_query_values_are_likely_secrets():
-    values = {"TENANT": "zq02header", "APP": "zq03query", "TOPIC": "zq04topic"}
+    values = {"TENANT": "fromheader", "APP": "zq03query", "TOPIC": "temperature"}
     header = {"keyType": "other", "keyValue": "X-Env", "valueValue": "${TENANT}"}
-    flow = [
+    flow = entries(
         {"type": "tab", "env": [{"name": k, "value": v, "type": "str"} for k, v in values.items()]},
         {"type": "change", "rules": [{"p": "payload", "to": '{"app": "zq05body"}', "tot": "json"}]},
         {"type": "http request", "url": "/${TOPIC}?a=${APP}", "headers": [header]},
-    ]
-    assert likely_secrets(flow) == {"zq02header": "TENANT", "zq03query": "APP"}
-    flow[-1]["paytoqs"] = "query"
-    assert likely_secrets(flow)["zq05body"] == "app"
+    )
+    secrets = {"fromheader": "TENANT", "zq03query": "APP", "zq05body": "app"}
+    assert likely_secrets(flow, flow) == secrets
 
 
 def test_words_and_dates_are_no_likely_secrets():
@@ -113,9 +122,8 @@ def test_header_values_are_likely_secrets_even_if_they_look_like_words():
         {"type": "function", "func": 'msg.headers = {"X-B": env.get("B"), "X-C": "walrushorn"}'},
         {"type": "http request", "url": "/?a=kqzvhwpxjtrm&b=temperature", "headers": rows},
     ]
-    assert set(likely_secrets(flow)) >= {"Env7PartnerKq81Zx", "walrushorn", "kqzvhwpxjtrm"}
-    assert not likely_secrets(flow).keys() & {"ordinary", "temperature"}
-    assert likely_secrets(flow).keys() >= {"fromarow", "fromcode"}
+    secrets = likely_secrets(flow := entries(*flow), flow).keys()
+    assert secrets == {"Env7PartnerKq81Zx", "walrushorn", "kqzvhwpxjtrm", "fromarow", "fromcode"}
 
 
 def test_the_values_of_rules_and_cookie_jars_are_likely_secrets():
@@ -125,8 +133,8 @@ def test_the_values_of_rules_and_cookie_jars_are_likely_secrets():
         {"p": "topic", "to": "plant7/line2", "tot": "str"},
         {"p": "headers", "to": '{"X-Filiale": "zq53jsonata7712", "N": $n}', "tot": "jsonata"},
     ]
-    flow = [{"rules": rules}, {"url": "/g/{{topic}}?kd={{kd}}"}, "s.cookies.set('a', 'zq72jar99')"]
-    secrets = likely_secrets(flow).keys()
+    flow = entries({"rules": rules}, {"url": "/g/{{topic}}?kd={{kd}}"})
+    secrets = likely_secrets([*flow, cell("s.cookies.set('a', 'zq72jar99')")]).keys()
     assert secrets >= {"zq56kunde44", "Zq56Kunde4471aXk", "zq53jsonata7712", "zq72jar99"}
     assert not secrets & {"plant7/line2", "X-Filiale"}
 
@@ -151,7 +159,7 @@ def test_a_downloaded_flow_hides_the_query_in_a_name():
 
 def test_a_secret_in_code_is_listed_under_its_own_name():
     code = 'api_key = "c0deFunc99KeyZz1"\nconnect("mysql://ada:tiger@plant")'
-    assert likely_secrets(code) == {"c0deFunc99KeyZz1": "api_key", "tiger": "a password or key"}
+    assert likely_secrets(cell(code)) == {"c0deFunc99KeyZz1": "api_key", "tiger": "connect"}
 
 
 @pytest.mark.parametrize(
@@ -173,3 +181,115 @@ def test_the_modules_of_a_notebook_are_searched_for_secrets(tmp_path):
     text = nbformat.writes(new_notebook(cells=[new_code_cell("import helper")]))
     (module,) = steps_of(tmp_path / "a.ipynb", text, tmp_path)
     assert list(likely_secrets(code_in(module))) == ["Wq83helperKey55"]
+
+
+def quoted(text, rng):
+    """Return a literal of Python, which is also one of JavaScript."""
+    return rng.choice([json.dumps(text), repr(text), json.dumps(text).replace("A", "\\u0041")])
+
+
+CODE = [
+    "NAME = VALUE", "NAME: str = VALUE", "f(a, NAME=VALUE, b=1)", "h = dict(NAME=VALUE)",
+    "d = {'a': 1,\n  'NAME':\n  VALUE}", "d['NAME'] = prefix + VALUE", "put('NAME', VALUE)",
+    "x = os.environ.get('NAME') or VALUE", "NAME = (\n  'a'\n  VALUE\n)", "o.NAME = c ? VALUE : d;",
+    "if (/'/.test(a)) { const NAME = VALUE; }", "f(() => { /* it's */ g({NAME: [VALUE]}); });",
+]  # fmt: skip
+TEXTS = [
+    "NAME=VALUE&v={{payload}}", "grant=all&NAME=VALUE", "<login><NAME>VALUE</NAME></login>",
+    "user: ada\nNAME: VALUE\nv: 1", "NAME: |\n  VALUE\n", "[db]\nNAME = VALUE\n",
+    "Server=plant;NAME=VALUE;Pooling=no", '{"a": {{payload}}, "NAME":QUOTED}', '{"NAME":[QUOTED]}',
+    "export NAME=QUOTED",
+]  # fmt: skip
+
+
+def planted(rng, name, value):
+    """Return a node or cell that has a value under a name, in a random syntax."""
+
+    def filled(syntax, text):
+        parts = {"NAME": name, "VALUE": text, "QUOTED": json.dumps(value)}
+        return re.sub("|".join(parts), lambda match: parts[match[0]], syntax)
+
+    text = filled(rng.choice(TEXTS), value)
+    code = rng.choice([filled(rng.choice(CODE), quoted(value, rng)), f"send({quoted(text, rng)})"])
+    rule = {"p": "payload", "to": text, "tot": "str"}
+    fields = [{"func": code}, {"code": code}, {"template": text}, {"rules": [rule]}, {"info": text}]
+    cells = [cell(code.splitlines(True)), cell(text, "markdown"), {"parameters": {"body": text}}]
+    return rng.choice([*entries(*fields), *cells])
+
+
+def password(rng):
+    """Return a password as a generator makes it: with both cases, a digit, and any symbols."""
+    alphabet = (
+        string.ascii_letters + string.digits + rng.choice(["", "!@#$%&*", string.punctuation])
+    )
+    while True:
+        text = "".join(rng.choices(alphabet, k=rng.randint(14, 24)))
+        if all(re.search(kind, text) for kind in ("[a-z]", "[A-Z]", r"\d")):
+            return text
+
+
+@pytest.mark.parametrize(
+    "seed",
+    [
+        0,
+        *(
+            pytest.param(n, marks=pytest.mark.long("model/test_hidden_values.py"))
+            for n in range(1, 9)
+        ),
+    ],
+)
+def test_a_planted_password_is_hidden_listed_and_not_repeated(seed):
+    rng = random.Random(seed)
+    for _ in range(150):
+        is_named = rng.random() < 0.5
+        name = rng.choice(["password", "apiKey", "client_secret"] if is_named else ["vendor", "kd"])
+        words = ["sunshine", "correct horse battery", "Marmalade"]
+        value = rng.choice(words) if is_named and rng.random() < 0.5 else password(rng)
+        data = [planted(rng, name, value)]
+        (mask := Mask()).learn(data)
+        shown = json.loads(Mask().content(json.dumps(data).encode()))
+        log = json.loads(mask.content(json.dumps({"text": f"saw {value}"}).encode()))
+        pieces = [value[start : start + 8] for start in range(len(value) - 7)]
+        texts = []
+        map_values([shown, log], lambda _, text, texts=texts: texts.append(str(text)) or text)
+        assert not [piece for piece in pieces if piece in "\n".join(texts)], (data, shown, log)
+        assert likely_secrets(data), data
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        'password = vgd.secret("warehouse"); token = os.environ["API_TOKEN"]',
+        'df.query("total > 100").sort_values("day").to_csv("out/sales2024Q1.csv")',
+        'print(tabulate(rows, headers=["Region", "Revenue"]), f"{total:,.2f} on {day:%Y-%m-%d}")',
+        'function getToken() { return new Uint8Array(86400000).join("plant7/line2"); }',
+        'get("https://a1b2c3.example:8443/api/v2/orders", headers={"Accept": "text/csv"})',
+        'get("/a/${secret:url-0a1b2c3d4e}?k=${secret:k-5f6a7b8c9d}&q={{payload}}")',
+        'if token:\n    log("Logged in as ada@plant.example at 2026-01-01T08:00:00Z!")',
+    ],
+)
+def test_ordinary_code_stays(source):
+    assert map_values(cell(source), masked_value) == cell(source)
+
+
+def test_an_id_is_hidden_but_not_moved_unless_it_is_that_of_an_entry():
+    flow = entries(
+        {"id": "3f2a9c1e0b7d4a55"}, {"broker": "3f2a9c1e0b7d4a55", "a": "9c1e0b7d4a553f2a"}
+    )
+    assert map_values(flow, masked_value)[1] == flow[1] | {"a": "[secret]"}
+    assert likely_secrets(flow[1], flow) == {"9c1e0b7d4a553f2a": "a"}
+    assert likely_secrets(flow, certain=True) == {}
+
+
+def test_a_fragment_is_hidden_unless_it_is_a_word():
+    (mask := Mask()).learn(
+        [{"password": "Zq7longa1B2c3-temperature-9Xk"}, {"token": "blue-horse-gate"}]
+    )
+    assert mask.known('"Zq7longa1B"... or onga1B2c3') == '"[secret]"... or [secret]'
+    assert mask.known('"blue-horse"... temperature') == '"[secret]"... temperature'
+
+
+def test_the_usual_headers_of_a_response_stay():
+    headers = {"date": "Tue, 29 Dec 2026 18:46:03 GMT", "server": "BaseHTTP/0.6 Python/3.11.2"}
+    data = {"query": {"_msgid": "3f2a9c1e0b7d4a55"}, "headers": headers}
+    assert map_values(data, masked_value) == data

@@ -51,6 +51,8 @@ def run(arguments: argparse.Namespace) -> int:
             case "rm":
                 client.remove_secrets(arguments.node)
         secrets = client.secrets()
+    if arguments.verb == "set" and not arguments.json:
+        secrets = [row for row in secrets if row["node"] == arguments.node]
     rows = secrets if arguments.json else [{**s, "names": ", ".join(s["names"])} for s in secrets]
     print_rows(rows, ("node", "names"), as_json=arguments.json)
     return 0

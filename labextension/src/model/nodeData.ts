@@ -42,6 +42,8 @@ export interface NodeData {
   readonly errors: readonly DataError[];
   readonly error_count: number;
   readonly has_display: boolean;
+  /** False for viewers, because a search would reveal hidden cells. */
+  readonly may_search?: boolean;
   readonly note: string;
 }
 

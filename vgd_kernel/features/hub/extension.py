@@ -22,6 +22,8 @@ from vgd_kernel.services.run_record import HISTORY
 from vgd_kernel.services.secrets.intake import VALUE, VARIABLES
 from vgd_kernel.services.secrets.secret_store import flow_in
 
+_CELL = ("cell_type", "source")
+
 
 def _definitions(
     platform: Platform, names: list[str]
@@ -36,7 +38,7 @@ def _definitions(
     def secret(place: str, name: str, value: str) -> list[Any]:
         with contextlib.suppress(PlatformError):  # then no run gets it either
             value = (name == VALUE and platform.secrets.named(place)) or value
-        return [value, {"headers": value, "password": "" if "user" in name.lower() else value}]
+        return [{"headers": value, "password": "" if "user" in name.lower() else value}, value]
 
     def with_steps(file: Path) -> list[Any]:
         steps = steps_of(file, text_of(file), platform.root) if file in targets else []
@@ -88,9 +90,9 @@ def code_in(file: Path) -> list[Any]:
     with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
         content = file.read_bytes()
         if file.suffix == ".py":
-            return [content.decode(errors="replace")]
+            return [{"cell_type": "code", "source": content.decode(errors="replace")}]
         if file.suffix == ".ipynb":
-            return ["".join(cell["source"]) for cell in json.loads(content)["cells"]]
+            return [{key: cell[key] for key in _CELL} for cell in json.loads(content)["cells"]]
         is_history = file.name == INDEX and HISTORY in file.parts
         return list(json.loads(content)["flow"]) if is_history else flow_in(content, file)
     return []

@@ -181,12 +181,6 @@ def conceal_in_code(entry: Mapping[str, Any]) -> None:
                 in_code.append(value)
 
 
-def name_in_text(text: str, secret: str) -> str:
-    """Return the name under which code or other text has a secret, or else a description."""
-    matches = (match for form in _NAMED for match in form.finditer(text))
-    return next((m["name"] for m in matches if m["value"] == secret), "a password or key")
-
-
 def _article(name: str) -> str:
     shown = re.sub(r"[\"'\[\]]", "", name).rpartition(".")[2]
     return f'a value for "{shown}"'

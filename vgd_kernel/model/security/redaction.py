@@ -93,7 +93,7 @@ def without(text: str, forms: Iterable[str]) -> str:
         if " " in form:
             text = re.sub(_WRAPPED.join(map(re.escape, form.split(" "))), REDACTED, text)
     for form in longest_first:
-        cut = rf"{re.escape(form[:SHORTEST])}.{{0,{len(form) - SHORTEST}}}?(?=\.\.\.|…)"
+        cut = rf"{re.escape(form[:SHORTEST])}.{{0,{len(form) - SHORTEST}}}?(?=\W?\.\.\.|…)"
         for start in filter(form.startswith, sorted(set(re.findall(cut, text)), reverse=True)):
             text = text.replace(start, REDACTED)
     return text

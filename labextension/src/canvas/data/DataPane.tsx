@@ -104,7 +104,7 @@ export function DataPane({ node, entry, data, side, isTitled }: PaneProps): JSX.
             ))}
           </select>
         ) : null}
-        {kind === 'table' ? (
+        {kind === 'table' && data.may_search !== false ? (
           <input
             type="search"
             placeholder="Search"

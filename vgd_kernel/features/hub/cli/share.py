@@ -107,7 +107,7 @@ def _warn(client: Client, arguments: argparse.Namespace, name: str, *, move: boo
     say(f"vgd: warning: {secrets_warning(arguments.name, secrets, arguments.may)}", error=True)
     if move or not any(secret["is_movable"] for secret in secrets):
         say("These cannot be moved automatically. See `vgd secret --help`.", error=True)
-        if arguments.kind in ("job", "report"):
+        if arguments.kind in ("job", "report") and any('"' in each["place"] for each in secrets):
             say("For a job's flow file, use `vgd share add flow FILE --move-secrets`.", error=True)
     elif arguments.json or not (sys.stdin.isatty() and sys.stdout.isatty()):
         say("To move them to the secret store, add --move-secrets.", error=True)

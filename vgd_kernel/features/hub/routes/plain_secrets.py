@@ -28,7 +28,7 @@ from vgd_kernel.model.document.file_style import FileStyle
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.security.hidden_values import likely_secrets, sources_of_hidden_values
+from vgd_kernel.model.security.hidden_values import likely_secrets
 from vgd_kernel.model.security.literal_secrets import with_values
 from vgd_kernel.services.secrets.intake import Intake
 from vgd_kernel.services.shared_files import wait_until_shared
@@ -119,7 +119,8 @@ def _in_steps(file: Path, text: str, root: Path) -> list[dict[str, Any]]:
         {"place": f"the code in the {kind} {step.name}", "name": name, "is_movable": False}
         for step in steps_of(file, text, root)
         for kind in ["module" if step.suffix == ".py" else "step"]
-        for name in dict.fromkeys(likely_secrets(code_in(step)).values())
+        for code in [code_in(step)]
+        for name in dict.fromkeys(likely_secrets(code, code).values())
     ]
 
 
@@ -127,7 +128,7 @@ def _moved(rows: list[Any], target: str, intake: Intake) -> list[Any]:
     """Return entries, or a job's fields, with references in place of their likely secrets."""
 
     def parameter(name: str, value: Any) -> Any:
-        if not likely_secrets({"parameters": {name: value}}):
+        if not likely_secrets({"parameters": {name: value}}, certain=True):
             return value
         if target.endswith(".ipynb"):
             return reference(intake, name, value)
@@ -147,7 +148,7 @@ def _moved(rows: list[Any], target: str, intake: Intake) -> list[Any]:
     def in_row(row: dict[str, Any]) -> dict[str, Any]:
         if row.keys() == {"parameters"}:
             return {"parameters": {k: parameter(k, v) for k, v in row["parameters"].items()}}
-        secrets, fields = likely_secrets(row), row.keys() - DOCUMENT_FIELDS
+        secrets, fields = likely_secrets(row, certain=True), row.keys() - DOCUMENT_FIELDS
         kind = installed().get(str(row.get("type")))
         for text in list(secrets):  # with escapes in code, a secret's text is not its value
             probe = {k: v.replace(text, "${secret:-}") for k, v in row.items() if type(v) is str}
@@ -155,20 +156,20 @@ def _moved(rows: list[Any], target: str, intake: Intake) -> list[Any]:
                 del secrets[text]
         return row | {key: replaced(row[key], secrets) for key in fields}
 
-    return [in_row(row) if isinstance(row, dict) else row for row in rows]
+    return [row if "cell_type" in row else in_row(row) for row in rows]
 
 
 def _listed(rows: list[Any], target: str) -> list[dict[str, Any]]:
     listed: dict[tuple[str, str], bool] = {}
-    cells, sources = itertools.count(1), sources_of_hidden_values(rows)
+    cells = itertools.count(1)
     for row, moved in zip(rows, _moved(rows, target, Intake({}, "", installed())), strict=True):
-        left = likely_secrets(moved, sources)
-        if not isinstance(row, dict):
+        left = likely_secrets(moved, rows)
+        if "cell_type" in row:
             place = f"cell {next(cells)} of the notebook"
         else:
             label = row.get("name") or row.get("label") or row.get("notebook") or row.get("id")
             place = f'{row["type"]} "{label}"' if label else _JOB_FIELDS[next(iter(row))]
-        secrets = likely_secrets(row, sources)
+        secrets = likely_secrets(row, rows)
         listed |= {(place, name): text not in left for text, name in secrets.items()}
     return [{"place": p, "name": name, "is_movable": can} for (p, name), can in listed.items()]
 

@@ -1,0 +1,252 @@
+"""Finds the parts of a text that are hidden from users who may only look.
+
+A value's *place* is the dotted path of the names above it, such as ``msg.headers.X-Auth``. It
+starts with `TEXT` or `CODE` if a user has typed the value. A lexer gives each string literal a
+place too, so the same rules apply however deeply a value is quoted:
+
+1. A value under a secret's name, and a header, cookie or query value, is hidden.
+2. So is a well-known token, or anything else that `vgd check` would report.
+3. In typed text, so is every run of characters that is not made of words and short numbers.
+"""
+
+from __future__ import annotations
+
+import html
+import re
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+from vgd_kernel.model.checks.secrets import secrets_in_text
+from vgd_kernel.model.security.recognition import is_secret_name
+from vgd_kernel.model.security.redaction import REDACTED, SHORTEST
+
+TEXT, CODE = "$text", "$code"
+
+PLACEHOLDER = re.compile(r"\[secret\]|\$\{[\w:.-]+\}|\{\{+ ?[\w.]+ ?\}\}+|\{[A-Za-z_.]+\}")
+_HARMLESS = re.compile(
+    r"(?:content-type|accept)=(?:[a-z*]+/[a-z*.+-]+(?:; ?(?:q=[\d.]+|charset=[\w-]{1,12}))?,? ?)+"
+    r"|(?:content-length|page|per_?page|page_?size|limit|offset|skip|count|top)=\d{1,9}"
+    r"|(?:format|lang|sort|order|units|connection|(?:accept|content|transfer)-(?:encoding|language)"
+    r")=(?:[a-z]{1,12}\b[,_ -]{0,2}){1,3}"
+    r"|(?:from|to|start|end|since|until|date)=\d{4}-\d\d-\d\d|[\w-]+=\w{3}, \d\d \w{3} [\d :]+GMT"
+    r"|server=(?:[a-z()-]+(?:/[\d.]+)?(?: |$))+|(?:_msgid|x-node-red-request-node)=[\da-f]+"
+    r"|run=[0-9a-f]{16}|file=[^=]+\.[a-z]{3,7}"  # the links of a report
+    r"|[^=]*=(?:true|false|none|null|(?:bearer|basic|token)?[^\w\0]{0,3})",
+    re.IGNORECASE,
+)
+
+_LITERAL = (
+    r"(?P<prefix>\b[rbfu]{1,2})?(?P<quote>(?P<long>'{3}|\"{3}|`)|\"|(?(prefix)|(?<!\w))')"
+    r"(?P<literal>(?:\\.|(?(long)[^\\]|[^\\\n]))*?)(?P=quote)"
+)
+_TEXT_TOKEN = re.compile(rf"(?!`){_LITERAL}|(?P<word>\w[\w-]*)|[^ \t\0]", re.DOTALL | re.IGNORECASE)
+_CODE_TOKEN = re.compile(  # Python with magics, JavaScript, JSONata and SQL
+    r"(?P<comment>\A%%(?!time|capture).*|(?:#|//|--(?= )|^[ \t]*[!%](?=[a-z]))[^\n]*|/\*.*?\*/)"
+    rf"|{_LITERAL}|(?<=[(,=:]) ?/(?:\\.|[^/\\\n])+/|(?P<word>\w+)|[^ \t]",
+    re.DOTALL | re.IGNORECASE | re.MULTILINE,
+)
+_ESCAPE = re.compile(r"\\(?:u[\da-fA-F]{4}|x[\da-fA-F]{2}|[\\'\"`/nrt])")
+_ENTITY = re.compile(r"&(?:amp;)*(?:amp|quot|lt|gt|#x27|#3[49]);")
+_BEFORE_KEY = re.compile(
+    r"(?i)(?:[\w)\]]\[|(?:[\[,]|\b(?:get\w*|set|add|append|env|secret|input)|header|cookie)\()$"
+)
+_ASSIGNED = re.compile(
+    r"""(?P<query>[?&#](?=[\w.%$\[\]-]+=))?(?P<tag><)?(?P<option>(?<=-H ['"])|(?<=-header ['"]))?"""
+    r"(?<![\w-])(?<!\$\{)(?P<name>(?(query)[\w.%$\[\]-]++|[\w-]++))"
+    r"""(?(tag)[^<>\n]*>\s*|['"]? *[:=](?!//)(?(query)|(?: *[|>]?-?\r?\n(?= ))?[ \t]*))"""
+    r"|://(?:[^\s?]{1,500}\?(?=[\w%+-]++(?!=))|(?=[^\s?]{0,100}hook)[^\s/]+/)"
+)
+_NEXT_FIELD = r"""[&;, ] ?["']?(?:[A-Za-z][a-z][\w.%\[\]-]+|[a-z]+|[A-Z_]{3,})["']?[=:]|</[\w:]+>"""
+_TO_END_OF_LINE = re.compile(rf"""(?!\0|(["']).*\1).+?(?={_NEXT_FIELD}|\r?\n|$)""")
+_TO_END_OF_WORD = re.compile(r"""[^\s\0&]\S*?(?=&[\w.%$\[\]-]+=|</?\w+>|["'),.>]*(?:[\s\0]|$))""")
+
+_SYNTAX = re.compile(  # separates the pieces of a run, and is rarely part of a password
+    r"""(\$\{secret:[\w.-]+\}|\{\{+[#/^&]?[a-z_.]+\}\}+|</?[a-z][a-z:]*[1-6]?/?>|\\?"[:,]\\?"|"""
+    r"""^[{\[(]*["']|["'][)\]},;>]*$|\b[a-z][a-z\d+]*://(?:[\w.:-]++(?![^/]*@))?|"""
+    r"(?:^|[?&;])(?:[A-Z]?[a-z_]{2,}(?:[A-Z][a-z]+)*=(?=[^=])|[a-z]=(?=\0))|(?:^|/)(?:[a-z]{3,}/)+|data:image/.*)"
+)
+_KNOWN = re.compile(  # times, colors, types, file names, addresses, formats and character classes
+    r"(?<=\d)T\d\d:[\d:.]+Z?|#[\da-fA-F]{6}\b|(?:U?[Ii]nt|[Ff]loat|base|time|sha|SHA|utf)\d{1,3}"
+    r"|^[\w./-]+\.(?:csv|xlsx|json|parquet|pdf|html|ipynb)$|@(?=[\w-]+\.)|(?<=\.md)#|(?<=\d\.)\d+\b"
+    r"|(?:%[YymdHMSfzbBs]T?)+|a-[zf]|A-[ZF]|0-9|\$\{\w+\}|\\[dswb]|[#,]*0\.0+|:[,<>\d]*\.\d[f%]"
+)
+_READABLE = re.compile(
+    r"(?=[A-Z]?[a-z]*[aeiouy]|[AEIOU])[A-Za-z][a-z]{2,}|\d{2,}|[A-Z]{4,}(?![a-z])"
+)
+_SYMBOL_INSIDE = re.compile(r"[^\W_][!#$%^&?@~]+[^\W_]")
+_WORD = re.compile(r"[A-Z]?[^\W\dA-Z_]+|[A-Z]+(?![^\W\dA-Z_])|\d+")
+_NUMBERED = re.compile(r"\d{1,6}0*|\d{1,4}[a-zA-Z]{1,3}|(?:[a-z]+|[A-Z]{1,5}|[A-Z][a-z]{2,4})\d\d?")
+_CONSONANTS = re.compile(r"(?:s?ch|[tsgp]h|ck|s[tq]|ng|ht|tl|[b-df-hj-np-tv-xz]){5}+")
+
+
+class Hidden(NamedTuple):
+    """A hidden part of a text. Its ``value`` is decoded, and its ``rule`` is that of `rule_of`."""
+
+    start: int
+    end: int
+    name: str
+    value: str
+    rule: str
+
+
+def root_of(place: str) -> str:
+    return TEXT if place.startswith((TEXT, CODE)) else ""
+
+
+def rule_of(place: str) -> str:
+    """Return why all values at a place are hidden: ``name``, ``header``, ``query``, or empty."""
+    names = re.split(r"""[.\["'\]]+""", place.rstrip("\"']"))
+    short_names = ("cookie", "pass", "pw") if root_of(place) else ("cookie",)
+    own = names if root_of(place) else names[-1:]
+    if any(is_secret_name(name) or name.lower() in short_names for name in own):
+        return "name"
+    if re.search(r"(?i)(?:headers|cookies)(?:$|[.\[])|\.x-[\w-]+$", place):
+        return "header"
+    return "query" if "query" in names[:-1] else ""
+
+
+def is_ordinary(run: str) -> bool:
+    """Return whether a run of characters consists of words and short numbers, plainly joined.
+
+    >>> [is_ordinary(run) for run in ("plant7/line2", "toISOString()", "Tr0ub4dor", "red#fox")]
+    [True, True, False, False]
+    """
+    atoms = re.findall(r"[^\W_]+", run := _KNOWN.sub("/word/", run))
+    for atom in atoms:
+        words = _WORD.findall(atom)
+        is_word = len(atom) >= 3 * len(words) - 2 if atom.isalpha() else _NUMBERED.fullmatch(atom)
+        if not is_word or any(_CONSONANTS.search(word.lower()) for word in words):
+            return False
+    symbols = set(re.sub(r"""[\w./:,"'`-]""", "", run))
+    is_mixed = re.search("[a-z]", run) and len(re.findall("[A-Z]+", run)) > 2
+    readable = "".join(_READABLE.findall(run if is_mixed else run.lower()))
+    is_choppy = (is_mixed or len(symbols) > 2) and 2 * len(readable) < len(run)
+    return not is_choppy and not _SYMBOL_INSIDE.search(run)
+
+
+def hidden_in(text: str, place: str) -> list[Hidden]:
+    """Return the hidden parts of the text at a place, in order."""
+    name = re.split(r"[.\[]", place)[-1].strip("\"']").removeprefix(TEXT)
+    if not place.startswith(CODE) and (rule := rule_of(place)):
+        is_harmless = _HARMLESS.fullmatch(f"{name}={PLACEHOLDER.sub('', text)}")
+        return [] if is_harmless else [Hidden(0, len(text), name, text, rule)]
+    parts: list[Hidden] = []
+    for step in (_in_tokens, _in_assignments, _in_known_formats, _in_runs):
+        for part in step(replaced(text, parts, "\0"), place):  # each sees what the others left
+            value = text[part.start : part.end] if "\0" in part.value else part.value
+            parts.append(part._replace(name=part.name or name, value=value))
+    return sorted(parts)
+
+
+def replaced(text: str, parts: Iterable[Hidden], filler: str = "") -> str:
+    """Return a text with `REDACTED`, or as many ``filler`` characters, in place of some parts."""
+    pieces, position = list[str](), 0
+    for start, end, *_ in sorted(parts):
+        if filler or start > position or not pieces:
+            pieces += [
+                text[position:start],
+                filler * (end - max(start, position)) if filler else REDACTED,
+            ]
+        position = max(position, end)
+    return "".join(pieces) + text[position:]
+
+
+def hidden_in_page(text: str, place: str) -> Iterator[Hidden]:
+    """Like `hidden_in`, for a text that may be escaped as HTML."""
+    return _decoded(text, 0, place, None if root_of(place) else _ENTITY)
+
+
+def _decoded(
+    text: str, offset: int, place: str, escape: re.Pattern[str] | None
+) -> Iterator[Hidden]:
+    """Yield the hidden parts of a text with escapes, which starts at an offset."""
+    plain, offsets, position = [], list[int](), 0
+    for match in escape.finditer(text) if escape else ():
+        code = re.sub("(?:amp;)+(?=.)", "", match[0]).replace("\\/", "/").replace("\\`", "`")
+        plain += [
+            text[position : match.start()],
+            html.unescape(code.encode().decode("unicode_escape")),
+        ]
+        offsets += range(position, match.start() + 1)
+        position = match.end()
+    for part in hidden_in("".join(plain) + text[position:], place):
+        start, end = (
+            offsets[i] if i < len(offsets) else i - len(offsets) + position for i in part[:2]
+        )
+        yield part._replace(start=offset + start, end=offset + end)
+
+
+def _in_tokens(text: str, place: str) -> Iterator[Hidden]:
+    """Examine each literal at the place of the names that precede it in its expression."""
+    is_code, root = place.startswith(CODE), root_of(place)
+    outer = place.replace(CODE, TEXT, 1) if is_code and rule_of(place) else root
+    levels, names, before, key = [("", outer)], outer, "\n", ""
+    for token in (_CODE_TOKEN if is_code else _TEXT_TOKEN).finditer(text):
+        symbol, word, literal = token[0], token["word"], token["literal"]
+        after = text[token.end() : token.end() + 3].lstrip(" ")[:1]
+        bracket, outer = levels[-1]
+        if literal is not None:
+            is_key = _BEFORE_KEY.search(before) or (before[-1] in "{,([\n" and after == ":")
+            own = root if is_key else re.sub(r"(?i)\.\w*(?:headers|cookies)$", "", names)
+            escape = None if "r" in (token["prefix"] or "").lower() else _ESCAPE
+            yield from _decoded(literal, token.start("literal"), own, escape)
+            is_name = re.fullmatch(r"[\w-]+", literal) and (is_key or rule_of(literal) == "name")
+            key = f".{literal}" * bool(is_name)
+            names += key
+        elif token.lastgroup == "comment":
+            yield from _decoded(symbol, token.start(), root, None)
+            continue
+        elif word:
+            is_pin = word.isdigit() and len(word) > 3 and rule_of(names) == "name"
+            if is_code and (is_pin or (len(word) >= SHORTEST and not is_ordinary(word))):
+                yield Hidden(*token.span(), names.rpartition(".")[2], word, "")
+            is_prose = not is_code and re.search(r"""[\w"']$""", before) and word != "value"
+            word = re.sub(r"(?i)^(?:set|add)_?(?:header|cookie)$", "headers.set", word)
+            word = {"params": "query"}.get(word, word) if (word, after) != ("query", "(") else ""
+            names = f"{outer if is_prose else names}.{word}"
+        elif symbol in "([{":
+            is_block = symbol == "{" and before[-1] in ")>"
+            levels.append((symbol, names := root if is_block else names))
+        elif symbol in ")]}":
+            names = levels.pop()[1] + key * (symbol != "}") if len(levels) > 1 else root
+        elif symbol == "," and re.search(r"""\(["']$""", before):
+            pass  # a name, and then its value
+        elif symbol in (",;" if is_code else ",;<>\n") or (
+            symbol == "\n" and bracket in "{" and before[-1] not in ("=+\\" + ":" * bool(bracket))
+        ):
+            names = outer
+        if literal is None:
+            key = ""
+        if symbol != "\n" or before[-1] not in "([{,":
+            before = (before + (token["quote"] or symbol)[-12:])[-12:]
+
+
+def _in_assignments(text: str, place: str) -> Iterator[Hidden]:
+    """Examine the unquoted values of forms, queries, XML, YAML, headers and logs."""
+    position = 0
+    for match in () if place.startswith(CODE) else _ASSIGNED.finditer(text):
+        name = match["name"] or "url"
+        is_in_url = match["query"] or not match["name"]
+        group = ".query" if is_in_url else "" if match["option"] is None else ".headers"
+        if match.end() >= position and rule_of(own := f"{root_of(place)}{group}.{name}"):
+            is_word = is_in_url and not (root_of(place) and rule_of(own) == "name")
+            value = (_TO_END_OF_WORD if is_word else _TO_END_OF_LINE).match(text, match.end())
+            if value and not (match["tag"] and value[0].startswith("</")):
+                position = value.end()
+                yield from _decoded(value[0], value.start(), own, None)
+
+
+def _in_known_formats(text: str, place: str) -> Iterator[Hidden]:
+    for secret in {each for each in secrets_in_text(text) if "\0" not in each}:
+        for match in re.finditer(re.escape(secret), text):
+            yield Hidden(*match.span(), "", secret, "name")
+
+
+def _in_runs(text: str, place: str) -> Iterator[Hidden]:
+    """Hide each run from its first piece that is not ordinary to its last one."""
+    for run in re.finditer(rf"\S{{{SHORTEST},}}", text) if place.startswith(TEXT) else ():
+        pieces = _SYNTAX.split(run[0])
+        odd = [i for i in range(0, len(pieces), 2) if not is_ordinary(pieces[i].replace("\0", "/"))]
+        if odd:
+            start, end = (run.start() + len("".join(pieces[:i])) for i in (odd[0], odd[-1] + 1))
+            yield Hidden(start, end, "", text[start:end], "")
