@@ -75,7 +75,7 @@ class FolderUse:
         if not folder.is_enterable:
             for id in (id for id, config in configs.items() if config.runs_file_code()):
                 folder.warn(
-                    f'Node "{configs[id].name or id}" cannot use {folder.path} as its working '
+                    f'Node "{plan.nodes[id].label}" cannot use {folder.path} as its working '
                     "directory because this system has no per-thread working directory. open() "
                     "and pandas find the flow's files, but os.path, subprocesses and native "
                     f"libraries resolve relative paths from {Path.cwd()}. Use absolute paths with "

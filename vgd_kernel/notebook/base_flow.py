@@ -19,6 +19,7 @@ from vgd_kernel.model import Message, Node, Registry, installed
 from vgd_kernel.model.builder.defaults import first_tab, free_id, free_position, new_tab
 from vgd_kernel.model.builder.names import resolve_type
 from vgd_kernel.model.builder.symbols import NodeId, id_or_name
+from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.convert.python_script import python_script, run_script
@@ -1050,7 +1051,7 @@ class BaseFlow(FlowDocument):
         inspection = Inspection()
         inspection.retention.complete.add(node)
         part = part_of(FlowDocument(entries), node, "to")
-        name = self.entry(node).get("name") or node
+        name = reported_name(self.entry(node), self.registry.get(self.entry(node)["type"]))
         with LiveRun.start(
             part,
             self.registry,

@@ -66,9 +66,10 @@ export const FlowNode = memo(function FlowNode({
       <RunButton id={id} label={label} />
       <Outputs data={data} />
       <NodeBadges id={id} unknown={unknown} typeName={entry.type} />
-      {type && inputs > 0 && !off ? <MissingInput entry={entry} type={type} /> : null}
       <NodeMarks entry={entry} />
-      <NodeFooter id={id} />
+      <NodeFooter id={id}>
+        {type && inputs > 0 && !off ? <MissingInput entry={entry} type={type} /> : null}
+      </NodeFooter>
     </div>
   );
 });

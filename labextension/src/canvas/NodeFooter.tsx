@@ -1,6 +1,6 @@
 /** The footer below a node: its status, metrics and latest chart preview. */
 
-import { useState, type JSX } from 'react';
+import { useState, type JSX, type ReactNode } from 'react';
 import type { DisplayEvent, NodeStatus } from '../model/frames.js';
 import { builtinType } from '../model/palette.js';
 import { DisplayedChart } from './DisplayedChart.js';
@@ -17,7 +17,7 @@ import { renderSlot, SLOTS } from './slots.js';
 /** Space above a node for its badges and the footer's margin. */
 const BADGES = 20;
 
-export function NodeFooter({ id }: { id: string }): JSX.Element {
+export function NodeFooter({ id, children }: { id: string; children: ReactNode }): JSX.Element {
   const { live } = useServices();
   const reported = useLive(live, store => store.node(id).status, `node:${id}`);
   const failure = useLive(live, store => store.failures().get(id), `node:${id}`);
@@ -28,6 +28,7 @@ export function NodeFooter({ id }: { id: string }): JSX.Element {
   const display = useLive(live, store => store.display(id), `node:${id}`);
   return (
     <div className="vgd-foot nodrag">
+      {children}
       {status ? <Status id={id} status={status} /> : null}
       <MetricsLine id={id} line={status ? 1 : 0} />
 

@@ -5,7 +5,7 @@ import { causesOf } from '../model/problems.js';
 import { useEditor, useLive } from './context.js';
 
 export function RunState(): JSX.Element | null {
-  const { live, ui, actions } = useEditor();
+  const { live, ui, actions, store: flow } = useEditor();
   const { running, waits, degraded, where, message, problems, edited } = useLive(
     live,
     store => store.state(),
@@ -14,6 +14,11 @@ export function RunState(): JSX.Element | null {
   const errors = causesOf(problems).filter(({ severity }) => severity === 'error').length;
   const [failed, ...moreFailed] = useLive(live, store => store.failures(), 'failures').keys();
   const verdict = useLive(live, store => store.verdict(), 'state');
+  // table steps, which report their time, turn yellow when they have warnings
+  const [warned, ...moreWarned] = flow.getSnapshot().entries.filter(({ id }) => {
+    const { fill, durationS } = live.node(id).status ?? {};
+    return verdict?.state === 'finished' && fill === 'yellow' && durationS;
+  });
   const place = where === 'deployment' ? 'Deployed' : 'Running';
   // a refusal repeats the problems, which the Problems panel already lists
   const refused = !degraded && problems.some(problem => message.includes(problem.text));
@@ -44,6 +49,19 @@ export function RunState(): JSX.Element | null {
           }}
         >
           {errors === 1 ? '1 problem' : `${errors} problems`}
+        </button>
+      ) : null}
+      {warned ? (
+        <button
+          type="button"
+          className="vgd-warned"
+          title="Show node"
+          data-testid="warned-nodes"
+          onClick={() => {
+            actions.goTo(warned.id);
+          }}
+        >
+          {moreWarned.length === 0 ? '1 node' : `${moreWarned.length + 1} nodes`} with warnings
         </button>
       ) : null}
       {failed === undefined ? null : (

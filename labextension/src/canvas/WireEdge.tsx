@@ -2,12 +2,10 @@
 
 import { BaseEdge, getBezierPath, type EdgeProps } from '@xyflow/react';
 import { memo, useMemo, type JSX } from 'react';
-import { detour } from '../model/detour.js';
+import { CURVATURE, detour } from '../model/detour.js';
 import type { Wire } from './elements.js';
 import { WireFlow } from './overlay/WireFlow.js';
 import { useObstacles } from './stage/useObstacles.js';
-
-const CURVATURE = 0.35;
 
 export const WireEdge = memo(function WireEdge(props: EdgeProps<Wire>): JSX.Element {
   const { sourceX, sourceY, targetX, targetY } = props;

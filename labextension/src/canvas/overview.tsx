@@ -7,6 +7,8 @@
 
 import { ViewportPortal, type NodeProps } from '@xyflow/react';
 import { memo, useMemo, useState, useSyncExternalStore, type CSSProperties, type JSX } from 'react';
+import { reachOf } from '../model/detour.js';
+import type { Box } from '../model/groups.js';
 import { nodeLabel } from '../model/labels.js';
 import { useServices } from './context.js';
 import type { CanvasNode, NodeData } from './elements.js';
@@ -14,6 +16,7 @@ import type { Graph } from './graph.js';
 import { BoxLabels, READABLE_ZOOM } from './stage/BoxLabels.js';
 import { MANY_NODES, type FarView } from './stage/virtualize.js';
 import { NODE_TYPES } from './stage/nodeTypes.js';
+import { pathAround } from './stage/useObstacles.js';
 import type { Moving, ViewportTracker } from './stage/viewportTracker.js';
 
 /** Below this zoom, no new nodes are mounted during a zoom, since that takes over a frame. */
@@ -64,7 +67,7 @@ export const FarNode = memo(function FarNode({
 /** Replaces `NODE_TYPES` in the zoomed-out view. */
 export const FAR_NODE_TYPES = { ...NODE_TYPES, flow: FarNode };
 
-/** All wires of the tab, below the nodes; and boxes for all nodes, where they are `covered`. */
+/** All wires of the tab, and boxes for all nodes, where they are `covered`. */
 export const Overview = memo(function Overview({
   graph,
   sight,
@@ -80,9 +83,10 @@ export const Overview = memo(function Overview({
   return (
     <ViewportPortal>
       <svg className="vgd-far-wires" data-testid="far-wires" aria-hidden="true">
-        {lines.map(({ square, path }) => (
-          <path key={square} d={path} />
-        ))}
+        {lines.map(({ square, path }) => square !== LONG && <path key={square} d={path} />)}
+      </svg>
+      <svg className="vgd-far-wires vgd-far-above" aria-hidden="true">
+        <path d={lines.find(({ square }) => square === LONG)?.path} />
       </svg>
       <svg className="vgd-far-boxes" aria-hidden="true">
         {boxes.map(({ square, color, path }) => (
@@ -96,6 +100,7 @@ export const Overview = memo(function Overview({
 
 /** The tile size. The browser skips paths outside the area that it paints. */
 const SQUARE = 600;
+const LONG = 'long';
 
 interface Path {
   readonly square: string;
@@ -133,19 +138,44 @@ export function boxPaths(nodes: Graph['nodes']): Path[] {
   return paths.all();
 }
 
-function wirePaths(nodes: Graph['nodes'], wires: Graph['wires']): Path[] {
+/** The path of each wire by its ends. Routing takes time, so the paths last until a drag ends. */
+const routes = new WeakMap<Graph['wires'], Map<string, string>>();
+
+/** Wires of more than two squares take too long to route, so they are drawn over the nodes. */
+export function wirePaths(nodes: Graph['nodes'], wires: Graph['wires']): Path[] {
   const byId = new Map(nodes.map(node => [node.id, node]));
+  const isDragging = nodes.some(node => node.dragging);
+  const known = (isDragging && routes.get(wires)) || new Map<string, string>();
+  routes.set(wires, known);
+  const squares = new Map<string, CanvasNode[]>();
+  for (const node of nodes) {
+    const square = squareOf(node.position.x, node.position.y);
+    squares.set(square, [...(squares.get(square) ?? []), node]);
+  }
   const paths = new Paths();
   for (const wire of wires) {
     const source = byId.get(wire.source);
     const target = byId.get(wire.target);
     if (!source || !target) continue;
-    const [x1, y1] = [source.position.x + (source.width ?? 0) / 2, source.position.y];
-    const [x2, y2] = [target.position.x - (target.width ?? 0) / 2, target.position.y];
-    const square = Math.hypot(x2 - x1, y2 - y1) > 2 * SQUARE ? 'far' : squareOf(x1, y1);
-    paths.add(square, '', bent(x1, y1, x2, y2));
+    const from = { x: source.position.x + (source.width ?? 0) / 2, y: source.position.y };
+    const to = { x: target.position.x - (target.width ?? 0) / 2, y: target.position.y };
+    const isLong = Math.hypot(to.x - from.x, to.y - from.y) > 2 * SQUARE;
+    const key = [from.x, from.y, to.x, to.y].join();
+    let path = known.get(key);
+    if (!path && !isLong) {
+      const near = squaresOf(reachOf({ from, to })).flatMap(square => squares.get(square) ?? []);
+      path = pathAround({ from, to }, [source.id, target.id], near);
+    }
+    known.set(key, (path ??= bent(from.x, from.y, to.x, to.y)));
+    paths.add(isLong ? LONG : squareOf(from.x, from.y), '', path);
   }
   return paths.all();
+}
+
+function squaresOf({ x, y, w, h }: Box): string[] {
+  const along = (start: number, size: number): number[] =>
+    Array.from({ length: Math.ceil(size / SQUARE) + 1 }, (_, step) => start + step * SQUARE);
+  return along(x, w).flatMap(left => along(y, h).map(top => squareOf(left, top)));
 }
 
 /** Sample points that approximate a curve with lines, which render in half the time. */

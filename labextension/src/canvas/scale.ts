@@ -78,8 +78,9 @@ export function axis(scale: Scale, count: number): Tick[] {
   if (scale.names) {
     const every = Math.ceil(scale.names.length / (count + 2));
     const room = Math.min(12, Math.max(2, Math.floor((scale.step * every) / CHARACTER)));
+    const end = room > 5 ? '…' : '.'; // an ellipsis is as wide as two letters
     const cut = (name: string): string =>
-      name.length > room ? `${name.slice(0, room - 1)}…` : name;
+      name.length > room ? name.slice(0, room - 1) + end : name;
     return scale.names
       .filter((_, index) => index % every === 0)
       .map(name => ({ at: scale.place(name), label: cut(name) }));

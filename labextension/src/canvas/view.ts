@@ -285,7 +285,7 @@ export class View {
     const { width, height } = this.extent;
     const { zoom } = chosen.view;
     let { x, y } = chosen.view;
-    const entries = chosen.opening ? this.entries() : [];
+    const entries = chosen.opening || this.hasAdded ? this.entries() : [];
     if (entries.length > 0) {
       const all = this.box(entries);
       x += filling(spanOf(all.x, all.w, x, zoom), width);

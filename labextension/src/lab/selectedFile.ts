@@ -31,3 +31,13 @@ export function activePath({ shell }: JupyterFrontEnd): string {
   const path = widget instanceof DocumentWidget ? widget.context.localPath : '';
   return RUNNABLE.test(path) ? path : '';
 }
+
+/** Saves a document that is open with changes, because the server runs what is in the file. */
+export async function saveIfChanged({ shell }: JupyterFrontEnd, path: string): Promise<void> {
+  for (const widget of shell.widgets('main')) {
+    if (widget instanceof DocumentWidget && widget.context.localPath === path) {
+      if (widget.context.model.dirty) await widget.context.save();
+      return;
+    }
+  }
+}

@@ -21,6 +21,8 @@ export interface Route {
   readonly middle: Point;
 }
 
+export const CURVATURE = 0.35;
+
 /** The distances that a detour keeps from a box. Badges are above a node, and its status below. */
 const [BESIDE, ABOVE, BELOW] = [12, 16, 28];
 const RADIUS = 12;

@@ -31,6 +31,10 @@ export function insertIntoWire(
   const row = connected(targets, wiresOn(writer.entries(), tabOf(target)), 'down');
   push(writer, wire.source, id, [], sizeOf);
   push(writer, id, wire.target, row, sizeOf);
+  for (const other of others) {
+    const branch = connected([other], wiresOn(writer.entries(), tabOf(target)), 'down');
+    push(writer, id, other, branch, sizeOf, () => true);
+  }
 }
 
 /** Moves a new or widened node, and the rest of its row, until it covers no other node. */
@@ -79,12 +83,13 @@ function push(
   left: string,
   right: string,
   following: Iterable<string>,
-  sizeOf: SizeOf
+  sizeOf: SizeOf,
+  isInWay = inOneRow
 ): void {
   const [one, other] = [writer.get(left), writer.get(right)];
   if (!one || !other) return;
   const [before, after] = [boxOf(one, sizeOf), boxOf(other, sizeOf)];
-  const by = inOneRow(before, after) ? shiftNeeded(before, after) : 0;
+  const by = isInWay(before, after) ? shiftNeeded(before, after) : 0;
   if (by === 0) return;
   const places = new Map<string, Point>();
   for (const id of [right, ...following]) {

@@ -1,6 +1,6 @@
 /** Orders node types by what a port carries, and then by common use. */
 
-import type { Entry } from './entry.js';
+import type { Entry, JsonObject } from './entry.js';
 import { FlowTypes } from './flowTypes.js';
 import { builtinType, type NodeType, type Palette } from './palette.js';
 import { resolve } from './portTypes.js';
@@ -67,6 +67,13 @@ function inOrder(types: readonly NodeType[], order: readonly string[]): NodeType
 
 export function byCommonUse(types: readonly NodeType[]): NodeType[] {
   return inOrder(types, COMMON);
+}
+
+/** A step that the data itself calls for, with its fields filled in. */
+export interface Suggestion {
+  readonly label: string;
+  readonly type: string;
+  readonly fields?: JsonObject;
 }
 
 /** The place of a new node. */

@@ -59,3 +59,16 @@ def test_the_data_panel_names_types_as_forms_do_and_recognizes_prices_in_text():
     columns = TableView(table).describe()["columns"]
     assert [each["type_name"] for each in columns] == ["text", "text", "number", "duration"]
     assert [each["name"] for each in columns if each["has_amounts"]] == ["fare"]
+
+
+def test_a_join_names_the_line_in_the_right_file(tmp_path):
+    (tmp_path / "a.csv").write_text("# a\nday,n\n2026-01-01,1\n2026-01-02,2\n")
+    (tmp_path / "b.csv").write_text("# b\n#\nday,m\n2026-01-01,x\nsoon,y\n2026-01-02,z\n")
+    flow = Flow("rows")
+    first = flow.read_table(str(tmp_path / "a.csv"))
+    second = flow.read_table(str(tmp_path / "b.csv"), types=[{"column": "day", "type": "text"}])
+    join = flow.add("join tables", right=second.id)
+    first >> join
+    second >> join
+    texts = {each.node: each.text for each in logs_of(flow)}
+    assert '"soon" in row 5 of the second table' in texts[join.id]

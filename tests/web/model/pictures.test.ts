@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { placePreviews } from '../../../labextension/src/canvas/stage/previews.js';
+import { wirePaths } from '../../../labextension/src/canvas/overview.js';
 import type { CanvasNode } from '../../../labextension/src/canvas/elements.js';
 import { arrangeGroups } from '../../../labextension/src/model/groupLayout.js';
 import { detour } from '../../../labextension/src/model/detour.js';
@@ -87,4 +88,13 @@ it('routes a wire around every node of a crowded tab', () => {
       expect(isClear(line, boxes)).toBe(true);
     }
   }
+});
+
+it('routes the wires of the overview around the nodes between their ends', () => {
+  const row = (...xs: number[]) =>
+    xs.map(x => ({ id: String(x), type: 'flow', position: { x, y: 0 }, ...sizeOf() }));
+  const pathIn = (nodes: object[]) =>
+    wirePaths(nodes as CanvasNode[], [{ id: 'wire', source: '400', target: '800' }])[0]?.path;
+  expect(pathIn(row(400, 800))).toMatch(/^M450 0(L\d+ 0)+$/);
+  expect(pathIn(row(400, 600, 800))).toMatch(/^M450,0.*Q\d+,-36/);
 });

@@ -12,7 +12,6 @@ from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.scheduling.ports import Inbox, Port, Target
 from vgd_kernel.engine.scheduling.sampling import Samples
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
-from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.document.node_names import name_and_type
 from vgd_kernel.model.message import SENDER, Message
 
@@ -80,8 +79,7 @@ class RunningNode:
 
     @property
     def display_name(self) -> str:
-        config = self.plan.config
-        return self.name or reported_name(self.plan.entry, None if config is None else type(config))
+        return self.plan.label
 
     @property
     def group(self) -> str:

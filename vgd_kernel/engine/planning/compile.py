@@ -13,6 +13,7 @@ import msgspec
 
 from vgd_kernel.engine.planning.environment import Environment
 from vgd_kernel.model.catalog.community import Guest
+from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.checks.ignored_fields import ignored_fields
 from vgd_kernel.model.checks.secrets import conceal_in_code
@@ -62,6 +63,11 @@ class NodePlan:
     @property
     def name(self) -> str:
         return str(self.entry.get("name") or "")
+
+    @property
+    def label(self) -> str:
+        """Its name in errors and logs."""
+        return self.name or reported_name(self.entry, self.config and type(self.config))
 
     @property
     def container(self) -> str:

@@ -18,7 +18,7 @@ from vgd_kernel.engine.planning.compile import NodePlan, Plan
 from vgd_kernel.model.catalog.community import Guest, NodeRedDemand, NodeRedRuntime
 from vgd_kernel.model.distribution.shared_state import calls_by_name, texts_in, uses_global
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
-from vgd_kernel.model.document.node_names import display_name, name_and_type
+from vgd_kernel.model.document.node_names import name_and_type
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.js.fast_path import SHARED, differences, restart_losses
@@ -267,4 +267,4 @@ def _tab(plan: Plan, node: NodePlan) -> str:
 
 
 def _name(node: NodePlan) -> str:
-    return name_and_type(display_name(node.id, node.name, node.type), node.type)
+    return name_and_type(node.label, node.type)

@@ -189,7 +189,7 @@ class Readiness:
             if kind == "starting" and self._now() - note.since_s > START_LIMIT_S:
                 kind = "not-started"
                 cause = f"it was not ready after {START_LIMIT_S:g} s and is still trying ({cause})"
-            yield Fault(id, node.type, node.name, kind, cause)
+            yield Fault(id, node.type, node.name, kind, cause, node.display_name)
         yield from self.missing_modules.faults(nodes)
 
     def _current(self, node: RunningNode) -> _Note | None:
@@ -265,7 +265,7 @@ class MissingModules:
                 del self._notes[id]
             else:
                 cause = f"ModuleNotFoundError: No module named {module!r}"
-                yield Fault(id, node.type, node.name, kind, cause)
+                yield Fault(id, node.type, node.name, kind, cause, node.display_name)
 
 
 def _has(folder: str, module: str) -> bool:

@@ -64,7 +64,7 @@ async def take_inventory(run: Run) -> dict[str, Any]:
     for id, row in rows.items():
         plan = run.plan_of(id)
         assert plan is not None, "the meter reads the nodes that run"
-        node = f'"{plan.name or id}"'
+        node = f'"{plan.label}"'
         holding = holdings[id] = Holding(list(_outward(run, id)))
         scope = contexts.node_scope(id, plan.container)
         labels |= {scope: f"the context of {node}", id: f"the state of {node}"}

@@ -23,5 +23,5 @@ def display_name(id: str, name: str, label: str) -> str:
 
 
 def name_and_type(name: str, type: str) -> str:
-    """Return ``"sales" (read table)``; the type is left out when it is the name."""
-    return f'"{name}"' if name == type else f'"{name}" ({type})'
+    """Return ``"sales" (read table)``; the type is left out when the name says it."""
+    return f'"{name}"' if name.partition(" (")[0] == type else f'"{name}" ({type})'

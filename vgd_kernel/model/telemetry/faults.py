@@ -53,7 +53,10 @@ class Fault:
 
     @classmethod
     def from_json(cls, data: Mapping[str, Any]) -> Self:
-        return cls(data["node"], data["type"], data["name"], data["kind"], data["cause"])
+        """Return a fault of `to_json`, which has the node's label only in its text."""
+        label = str(data.get("text", "")).removeprefix('Node "').partition('" ')[0]
+        about = data["node"], data["type"], data["name"], data["kind"], data["cause"]
+        return cls(*about, label=data["name"] or label)
 
     def to_json(self) -> dict[str, Any]:
         """Return the fault as a JSON object, with its sentence under ``text``."""

@@ -55,7 +55,8 @@ export function DataPane({ node, entry, data, side, isTitled }: PaneProps): JSX.
   const isChart = side === 'out' && data.has_display && !message;
   const ownKind = message?.is_page ? 'page' : message?.kind;
   const kind = isList ? 'message' : ownKind;
-  const { store } = useServices();
+  const { store, live } = useServices();
+  const isRunning = useLive(live, view => view.verdict()?.state === 'running', 'state');
   const sender = side === 'out' ? entry.id : (port?.sender ?? '');
   const origin =
     port && store.getSnapshot().byId.has(sender)
@@ -140,7 +141,11 @@ export function DataPane({ node, entry, data, side, isTitled }: PaneProps): JSX.
         <Picture key={newestOf(data.inputs)} question="data.display" args={{ node }} isLive />
       ) : !port || !message ? (
         <p className="vgd-panel-hint">
-          {port?.count ? '' : `Nothing was ${side === 'in' ? 'received' : 'sent'}.`}
+          {port?.count
+            ? ''
+            : isRunning
+              ? 'Running…'
+              : `Nothing was ${side === 'in' ? 'received' : 'sent'}.`}
         </p>
       ) : kind === 'table' ? (
         <Grid

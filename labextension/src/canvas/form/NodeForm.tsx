@@ -5,6 +5,7 @@ import { isObject, sameJson, tabOf, type Entry, type Json } from '../../model/en
 import { secretsOwner, secretsSet, withSecrets } from '../../model/secrets.js';
 import { nodeLabel } from '../../model/labels.js';
 import { causesOf } from '../../model/problems.js';
+import type { Suggestion } from '../../model/suggestions.js';
 import { useEditor, useLive } from '../context.js';
 import { keepIfRefused, unappliedEdits, useDraft } from './drafts.js';
 import { FormContext, type Draft, type FormScope } from './form.js';
@@ -132,11 +133,12 @@ export function NodeForm(props: NodeFormProps): ReactNode {
     const error = finish();
     return typeof error === 'string' ? closeWhenDone(error) : error.then(closeWhenDone);
   };
-  const addNext = async (type?: string): Promise<void> => {
+  const addNext = async (step?: Suggestion): Promise<void> => {
     if ((await done()) !== '') return;
     // the node or the chooser is placed when the canvas has taken the room of the form
     requestAnimationFrame(() => {
-      if (type) actions.append(type, { from: { node: entry.id, port: 0 } });
+      const from = { node: entry.id, port: 0 };
+      if (step) actions.append(step.type, { from, fields: step.fields });
       else actions.offerNext(entry.id);
     });
   };
@@ -240,7 +242,7 @@ export function NodeForm(props: NodeFormProps): ReactNode {
           values={values}
           fresh={fresh}
           onClose={close}
-          onNext={endsRow ? type => void addNext(type) : null}
+          onNext={endsRow ? step => void addNext(step) : null}
           onEnable={enabled => {
             setChanges(old => ({ ...old, ...enabledAs(entry, enabled) }));
           }}
@@ -256,7 +258,7 @@ function Footer(props: {
   readonly values: Draft;
   readonly fresh: boolean;
   readonly onClose: () => void;
-  readonly onNext: ((type?: string) => void) | null;
+  readonly onNext: ((step?: Suggestion) => void) | null;
   readonly onEnable: (enabled: boolean) => void;
 }): JSX.Element {
   const { count, entry, values, fresh } = props;

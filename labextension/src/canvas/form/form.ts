@@ -2,6 +2,7 @@
 
 import { createContext, useContext, type ComponentType } from 'react';
 import type { Entry, Json } from '../../model/entry.js';
+import type { Suggestion } from '../../model/suggestions.js';
 import type { FieldErrors } from '../../model/validate.js';
 
 export type Draft = Readonly<Record<string, Json | undefined>>;
@@ -46,6 +47,7 @@ export interface FieldHints {
   readonly problem: { readonly field?: string; readonly text: string } | null;
   /** The value that an automatic choice has resolved to. */
   readonly guesses: Readonly<Record<string, string>>;
+  readonly suggestions?: readonly Suggestion[];
 }
 
 export const FieldHintsContext = createContext<FieldHints>({ problem: null, guesses: {} });

@@ -2,6 +2,7 @@
 
 import { getBezierPath, Position, ViewportPortal } from '@xyflow/react';
 import type { JSX } from 'react';
+import { CURVATURE } from '../../model/detour.js';
 import { labelOf, tabOf, type Entry } from '../../model/entry.js';
 import { nodeLabel } from '../../model/labels.js';
 import { boxOf } from '../../model/groups.js';
@@ -10,6 +11,7 @@ import { useEditor, useSnapshot } from '../context.js';
 import { sizing } from '../elements.js';
 import type { Graph } from '../graph.js';
 import { Icon } from '../icons.js';
+import { pathAround } from '../stage/useObstacles.js';
 
 export function LinkWires({ graph }: { graph: Graph }): JSX.Element | null {
   const { store, palette, actions } = useEditor();
@@ -31,16 +33,19 @@ export function LinkWires({ graph }: { graph: Graph }): JSX.Element | null {
       <svg className="vgd-links" aria-hidden="true">
         {here.map(({ entry, other }) => {
           const [source, target] = entry.type === 'link in' ? [other, entry] : [entry, other];
-          const from = boxAt(source);
-          const to = boxAt(target);
-          const [path] = getBezierPath({
-            sourceX: from.x + from.w,
-            sourceY: from.y + from.h / 2,
+          const [left, right] = [boxAt(source), boxAt(target)];
+          const from = { x: left.x + left.w, y: left.y + left.h / 2 };
+          const to = { x: right.x, y: right.y + right.h / 2 };
+          const [curve] = getBezierPath({
+            sourceX: from.x,
+            sourceY: from.y,
             sourcePosition: Position.Right,
             targetX: to.x,
-            targetY: to.y + to.h / 2,
-            targetPosition: Position.Left
+            targetY: to.y,
+            targetPosition: Position.Left,
+            curvature: CURVATURE
           });
+          const path = pathAround({ from, to }, [source.id, target.id], graph.nodes) ?? curve;
           return <path key={`${entry.id}/${other.id}`} d={path} data-testid="link-wire" />;
         })}
       </svg>

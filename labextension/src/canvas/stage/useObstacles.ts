@@ -2,7 +2,7 @@
 
 import { useStore, type ReactFlowState } from '@xyflow/react';
 import { useMemo } from 'react';
-import { reachOf, type Ends, type Obstacle } from '../../model/detour.js';
+import { CURVATURE, detour, reachOf, type Ends, type Obstacle } from '../../model/detour.js';
 import { overlaps } from '../../model/previewSpace.js';
 import type { CanvasNode } from '../elements.js';
 import { boxOfNode } from './previews.js';
@@ -14,6 +14,19 @@ const same = (one: readonly CanvasNode[], other: readonly CanvasNode[]): boolean
 // A wire that avoided a dragged node could not have it dropped into it.
 const isObstacle = (node: CanvasNode): boolean =>
   node.type !== 'frame' && node.type !== 'note' && !node.dragging;
+
+/** The path of a wire around the other nodes, where its curve would cross one. */
+export function pathAround(
+  ends: Ends,
+  ids: readonly string[],
+  nodes: readonly CanvasNode[]
+): string | undefined {
+  const reach = reachOf(ends);
+  const obstacles = nodes
+    .filter(node => isObstacle(node) && overlaps(reach, boxOfNode(node)))
+    .map(node => ({ box: boxOfNode(node), isEnd: ids.includes(node.id) }));
+  return detour(ends, CURVATURE, obstacles)?.path;
+}
 
 export function useObstacles(ends: Ends, source: string, target: string): readonly Obstacle[] {
   const pictures = usePreviews();

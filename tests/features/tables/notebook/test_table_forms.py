@@ -45,6 +45,19 @@ def flow(tmp_path, monkeypatch):
     editing.backend.close()
 
 
+def test_a_source_suggests_the_cleanups_that_its_table_needs(flow, tmp_path):
+    assert flow.form("sales")["suggestions"] == []
+    (tmp_path / "sales.csv").write_text("shop,n\nNorth,1\nNORTH,2\nSouth,3\nSouth,3\n")
+    steps = flow.form("sales")["suggestions"]
+    assert [step["label"] for step in steps] == ["unify case of shop", "remove 1 duplicate"]
+    last = flow["sales"]
+    for step in steps:
+        last >> (last := flow.add(step["type"], **step["fields"]))
+    cleaned = flow.form(last.id)
+    assert cleaned["result"]["head"] == [["North", "1"], ["North", "2"], ["South", "3"]]
+    assert cleaned["suggestions"] == []
+
+
 def test_before_any_run_a_form_knows_columns_values_and_what_its_draft_would_do(flow):
     answer = flow.form(rules=[*DEAR, {"column": "shop", "test": "not empty"}])
     table = answer["inputs"][""]

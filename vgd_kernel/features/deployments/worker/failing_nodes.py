@@ -87,4 +87,4 @@ class FailingNodes:
             if window.is_failing and (plan := self._run.plan_of(id)):
                 error = redact(self._texts[id]).partition("\n")[0][:MAX_ERROR_LENGTH]
                 cause = f"it fails on every message ({error})"
-                yield Fault(id, plan.type, plan.name, "interrupted", cause)
+                yield Fault(id, plan.type, plan.name, "interrupted", cause, plan.label)

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.engine.planning.compile import NodePlan, Plan, compile_flow, flow_policy
+from vgd_kernel.features.tables.inspection.cleanups import CLEANING_TYPES, cleanups
 from vgd_kernel.features.tables.inspection.summary import frequent_values, summarize
 from vgd_kernel.features.tables.inspection.upstream import (
     LastMessages,
@@ -233,13 +234,17 @@ def _preview_response(preview: Preview, inputs: _Inputs, node: NodePlan) -> dict
         payloads = [arrival.msg.get("payload") for arrival in inputs.arrivals]
         figures = [payload for payload in payloads if _is_figure(payload)]
         result = next((inputs.summary(each) for each in payloads if is_table(each)), None)
+    is_cut, suggestions = inputs.is_cut or preview.is_cut, []
+    if preview.table is not None and node.builtin_type in CLEANING_TYPES:
+        suggestions = list(cleanups(preview.table, is_cut=is_cut))
     return {
         "result": result,
+        "suggestions": suggestions,
         "figures": to_jsonable(figures),
         "guesses": dict(preview.guesses),
         "offers": {name: list(choices) for name, choices in preview.offers.items()},
         "notes": list(preview.notes),
-        "isCut": inputs.is_cut or preview.is_cut,
+        "isCut": is_cut,
     }
 
 

@@ -10,12 +10,17 @@ from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.planning.compile import NodePlan, Plan
-from vgd_kernel.features.tables.nodes._file_rows import keeps_index, renumber, renumber_chart
+from vgd_kernel.features.tables.nodes._file_rows import (
+    keeps_index,
+    renumber,
+    renumber_chart,
+    renumbering,
+)
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.preview import PREVIEW_ROWS, Arrival, Preview, Previews
-from vgd_kernel.model.catalog.labels import node_label, reported_name
+from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.document.pins import pins_of
-from vgd_kernel.model.errors import ExpressionError, FlowError
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.python.libraries import need_libraries
 from vgd_kernel.model.runtime.notebook_variables import Variables
@@ -186,15 +191,15 @@ class Upstream:
                 arrivals = [self._with_located_file(arrival) for arrival in arrivals]
         assert isinstance(config, Previews), "only nodes with a preview are asked"
         lines = arrivals[0].lines if len(arrivals) == 1 else ()
-        jumps = jumps_in(lines)
-        try:
+        jumps = [jumps_in(lines)]
+        if (is_second := getattr(config, "is_second", None)) and len(arrivals) == 2:
+            in_order = sorted(arrivals, key=lambda each: is_second(each.node, each.msg))
+            jumps = [jumps_in(each.lines) for each in in_order]
+        with renumbering(*jumps):
             preview = config.preview(arrivals)
-        except ExpressionError as error:
-            error.args = (renumber(str(error), jumps),)
-            raise
         self._lines[node.id] = lines if keeps_index(config) else preview.lines
-        notes = [renumber(note, jumps) for note in preview.notes]
-        figure = preview.figure and renumber_chart(preview.figure, jumps)
+        notes = [renumber(note, *jumps) for note in preview.notes]
+        figure = preview.figure and renumber_chart(preview.figure, jumps[0])
         preview = replace(preview, notes=notes, figure=figure)
         table = preview.table
         return (
@@ -249,8 +254,7 @@ class Upstream:
             except UnapprovedAddressError:
                 raise
             except FlowError as error:
-                name = reported_name(node.entry, None if node.config is None else type(node.config))
-                raise FlowError(f"The upstream step “{name}” failed: {error}") from None
+                raise FlowError(f"The upstream step “{node.label}” failed: {error}") from None
             self.is_cut |= preview.is_cut
             ports = preview.ports or [preview.figure if preview.table is None else preview.table]
             self._results[node.id] = (arrivals[0].msg if arrivals else {}), ports

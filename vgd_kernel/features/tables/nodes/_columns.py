@@ -211,10 +211,10 @@ def converted(table: Table, name: str, code: str, noun: str, advice: str, field:
     is_read = evaluate(code, {table.name: table.frame}).notna().to_numpy()
     is_lost = column.notna().to_numpy() & ~is_read
     is_lost[is_lost] = (column[is_lost].astype("string").str.strip() != "").to_numpy(bool)
-    lost = int(is_lost.sum())
+    lost, places = int(is_lost.sum()), cells(column, is_lost, table.after_row)
     if lost > is_read.sum():
         error = FieldError(
-            f'Column "{name}" contains {cells(column, is_lost)} instead of {noun}s. {advice}',
+            f'Column "{name}" contains {places} instead of {noun}s. {advice}',
             field=field,
         )
         error.bad_rows = bad_rows(table.frame, name, is_lost)
@@ -222,12 +222,12 @@ def converted(table: Table, name: str, code: str, noun: str, advice: str, field:
     if lost:
         table.warn(
             f'Column "{name}" has {counted(lost, "value")} that cannot be parsed as a {noun}: '
-            f"{cells(column, is_lost)}. {'It is' if lost == 1 else 'They are'} treated as missing."
+            f"{places}. {'It is' if lost == 1 else 'They are'} treated as missing."
         )
     return code
 
 
-def cells(column: pd.Series[Any], mask: Any) -> str:
+def cells(column: pd.Series[Any], mask: Any, after_row: str = "") -> str:
     """Return ``"n/a" in row 3`` for the first cells in a boolean mask.
 
     Steps keep the index, so rows have the numbers that they had when the table was read.
@@ -236,7 +236,7 @@ def cells(column: pd.Series[Any], mask: Any) -> str:
     named = []
     for place in places[:_NAMED_CELLS]:
         row = column.index[place] if column.index.dtype.kind in "iu" else place
-        named.append(f'"{str(column.iloc[place])[:40]}" in row {row + 1}')
+        named.append(f'"{str(column.iloc[place])[:40]}" in row {row + 1}{after_row}')
     rest = len(places) - _NAMED_CELLS
     return ", ".join(named) + (f" and {rest:,} more" if rest > 0 else "")
 
@@ -244,7 +244,7 @@ def cells(column: pd.Series[Any], mask: Any) -> str:
 def _type_error(table: Table, name: str, expected: str, advice: str, field: str) -> FieldError:
     assert table.frame is not None, "only a known table has a wrong type"
     column = table.frame[name]
-    seen = cells(column, column.notna().to_numpy()) or f"{table.kind(name)} values"
+    seen = cells(column, column.notna().to_numpy(), table.after_row) or f"{table.kind(name)} values"
     error = FieldError(
         f'Column "{name}" contains {seen} instead of {expected}. {advice}', field=field
     )

@@ -7,14 +7,16 @@ so the lines are used only if nothing but such steps lies between a step and its
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from typing import Any
 
 from vgd_kernel.model import Context, Message, Node
+from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.values.row_numbers import Jumps, jumps_of, row_number
 
-_ROW = re.compile(r'(" in row |, starting at row )(\d+)')
+_ROW = re.compile(r'(" in row |, starting at row )(\d+)( of the second table)?')
 _KEEP_INDEX = frozenset({
     "add column", "check table", "clean table", "dates and texts", "filter rows", "select columns",
     "sort rows", "unique rows",
@@ -33,9 +35,23 @@ def input_jumps(ctx: Context, msg: Message) -> Jumps:
     return jumps_of(senders[0][0], msg) if len(senders) == 1 else ()
 
 
-def renumber(text: str, jumps: Jumps) -> str:
+def renumber(text: str, jumps: Jumps, second: Jumps = ()) -> str:
     """Return a step's warning or error with lines for its rows, which count from 1."""
-    return _ROW.sub(lambda row: f"{row[1]}{row_number(int(row[2]) - 1, jumps)}", text)
+
+    def line(row: re.Match[str]) -> str:
+        return f"{row[1]}{row_number(int(row[2]) - 1, second if row[3] else jumps)}{row[3] or ''}"
+
+    return _ROW.sub(line, text)
+
+
+@contextmanager
+def renumbering(*jumps: Jumps) -> Iterator[None]:
+    """Apply `renumber` to an error in the block."""
+    try:
+        yield
+    except ExpressionError as error:
+        error.args = (renumber(str(error), *jumps),)
+        raise
 
 
 def renumber_chart(figure: Mapping[str, Any], jumps: Jumps) -> dict[str, Any]:

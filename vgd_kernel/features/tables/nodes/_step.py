@@ -21,7 +21,12 @@ from typing import TYPE_CHECKING, Annotated, Any
 from pydantic import BeforeValidator
 
 from vgd_kernel.features.tables.nodes._expression_parser import with_variables
-from vgd_kernel.features.tables.nodes._file_rows import input_jumps, keeps_index, renumber
+from vgd_kernel.features.tables.nodes._file_rows import (
+    input_jumps,
+    keeps_index,
+    renumber,
+    renumbering,
+)
 from vgd_kernel.features.tables.nodes._frames import names, to_frame, to_table
 from vgd_kernel.features.tables.nodes._handover import hand_over
 from vgd_kernel.features.tables.nodes._helpers import functions
@@ -36,7 +41,7 @@ from vgd_kernel.model.fields import Text
 from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.runtime.reuse import reuse_of
 from vgd_kernel.model.values.deferred import is_deferred
-from vgd_kernel.model.values.row_numbers import note_jumps
+from vgd_kernel.model.values.row_numbers import Jumps, note_jumps
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -199,6 +204,10 @@ class TableStep(Node):
             return await hand_over(ctx, msg, values, planner.step(ctx, self, msg, values))
         return await hand_over(ctx, msg, values, self.in_memory(ctx, msg, *values))
 
+    def file_lines(self, ctx: Context, msg: Message) -> Sequence[Jumps]:
+        """Return the lines that the rows of each input table have in their file."""
+        return [input_jumps(ctx, msg)]
+
     async def in_memory(self, ctx: Context, msg: Message, *values: Any) -> Message:
         """Compute the result in a thread, update the status, and return the message."""
         began_s = time.perf_counter()
@@ -212,15 +221,15 @@ class TableStep(Node):
             inputs=values,
             is_pure=lambda result: not _reads_clock(result[2], values),
         )
-        jumps = input_jumps(ctx, msg)
+        jumps = self.file_lines(ctx, msg)
         try:
-            frame, warnings, _ = await loop.run_in_executor(thread, compute)
+            with renumbering(*jumps):
+                frame, warnings, _ = await loop.run_in_executor(thread, compute)
         except ExpressionError as error:
-            error.args = (renumber(str(error), jumps),)
             ctx.status("red", "ring", error.seen)
             raise
-        warnings = [renumber(warning, jumps) for warning in warnings]
-        note_jumps(ctx.id, msg, jumps if keeps_index(self) else ())
+        warnings = [renumber(warning, *jumps) for warning in warnings]
+        note_jumps(ctx.id, msg, jumps[0] if keeps_index(self) else ())
         add_warnings(msg, warnings)
         show_result(ctx, counted(len(frame), "row"), warnings, began_s)
         msg["payload"] = frame

@@ -45,11 +45,13 @@ class Table:
         name: The variable, which is also how the table prints in an f-string.
         frame: Its value, never changed in place; None if unknown.
         warnings: Warnings for the user, one sentence each.
+        after_row: Follows the number of a row in messages, to say which table it is in.
     """
 
     name: str
     frame: pd.DataFrame | None = None
     warnings: list[str] = field(default_factory=list)
+    after_row: str = ""
 
     def __str__(self) -> str:
         return self.name

@@ -35,6 +35,7 @@ from vgd_kernel.model.message import SENDER, step_results
 from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.units.times import zone_name
+from vgd_kernel.model.values.row_numbers import Jumps, jumps_of, note_jumps
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -171,6 +172,7 @@ class JoinTables(TableStep):
 
     def write_with(self, table: Table, others: Sequence[Table]) -> Iterator[str]:
         (second,) = others
+        second.after_row = " of the second table"
         if self.how == "append":
             yield appended(table, second)
         elif self.how == "cross":
@@ -203,6 +205,9 @@ class JoinTables(TableStep):
         """Accept a table that is not computed yet, unless it is kept for later messages."""
         return bool(self.right) and not (self.lookup and sender == self.right)
 
+    def file_lines(self, ctx: Context, msg: Message) -> Sequence[Jumps]:
+        return [jumps_of(f"{ctx.id}/{is_second}", msg) for is_second in (False, True)]
+
     def start(self, ctx: Context) -> Receive:
         """Pair the tables as they come."""
         import_in_background("pandas")
@@ -218,6 +223,7 @@ class JoinTables(TableStep):
             if not self.right:
                 raise FieldError(_NO_SECOND_TABLE, field="right")
             is_second = self.is_second(sender, msg)
+            note_jumps(f"{ctx.id}/{is_second}", msg, jumps_of(sender, msg))
             pairs = pairing.add(msg, is_second=is_second, time_s=ctx.time())
             has_second |= is_second
             if not has_second:
@@ -230,6 +236,7 @@ class JoinTables(TableStep):
                 )
             for first, second in pairs:
                 tables = first.get("payload"), second.get("payload")
+                note_jumps(f"{ctx.id}/True", first, self.file_lines(ctx, second)[1])
                 add_warnings(first, second.get("warnings"))
                 first.update(step_results((second, first)))  # a reused second one may be old
                 if pairing.doubt:
@@ -535,7 +542,7 @@ def _check_growth(left: Table, right_keys: pd.DataFrame, how: How, expects_many:
         f"{quoted(worst if isinstance(worst, tuple) else [worst])} appears {matches.max():,} "
         f"times in {quoted(names)} of the second table"
     )
-    advice = 'Add a key, or remove the duplicates with "unique rows".'
+    advice = 'Add a key, or a "remove duplicates" step.'
     if rows > max(MAX_ROWS, len(left.frame) + len(right_keys)):
         raise FieldError(f"{seen}. The limit is {MAX_ROWS:,} rows. {advice}", field="keys")
     if not expects_many:

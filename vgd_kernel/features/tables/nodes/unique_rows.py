@@ -25,12 +25,13 @@ class UniqueRows(TableStep):
 
     spec = step_spec(
         "unique rows",
+        label="remove duplicates",
         aliases=("unique and sample",),
         icon="copy",
         tags=(
             *("distinct", "duplicates", "deduplicate", "dedupe", "sample", "random", "head"),
             *("tail", "limit", "first", "last", "shuffle"),
-            "remove duplicates",
+            "unique rows",
             "duplicate row filter",
             "row sampler",
         ),
@@ -43,8 +44,8 @@ class UniqueRows(TableStep):
         form={
             "action": hint(
                 labels={
-                    "unique": "Unique rows",
-                    "duplicates": "Duplicates only",
+                    "unique": "Remove duplicates",
+                    "duplicates": "Find duplicates",
                     "first": "First rows",
                     "last": "Last rows",
                     "sample": "Random sample (row count)",

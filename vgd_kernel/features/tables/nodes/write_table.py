@@ -13,6 +13,7 @@ from pydantic import Field
 
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._appends import Appends, SaveOnce
+from vgd_kernel.features.tables.nodes._file_rows import input_jumps, renumbering
 from vgd_kernel.features.tables.nodes._formats.options import Format, Options, TableError
 from vgd_kernel.features.tables.nodes._frames import to_frame, to_table
 from vgd_kernel.features.tables.nodes._planning import before_write, streaming
@@ -213,7 +214,8 @@ class WriteTable(TableFileNode):
                 await before_write(ctx, locate(name))
                 once = appends.once(msg, locate(name), self.file_style())
                 value = msg.get("payload")
-                rows, warnings = await asyncio.to_thread(store, value, locate(name), once)
+                with renumbering(input_jumps(ctx, msg)):
+                    rows, warnings = await asyncio.to_thread(store, value, locate(name), once)
             except FlowError as error:
                 ctx.status("red", "ring", error.seen[:80])
                 raise

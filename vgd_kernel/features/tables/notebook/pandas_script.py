@@ -29,6 +29,7 @@ from vgd_kernel.features.tables.nodes.join_tables import JoinTables
 from vgd_kernel.features.tables.nodes.write_table import WriteTable
 from vgd_kernel.features.tables.notebook.script_format import preamble, wrapped
 from vgd_kernel.model import FlowDocument, Registry
+from vgd_kernel.model.document.node_names import name_and_type
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import has_environment
 from vgd_kernel.model.runtime.notebook_variables import VARIABLE_TYPE, Variables
@@ -130,7 +131,7 @@ def _one_per_output(nodes: dict[str, NodePlan]) -> dict[str, NodePlan]:
                 id in port for each in nodes.values() for port in each.wires
             ):
                 raise FlowError(
-                    f'The second output of node "{node.name or id}" has a wire, but no table to '
+                    f'The second output of node "{node.label}" has a wire, but no table to '
                     "export. Connect a source and route bad rows there, or remove the wire."
                 )
             twins[id] = f"{id} bad rows"
@@ -214,7 +215,7 @@ class _Script:
             try:
                 result = self._written(node, node.config, inputs)
             except FlowError as error:
-                raise FlowError(f'node "{node.name or node.id}" ({node.type}): {error}') from None
+                raise FlowError(f"node {name_and_type(node.label, node.type)}: {error}") from None
         else:
             self.leave_out(node)
             return None

@@ -3,6 +3,7 @@
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import { Notification } from '@jupyterlab/apputils';
 import { FlowDocument } from '../../../lab/flowDocument.js';
+import { saveIfChanged } from '../../../lab/selectedFile.js';
 import type { JsonObject } from '../../../model/entry.js';
 import { setPin } from '../../../model/pins.js';
 
@@ -18,13 +19,8 @@ export class Documents {
   }
 
   /** Saves a flow that is open with changes, so that a retry runs what the user sees. */
-  async save(path: string): Promise<void> {
-    for (const widget of this.app.shell.widgets('main')) {
-      if (widget instanceof FlowDocument && widget.context.localPath === path) {
-        if (widget.context.model.dirty) await widget.context.save();
-        return;
-      }
-    }
+  save(path: string): Promise<void> {
+    return saveIfChanged(this.app, path);
   }
 
   /** Writes a flow that has no file to a new one, and returns its path. */

@@ -14,7 +14,7 @@ import { Api } from '../../../lab/api.js';
 import { CATEGORY } from '../../../lab/commands.js';
 import { addSidePanel, SidePanel } from '../../../lab/sidebar/SidePanel.js';
 import { HubContext, IHub, type Hub } from '../../../lab/spaces.js';
-import { selectedInBrowser, activePath } from '../../../lab/selectedFile.js';
+import { activePath, saveIfChanged, selectedInBrowser } from '../../../lab/selectedFile.js';
 import { JobsView } from './JobsView.js';
 import { JobsStore } from './store.js';
 import type { LabFeature } from '../../../lab/features.js';
@@ -86,8 +86,10 @@ const jobsPlugin: JupyterFrontEndPlugin<void> = {
         const { known, permissions } = store.getSnapshot();
         return known ? permissions.has('jobs:change') : maySchedule;
       },
-      execute: args => {
-        store.schedule(pathOf(app, args));
+      execute: async args => {
+        const path = pathOf(app, args);
+        await saveIfChanged(app, path);
+        store.schedule(path);
         app.shell.activateById(panel.id);
       }
     });

@@ -2,6 +2,7 @@
 
 import type { Completion, Completions } from '../../../model/completion.js';
 import { isObject } from '../../../model/entry.js';
+import type { Suggestion } from '../../../model/suggestions.js';
 
 export interface Column {
   readonly name: string;
@@ -47,6 +48,7 @@ export interface TablePreview {
   readonly guesses: Readonly<Record<string, string>>;
   readonly offers: Readonly<Record<string, readonly string[]>>;
   readonly notes: readonly string[];
+  readonly suggestions: readonly Suggestion[];
   readonly terms: readonly Term[];
   /** Only the beginning of the data was used. */
   readonly isCut: boolean;
@@ -63,6 +65,7 @@ export const NO_PREVIEW: TablePreview = {
   guesses: {},
   offers: {},
   notes: [],
+  suggestions: [],
   terms: [],
   isCut: false,
   problem: null,

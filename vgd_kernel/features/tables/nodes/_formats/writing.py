@@ -23,6 +23,7 @@ import pyarrow as pa
 from vgd_kernel.features.tables import stored_times
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes import _helpers
+from vgd_kernel.features.tables.nodes._columns import cells as named_cells
 from vgd_kernel.features.tables.nodes._columns import stray_word_columns
 from vgd_kernel.features.tables.nodes._definitions import definitions
 from vgd_kernel.features.tables.nodes._formats import script_writing
@@ -211,7 +212,7 @@ def _refuse_mixed(frame: pd.DataFrame, style: Style, name: str) -> None:
     for label, column in frame.items():
         if column.dtype == object and not _has_one_type(column):
             odd = bisect_left(range(len(column)), True, key=_is_mixed_up_to(column))
-            seen = f"{quoted(column.iloc[odd])} in row {odd + 1}"
+            seen = named_cells(column.iloc[: odd + 1], np.arange(odd + 1) == odd)
             if len(before := column.iloc[:odd].dropna()):
                 seen += f", below {quoted(before.iloc[0])}"
             raise TableError(

@@ -131,7 +131,7 @@ export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
           />
         ) : null}
         <Text path="name" title="Name" description="Default: the file name." />
-        <p className="vgd-description">
+        <p className="vgd-description vgd-form-intro">
           Each run writes its report to its own folder in runs/, and also to the report’s File if
           that is set. “Latest report” opens the newest.
         </p>
