@@ -6,7 +6,7 @@ const CONTINENTS = ['Africa', 'Americas', 'Asia', 'Europe', 'Oceania'];
 it('names on an axis are cut where they would run into each other', () => {
   const labels = (width: number) =>
     axis(scaleOf(CONTINENTS, [0, width], true), 3).map(({ label }) => label);
-  expect(labels(162)).toEqual(['Afr…', 'Ame…', 'Asia', 'Eur…', 'Oce…']);
+  expect(labels(162)).toEqual(['Afr.', 'Ame.', 'Asia', 'Eur.', 'Oce.']);
   expect(labels(600)).toEqual(CONTINENTS);
 });
 
