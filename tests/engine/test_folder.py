@@ -353,6 +353,19 @@ async def test_without_directories_for_threads_code_finds_its_file_or_says_why_n
     assert os.listdir(".")  # noqa: PTH208 - outside of runs nothing is refused
 
 
+@per_thread
+@pytest.mark.integration
+async def test_arrows_threads_do_not_keep_the_folder_of_a_run(launch, root):
+    import pandas as pd
+
+    write = "pd.DataFrame({'k': [1], 'v': [2]}).to_parquet('parts', partition_cols=['k'])"
+    pd.DataFrame({"v": [1]}).to_parquet("whole.parquet")
+    await (await launch("a", python(write, "import pandas as pd"))).ask()
+    pd.DataFrame({"k": [3], "v": [4]}).to_parquet("parts", partition_cols=["k"])
+    assert [pd.read_parquet(x / "parts")["v"].tolist() for x in (root / "a", root)] == [[2], [4]]
+    assert pd.read_parquet("parts")["v"].tolist() == [4]
+
+
 async def test_missing_inputs_are_named_before_the_first_message(launch):
     code = "import absent, own_code, json\nopen('no.txt'); open('t.txt'); open('new.txt', 'w')"
     flow = await launch("a", {"type": "python", "code": code}, checks_inputs=True)

@@ -25,6 +25,19 @@ COLUMNS = {
     "seen": (pa.timestamp("us"), MOMENTS),
     "local": (pa.timestamp("us", "Europe/Berlin"), [at.replace(tzinfo=BERLIN) for at in MOMENTS]),
     "took": (pa.duration("us"), [datetime.timedelta(hours=30), datetime.timedelta(hours=26.5)]),
+    "tiny": (pa.int8(), [127, -128, 0]),
+    "hash": (pa.uint64(), [2**64 - 1, 7]),
+    "single": (pa.float32(), [0.5, 16777216.0]),
+    "share": (
+        pa.decimal128(38, 18),
+        [Decimal("1.000000000000000001"), Decimal(0), Decimal("-2.5")],
+    ),
+    "noon": (pa.timestamp("ms"), [pd.Timestamp(2024, 2, 29, hour) for hour in (0, 12)]),
+    "instant": (pa.timestamp("ns", "Asia/Tokyo"), [1000, 10**18]),
+    "clock": (pa.time64("us"), [datetime.time(8), datetime.time(23, 59, 1, 5)]),
+    "size": (pa.dictionary(pa.int32(), pa.string()), ["S", "XL"]),
+    "days": (pa.list_(pa.date32()), [[datetime.date(2024, 2, 29)], []]),
+    "moments": (pa.list_(pa.timestamp("us")), [MOMENTS]),
     "void": (pa.null(), [None]),
     "blob": (pa.binary(), [b"a", b"\xff\x00"]),
     "ids": (pa.list_(pa.int64()), [[2**60 + 1, None], []]),
@@ -32,13 +45,14 @@ COLUMNS = {
 }
 
 
-def typed_table(seed):
+def typed_table(seed, without=()):
     """Return an Arrow table of up to five random columns, some with nulls."""
     rng = random.Random(seed)
     rows, columns = rng.choice([1, 3, 12]), {}
-    for name in rng.sample(list(COLUMNS), rng.randint(1, 5)):
+    for name in rng.sample([name for name in COLUMNS if name not in without], rng.randint(1, 5)):
         kind, values = COLUMNS[name]
-        columns[name] = pa.array(rng.choices([*values, *[None] * rng.randint(0, 1)], k=rows), kind)
+        values = rng.choice([values, values, [*values, None], [*values, None], [None]])
+        columns[name] = pa.array(rng.choices(values, k=rows), kind)
     return pa.table(columns)
 
 
@@ -63,6 +77,8 @@ def changed_columns(table, frame, warnings, names=None):
     for name in table.column_names if names is None else names:
         before = comparable(table[name].to_pylist())
         after = comparable(frame[name].tolist()) if name in frame else None
+        if name in ("hash", "clock") and after:  # most formats have only text for these
+            before, after = ([x if x is None else str(x) for x in each] for each in (before, after))
         if before != after and not any(f'"{name}"' in text for text in warnings):
             changed[name] = before, after
     return changed

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     import apsw
 
 
+_ARROW_RESOLVER = "_resolve_filesystem_and_path"
 _SLEEP_SLICE_S = 0.1
 _IRI_GRAMMAR = "rfc3987_syntax"
 _VFS_NAME = "vgd-shared-locks"
@@ -114,6 +115,24 @@ def redirected_open(resolve: Callable[[str, str], str]) -> Iterator[None]:
         _replaced(io, "open", wrappers[io.open]),
     ):
         yield
+
+
+def make_arrow_paths_absolute() -> None:
+    """Let the loaded modules of pyarrow resolve a relative path in the thread that passes it.
+
+    Condition: a thread has its own working directory. Reason: Arrow opens the files of a dataset
+    in its own threads, which keep the directory that they started in. So this is never undone.
+    """
+    for name in ("pyarrow.fs", "pyarrow.parquet.core"):
+        resolve = getattr(module := sys.modules.get(name), _ARROW_RESOLVER, None)
+        if resolve is not None and not isinstance(resolve, partial):
+            setattr(module, _ARROW_RESOLVER, partial(_absolute_in_arrow, resolve))
+
+
+def _absolute_in_arrow(resolve: Callable[..., Any], /, *arguments: Any, **named: Any) -> Any:
+    system, path = resolve(*arguments, **named)
+    is_local = getattr(system, "type_name", "") == "local" and isinstance(path, str)
+    return system, os.path.abspath(path) if is_local else path  # noqa: PTH100
 
 
 @cache

@@ -15,6 +15,8 @@ import threading
 from collections.abc import Callable
 from functools import cache
 
+from vgd_kernel.system import patches
+
 _CLONE_FS = 0x200
 
 _NOWHERE = "/proc"
@@ -56,6 +58,7 @@ def change(path: str) -> str:
     unshare = _unshare()
     if unshare is None or unshare(_CLONE_FS):
         return directory()
+    patches.make_arrow_paths_absolute()
     with contextlib.suppress(OSError):
         os.chdir(path)
         return path

@@ -204,6 +204,9 @@ def _arrays(table: Any) -> dict[str, Any]:
         names = dict.fromkeys(name for row in table for name in row)
         pairs = [(x, [native_value(scalar(row.get(x)), zone=None) for row in table]) for x in names]
     elif hasattr(table, "itertuples"):
+        from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_declared
+
+        table = as_declared(table)
         levels = [name for name in table.index.names if name is not None and name not in table]
         pairs = list((table.reset_index(levels) if levels else table).items())
     else:

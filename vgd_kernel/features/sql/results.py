@@ -277,6 +277,8 @@ def frame_of(
     import pyarrow
     from pyarrow import types
 
+    from vgd_kernel.features.tables.nodes._helpers import arrow_columns
+
     series = {}
     for name, column in zip(names, columns, strict=True):
         if isinstance(column, list):
@@ -288,12 +290,12 @@ def frame_of(
             spans = [x and timedelta(x.days, 0, x.nanoseconds // 1000) for x in column.to_pylist()]
             series[name] = pd.Series(spans, dtype="timedelta64[us]")
         elif column.null_count and (types.is_integer(column.type) or types.is_boolean(column.type)):
-            others = {pyarrow.bool_(): pd.BooleanDtype(), pyarrow.uint64(): pd.UInt64Dtype()}
-            dtype = others.get(column.type, pd.Int64Dtype())
-            series[name] = column.to_pandas(types_mapper={column.type: dtype}.get)
+            series[name] = arrow_columns.from_arrow(pyarrow.table({name: column}))[name]
         else:
             series[name] = column.to_pandas(use_threads=False, integer_object_nulls=True)
-    return pd.DataFrame(series)
+    arrays = zip(names, columns, strict=True)
+    kinds = {name: each.type for name, each in arrays if not isinstance(each, list)}
+    return arrow_columns.noting_types(pd.DataFrame(series), kinds)
 
 
 def _series(cells: list[Any], plain: Callable[[Any], Any], exact_decimals: bool) -> Any:

@@ -151,8 +151,7 @@ SALES = pd.DataFrame({"v": [1, 2, 3], "year": [2023, 2023, 2024], "region": ["N/
 
 @pytest.mark.parametrize("path", ["sales", "sales/**/*.parquet"])
 def test_partitions_are_read_with_their_columns(path):
-    folder = Path.cwd() / "sales"
-    SALES.to_parquet(folder, partition_cols=["year", "region"], basename_template="{i}.parquet")
+    SALES.to_parquet("sales", partition_cols=["year", "region"], basename_template="{i}.parquet")
     table = read(path, file_column="file").frame
     pd.testing.assert_frame_equal(table.drop(columns="file"), SALES)
     assert table["file"][1] == "year=2023/region=S/0.parquet"

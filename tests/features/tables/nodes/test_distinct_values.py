@@ -147,7 +147,51 @@ def test_times_after_dates_are_written_with_their_hours():
 @pytest.mark.integration
 def test_a_query_does_not_round_integers_that_need_no_filling():
     step = AddColumn(column="x", mode="expression", expression="coalesce(v, z)")
-    for values, expected in (([BIG, 1], [BIG, 1]), ([2, None], [2, 0.5])):
-        table = from_arrow(pa.table({"v": values, "z": [None, 0.5]}))
-        result = lowering.collect(query_of(table, [(step, [])]), run)
-        assert cells(result.frame["x"]) == expected
+    large, small = (from_arrow(pa.table({"v": v, "z": [None, 0.5]})) for v in ([BIG, 1], [2, None]))
+    assert cells(lowering.collect(query_of(small, [(step, [])]), run).frame["x"]) == [2, 0.5]
+    with pytest.raises(lowering.NotLowered, match="more digits than a float"):
+        lowering.collect(query_of(large, [(step, [])]), run)
+    assert cells(step.apply(large)[0]["x"]) == [BIG, 1]
+
+
+def test_the_text_of_a_value_does_not_depend_on_other_rows():
+    moments = ["2024-01-01", "2024-01-01 12:00:00", "2024-01-01 12:00:00.250"]
+    table = pd.DataFrame({"v": [1.0, 1.5, 1e20], "at": pd.to_datetime(moments, format="ISO8601")})
+    step = AddColumn(column="x", mode="expression", expression="concat(v, ' ', at)")
+    expected = [f"{v} {at}" for v, at in zip(("1", "1.5", "1e+20"), moments, strict=True)]
+    assert [step.apply(table[at : at + 1])[0]["x"].item() for at in range(3)] == expected
+    assert step.apply(table)[0]["x"].tolist() == expected
+
+
+def test_days_stay_days_and_times_of_day_are_compared():
+    day, clocks = pd.Timestamp("2024-01-31").date(), pd.to_datetime(["1970-01-01 08:30"] * 2).time
+    table = from_arrow(pa.table({"day": [day, None], "clock": [clocks[0], None]}))
+    for expression, expected in (
+        ("coalesce(day, '2024-01-31')", [day, day]),
+        ("max(day)", [day, day]),
+        ("previous(day)", [None, day]),
+        ("clock between '8:00' and '09:00'", [True, False]),
+    ):
+        step = AddColumn(column="x", mode="expression", expression=expression)
+        assert to_arrow(step.apply(table)[0])["x"].to_pylist() == expected
+    assert json_text(table[["day"]]) == '[{"day":"2024-01-31"},{"day":null}]'
+
+
+def test_the_largest_code_does_not_depend_on_the_order_of_rows():
+    step = AddColumn(column="x", mode="expression", expression="max(code)")
+    assert {step.apply(rows)[0]["x"].iloc[0] for rows in (TABLE[:2], TABLE[1::-1])} == {"7"}
+
+
+@pytest.mark.integration
+def test_a_query_gives_the_warnings_that_need_no_rows():
+    at = pd.to_datetime(["2024-01-01", None])
+    table = pd.DataFrame({"at": at, "utc": at.tz_localize("UTC")})
+    step = AddColumn(column="x", mode="expression", expression="at + duration(2)")
+    ((_, warnings),) = lowering.collect(query_of(table, [(step, [])]), run).warnings
+    assert warnings == step.apply(table)[1] != []
+    step = AddColumn(column="x", mode="expression", expression="coalesce(at, utc)")
+    assert 'Column "at" is combined from times with and without' in step.apply(table)[1][0]
+    with pytest.raises(lowering.NotLowered):
+        lowering.collect(
+            query_of(TABLE[["big"]], [(CleanTable(rules=[{"action": "mean"}]), [])]), run
+        )

@@ -121,7 +121,7 @@ def test_unchanged_columns_keep_nan_and_their_string_type(monkeypatch, lazy_rows
 @pytest.mark.parametrize("condition", ['city = "Bern"', "shop < 3 and price > 0"])
 def test_a_filter_skips_partitions(condition):
     rows = SALES.assign(price=0.5, kind=pd.Categorical(["a"] * ROWS)).set_axis(NUMBERS[::-1] ** 2)
-    rows.to_parquet(Path.cwd() / "parts", partition_cols=["city", "shop"])
+    rows.to_parquet("parts", partition_cols=["city", "shop"])
     flow = Flow("partitions")
     flow.read_table("parts").filter_rows(condition).debug()
     expected = finished(flow).values()[0]

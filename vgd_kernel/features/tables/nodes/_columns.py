@@ -9,14 +9,16 @@ from __future__ import annotations
 import datetime
 import math
 import re
+from collections.abc import Sequence
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
-from vgd_kernel.features.tables.nodes._table import Table, counted, is_code_name, literal
+from vgd_kernel.features.tables.nodes._table import Table, counted, is_code_name, kind_of, literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.errors import BadRows
+from vgd_kernel.model.units.times import zone_name
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -64,15 +66,27 @@ def _warn_of_unclear_point(table: Table, name: str, texts: pd.Series[str]) -> No
         )
 
 
-def warn_of_rounding(table: Table, name: str) -> None:
-    """Warn if floats, which a column is about to become, cannot hold its integers or decimals."""
-    assert table.frame is not None, "only a known table has values"
-    column, to_decimal = table.frame[name].dropna(), functions()["to_decimal"]
-    if not is_decimal(table, name):
-        column = column[column.abs() > 2**53] if column.dtype.kind in "iu" else column.head(0)
-    if any(to_decimal(float(cell)) != cell for cell in column.tolist()):
-        advice = "To keep all digits, convert it to text first."
-        table.warn(f'Column "{name}" may be rounded, as floats have about 15 digits. {advice}')
+def type_warnings(name: str, parts: Sequence[pd.Series[Any]], dtype: Any) -> list[str]:
+    """Return what to know about a column that was made of others, and has a dtype."""
+    zones = {zone_name(each.dtype.tz) for each in parts if hasattr(each.dtype, "tz")}
+    if dtype.kind == "M" and zones and not hasattr(dtype, "tz"):
+        return [
+            f'Column "{name}" is combined from times with and without a time zone, so it has '
+            'local times without one. Choose a zone with "dates and text".'
+        ]
+    if dtype.kind == "M" and zones and (zones := zones - {zone_name(dtype.tz)}):
+        return [
+            f'Column "{name}" was converted from {min(zones)} to {zone_name(dtype.tz)}, so its '
+            'times may fall on other days. Choose a zone with "dates and text".'
+        ]
+    filled = [x for x in parts if dtype == "object" != x.dtype and x.count()]
+    if len({each.dtype for each in filled}) < 2 or len(set(map(kind_of, filled))) > 1:
+        return []
+    types = " and ".join(dict.fromkeys(x.dtype.name.removesuffix("[pyarrow]") for x in filled))
+    return [
+        f'Column "{name}" is combined from {types}, and no one type holds all of these values. '
+        'They stay exact, but files may get another type. Convert them with "clean table".'
+    ]
 
 
 def is_arrow_decimal(table: Table, name: str) -> bool:
@@ -146,20 +160,9 @@ def texts(table: Table, name: str) -> str:
     code = table.column(name)
     if table.frame is None or isinstance(table.frame[name].dtype, pd.StringDtype):
         return code
-    column = table.frame[name]
-    is_nested = getattr(getattr(column.dtype, "pyarrow_dtype", None), "num_fields", 0)
-    is_mixed = column.dtype == object and pd.api.types.infer_dtype(column).startswith("mixed")
-    if is_nested or is_mixed or is_decimal(table, name):
-        return f'spell_cells({code}).astype("string")'
-    return f'{without_fractions(table, name)}.astype("string")'
-
-
-def without_fractions(table: Table, name: str) -> str:
-    """Return the code of a column, as integers where only missing values have made it floats."""
-    code = table.column(name)
-    if table.frame is not None and table.frame[name].dtype.kind == "f":
-        return f"drop_fractions({code})"
-    return code
+    is_plain = table.frame[name].dtype.kind in "iub" or is_category(table, name)
+    is_plain |= functions()["is_strings"](table.frame[name])
+    return f'{code}.astype("string")' if is_plain else f"spell_cells({code})"
 
 
 def is_free_text(table: Table, name: str) -> bool:

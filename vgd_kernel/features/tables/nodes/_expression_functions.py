@@ -7,8 +7,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
 
-from vgd_kernel.features.tables.nodes._columns import warn_of_rounding
 from vgd_kernel.features.tables.nodes._expression_parser import WORDS, Span, wrong
+from vgd_kernel.features.tables.nodes._expression_types import in_common_type
 from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, Value, constant
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._integers import bound_of, fitting, operand
@@ -109,7 +109,7 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
         first = scope.as_time(arguments[0]) if name in _OF_DURATIONS else arguments[0]
         if first.kind == "duration" and name in (*_OF_DURATIONS, "rank"):
             first, kind = scope.to("duration", first), kind if name == "rank" else "duration"
-        elif first.is_decimal and name in _GROWING:
+        elif first.is_decimal and name in (*_GROWING, "floor", "ceil"):
             first, is_decimal = Value(f"as_decimals({scope.decimals(first)})", "number"), True
             template = "decimal_abs({0})" if name == "abs" else template
         elif name in _GROWING:
@@ -173,6 +173,9 @@ def _fixed(scope: Scope, role: str, value: Value) -> str:
 def _if(scope: Scope, arguments: Sequence[Value]) -> Value:
     condition = scope.series(scope.to("boolean", arguments[0])).code
     then, otherwise = arguments[1:]
+    if "other" in (then.kind, otherwise.kind) and not _has_string(then, otherwise):
+        cells = ", ".join(scope.series(value).code for value in (then, otherwise))
+        return Value(f"choose_cells({condition}, {cells})", "other")
     if then.constant is None or otherwise.constant is None:
         method, value = ("mask", otherwise) if then.constant is None else ("where", then)
         value = _with_gaps(scope, value)
@@ -186,7 +189,7 @@ def _if(scope: Scope, arguments: Sequence[Value]) -> Value:
         array = f"np.where({condition}, {then.code}, {otherwise.code})"
         return Value(f"pd.Series({array}, index={scope.table}.index)", then.kind, array=array)
     code = f"{scope.series(then).within()}.where({condition}, {otherwise.code})"
-    return Value(code, then.kind, has_zone=then.has_zone, is_decimal=then.is_decimal)
+    return then.like(code)
 
 
 def _with_gaps(scope: Scope, value: Value) -> Value:
@@ -199,14 +202,7 @@ def _with_gaps(scope: Scope, value: Value) -> Value:
     elif value.kind in ("number", "unknown"):
         code = f"allow_gaps({code})"
     scope.may_gain_na = True
-    return Value(
-        code,
-        value.kind,
-        has_zone=value.has_zone,
-        span=value.span,
-        is_decimal=value.is_decimal,
-        has_gaps=value.kind == "boolean",
-    )
+    return replace(value.like(code), has_gaps=value.kind == "boolean")
 
 
 def _previous(scope: Scope, arguments: Sequence[Value]) -> Value:
@@ -228,59 +224,28 @@ def _unset_variable(scope: Scope, arguments: Sequence[Value]) -> Value:
     raise scope.wrong(problem, advice, arguments[0].span)
 
 
+def _has_string(*values: Value) -> bool:
+    return any(value.kind == "text" and value.column is None for value in values)
+
+
 def _mixable(scope: Scope, *values: Value) -> list[Value]:
     """Convert values to a common type; a string that is not a column makes all strings."""
-    if any(value.kind == "text" and value.column is None for value in values):
-        is_date = any(value.kind in ("date", "duration") for value in values)
-        values = values if is_date else tuple(scope.to("text", value) for value in values)
-    if any(value.is_decimal for value in values):
-        return _common_decimals(scope, values)
-    same = scope.alike(*values)
-    _warn_of_merging(scope, values, same)
-    if same[0].kind == "number" and scope.table.frame is not None:
-        frames = {scope.table.name: scope.table.frame}
-        columns = (evaluate(value.code, frames) for value in same if not value.is_single)
-        scope.may_be_na |= any(column.dtype.name[0] in "IUF" for column in columns)
-    if same[0].kind == "number" and scope.may_be_na and not all(v.is_single for v in same):
-        are_whole = all(operand(scope, value).is_whole for value in same if value.code != "np.nan")
-        dtype = "Int64" if are_whole else "Float64"  # the first takes no 0.5, the second no long id
-        same[0] = Value(f"{scope.series(same[0]).within()}.astype({literal(dtype)})", "number")
-    return same
-
-
-def _warn_of_merging(scope: Scope, values: Sequence[Value], same: Sequence[Value]) -> None:
-    """Warn of columns whose different values become equal in the type that they share."""
-    table = scope.table
-    if table.frame is None or same[0].kind != "number":
-        return
-    parts = [evaluate(scope.series(each).code, {table.name: table.frame}) for each in same]
-    for value, part in zip(values, parts, strict=True):
-        if (name := value.column) and value.kind == "text":
-            cells = table.frame[name][part.notna()]
-            if functions()["has_codes"](cells) or cells.nunique() > part.nunique():
-                advice = "To keep it as text, put the other values in quotes or in text(…)."
-                table.warn(f'Column "{name}" became numbers, so "007" and "7.0" are 7. {advice}')
-        elif name and any(each.dtype.kind == "f" for each in parts):
-            warn_of_rounding(table, name)
-
-
-def _common_decimals(scope: Scope, values: Sequence[Value]) -> list[Value]:
-    codes, frames = list(map(scope.decimals, values)), {scope.table.name: scope.table.frame}
-    columns = [evaluate(code, frames) for code in codes]
-    digits = functions()["common_digits"](*columns)
-    fits = digits and all(functions()["as_decimals"](x, digits).dtype != object for x in columns)
-    template = f"as_decimals({{}}, {digits})" if fits else "decimal_objects({})"
-    return [Value(template.format(code), "number", is_decimal=True) for code in codes]
+    if _has_string(*values) and not {value.kind for value in values} & {"date", "duration"}:
+        values = tuple(scope.to("text", value) for value in values)
+    return in_common_type(scope, values)
 
 
 def _coalesce(scope: Scope, arguments: Sequence[Value]) -> Value:
+    if any(value.kind == "other" for value in arguments) and not _has_string(*arguments):
+        rest = _coalesce(scope, arguments[1:]) if arguments[2:] else arguments[1]
+        return _if(scope, [is_empty(scope, arguments), rest, arguments[0]])
     if arguments[0].kind == "boolean" and (arguments[0].column or arguments[0].has_gaps):
         first = Value(f'{arguments[0].code}.astype("boolean")', "boolean")
         others = [scope.to("boolean", value) for value in arguments[1:]]
     else:
         first, *others = _mixable(scope, *arguments)
     code = scope.series(first).within() + "".join(f".fillna({other.code})" for other in others)
-    return Value(code, first.kind, has_zone=first.has_zone, is_decimal=first.is_decimal)
+    return first.like(code)
 
 
 def _concat(scope: Scope, arguments: Sequence[Value]) -> Value:
@@ -339,23 +304,23 @@ def _extreme(name: str) -> Write:
         arguments = [scope.as_time(value) for value in arguments]
         kinds = {value.kind for value in arguments}
         kind: Kind = "date" if "date" in kinds else "duration" if "duration" in kinds else "number"
-        if any(value.is_decimal for value in arguments):
-            code = f'decimal_extreme("{name}", {", ".join(map(scope.decimals, arguments))})'
-            return Value(code, "number", is_decimal=True)
-        same = scope.alike(*(scope.to(kind, value) for value in arguments))
-        frame, column = scope.table.frame, arguments[0].column
-        if len(same) == 1 and kinds == {"text"} and frame is not None and column:
-            is_code = functions()["has_codes"](frame[column])
-            code = f"comparable_text({arguments[0].code}).{name}()"
+        frame, first = scope.table.frame, arguments[0]
+        if arguments[1:]:
+            same = in_common_type(scope, arguments, kind)
+        else:
+            same = [first if first.is_decimal else scope.to(kind, first)]
+        if same[0].is_decimal:
+            return same[0].like(
+                f'decimal_extreme("{name}", {", ".join(map(scope.decimals, same))})'
+            )
+        if same[1:]:
+            columns = ", ".join(scope.series(value).code for value in same)
+            return same[0].like(f"pd.concat([{columns}], axis=1).{name}(axis=1)")
+        if kinds == {"text"} and frame is not None and first.column:
+            is_code = functions()["has_codes"](frame[first.column])
+            code = f"comparable_text({first.code}).{name}()"
             return Value(code, "text" if is_code else "number", is_single=True, is_numeral=is_code)
-        first = scope.series(same[0])
-        if len(same) == 1:
-            code = f"{first.within()}.{name}()"
-            return Value(code, first.kind, is_single=True, has_zone=first.has_zone)
-        _warn_of_merging(scope, arguments, same)
-        columns = ", ".join(scope.series(value).code for value in same)
-        code = f"pd.concat([{columns}], axis=1).{name}(axis=1)"
-        return Value(code, first.kind, has_zone=first.has_zone)
+        return replace(same[0].like(f"{scope.series(same[0]).within()}.{name}()"), is_single=True)
 
     return write
 
@@ -376,7 +341,7 @@ def _converter(kind: Kind, template: str) -> Write:
             code, table = template.format(value.code), scope.table
             cells = None if table.frame is None else evaluate(code, {table.name: table.frame})
             return Value(code, kind, has_zone=cells is not None and hasattr(cells.dtype, "tz"))
-        return replace(scope.to(kind, value), column=None)
+        return replace(scope.to(kind, value), column=None, is_day=False)
 
     return write
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import IntEnum
 from typing import Any
@@ -14,6 +16,7 @@ from vgd_kernel.features.tables.nodes._table import Kind, Table, literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import UNDEFINED
 
+_CLOCK_TIME = r"([01]?\d|2[0-3]):[0-5]\d(:[0-5]\d(\.\d{1,6})?)?"
 _NOUNS: dict[Kind, str] = {
     "number": "a number", "text": "text", "date": "a date", "boolean": "true or false",
     "other": "a value of another type", "unknown": "an empty value", "duration": "a duration",
@@ -59,6 +62,7 @@ class Value:
         is_decimal: It holds Decimals, which become floats where a plain number is needed.
         has_gaps: It is a computed boolean that may be missing after all.
         is_numeral: It is a cell of a numeric text column, and converts like that column.
+        is_day: It stands for declared dates without a time, and is stored as those.
     """
 
     code: str
@@ -75,6 +79,12 @@ class Value:
     is_decimal: bool = False
     has_gaps: bool = False
     is_numeral: bool = False
+    is_day: bool = False
+
+    def like(self, code: str) -> Value:
+        """Return a column of the same type."""
+        value = Value(code, self.kind, has_zone=self.has_zone, span=self.span)
+        return replace(value, is_decimal=self.is_decimal, is_day=self.is_day)
 
     def within(self, binding: int = Binding.ATOM) -> str:
         """Return the code, in parentheses if its precedence is below ``binding``."""
@@ -88,6 +98,12 @@ def constant(value: Any, span: Span | None = None) -> Value:
     binding = Binding.SIGN if code.startswith("-") else Binding.ATOM
     kind = kinds.get(float if isinstance(value, float) else type(value), "unknown")
     return Value(code, kind, binding, is_single=True, constant=value, span=span)
+
+
+def common_kind(values: Sequence[Value]) -> Kind:
+    """Return the kind that the other values are converted to."""
+    order = ("other", "date", "duration", "number", "boolean", "text", "unknown")
+    return min((value.kind for value in values), key=order.index)
 
 
 class Scope:
@@ -174,12 +190,14 @@ class Scope:
 
     def series(self, value: Value) -> Value:
         """Broadcast a scalar value to a Series."""
-        if not value.is_single:
-            return value
         code = f"pd.Series({value.code}, index={self.table}.index)"
-        return Value(
-            code, value.kind, has_zone=value.has_zone, span=value.span, is_decimal=value.is_decimal
-        )
+        return value.like(code) if value.is_single else value
+
+    def stored(self, value: Value) -> str:
+        """Return the code of a value as a column of the table."""
+        if value.is_day:
+            return f'as_type({self.series(value).code}, "date32[pyarrow]")'
+        return value.array or value.code
 
     def to(self, kind: Kind, value: Value) -> Value:
         """Convert a value to a type, where users would expect an implicit conversion.
@@ -246,9 +264,7 @@ class Scope:
             if value.constant is not UNDEFINED:
                 return constant(str(value.constant), value.span)
             self.may_be_na = True
-            cells = self.series(value)
-            code = f"spell_cells({cells.code})" if value.is_decimal else cells.within()
-            return Value(f'{code}.astype("string")', kind, span=value.span)
+            return Value(f"spell_cells({self.series(value).code})", kind, span=value.span)
         if kind == "number" and value.kind == "boolean":
             return Value(f'{self.series(value).within()}.astype("int64")', kind, span=value.span)
         raise self._type_error(kind, value)
@@ -259,23 +275,23 @@ class Scope:
         Raises:
             FieldError: There is none.
         """
-        kinds = {value.kind for value in values}
-        order: tuple[Kind, ...] = (
-            "other",
-            "date",
-            "duration",
-            "number",
-            "boolean",
-            "text",
-            "unknown",
-        )
-        kind = next(kind for kind in order if kind in kinds)
+        kind = common_kind(values)
         if kind in ("other", "unknown"):
-            return list(values)
+            return [self._clock_time(value, values) for value in values]
         same = [self.to(kind, value) for value in values]
         if len({value.has_zone for value in same}) > 1:  # then both are read off the wall clock
             same = [self._without_zone(value) for value in same]
         return same
+
+    def _clock_time(self, value: Value, others: Sequence[Value]) -> Value:
+        """Return text such as 8:30 as a time of day, if it meets a column of those."""
+        frame, names = self.table.frame, [each.column for each in others if each.column]
+        if frame is None or not re.fullmatch(_CLOCK_TIME, str(value.constant)):
+            return value
+        if not any(frame[name].dtype.name.startswith(("time32", "time64")) for name in names):
+            return value
+        code = f"pd.Timestamp({literal(f'1970-01-01 {value.constant}')}).time()"
+        return Value(code, "other", is_single=True, span=value.span)
 
     def _without_zone(self, value: Value) -> Value:
         if not value.has_zone:
@@ -318,7 +334,8 @@ class Scope:
             code += '.astype("boolean").fillna(False)'
         else:
             code += ".fillna(False)"
-        return Value(code, kind, has_zone=has_zone, span=value.span)
+        is_day = kind == "date" and dtype.name.startswith("date32")
+        return Value(code, kind, has_zone=has_zone, span=value.span, is_day=is_day)
 
     def _text_to(self, kind: Kind, value: Value) -> Value:
         text = value.constant

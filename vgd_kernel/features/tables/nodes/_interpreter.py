@@ -29,7 +29,7 @@ _ATTRIBUTES = frozenset(
     str casefold contains endswith extract get len lower slice split startswith strip title upper
     zfill total_seconds
     dt day day_name day_of_week hour isocalendar minute month month_name normalize now quarter
-    start_time strftime to_period tz_convert tz_localize week year
+    start_time strftime time to_period tz_convert tz_localize week year
     """.split()  # noqa: SIM905 - a list would take a line for each
 )
 _BUILTINS = {"float": float, "len": len, "list": list, "min": min}

@@ -80,10 +80,9 @@ class Table:
         changes = {name: code for name, code in codes.items() if code != self.column(name)}
         return f"{self.name}.assign({keywords(changes)})" if changes else self.name
 
-    def warn(self, sentence: str) -> None:
-        """Add a warning, once."""
-        if sentence not in self.warnings:
-            self.warnings.append(sentence)
+    def warn(self, *sentences: str) -> None:
+        """Add warnings, each only once."""
+        self.warnings += [each for each in sentences if each not in self.warnings]
 
 
 @dataclass(frozen=True, slots=True)

@@ -111,7 +111,7 @@ class AddColumn(TableStep):
         if value is None:
             return
         name = self.column.strip() or "result"
-        yield table.assign({name: value.array or value.code})
+        yield table.assign({name: Scope(table, "").stored(value)})
         if divides and table.frame is not None and table.frame[name].dtype.kind == "f":
             import numpy as np
 

@@ -40,7 +40,7 @@ class AppendTables(TableStep):
     takes_many: ClassVar[bool] = True
 
     def write_with(self, table: Table, others: Sequence[Table]) -> Iterator[str]:
-        yield appended(table, *others)
+        yield from appended(table, *others)
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
         payloads = [arrival.msg.get("payload") for arrival in arrivals]

@@ -3,26 +3,30 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Literal
 
 from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._columns import (
     converted,
+    is_arrow_decimal,
+    is_category,
     is_decimal,
     numbers,
     read_number,
     stray_word_columns,
     texts,
-    warn_of_rounding,
 )
+from vgd_kernel.features.tables.nodes._expression import operate
+from vgd_kernel.features.tables.nodes._expression_functions import call
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, constant
+from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.units.times import zone_name
 
 _CLEANINGS = {
     "fill": "Fill empty cells with a value",
@@ -111,7 +115,8 @@ class Cleaning(Item):
         if self.action in ("mean", "median", "interpolate"):
             return kind == "number"
         if self.action == "fill":  # 0 is not meant for empty names, nor "none" for empty prices
-            return kind == "unknown" or (kind == "number") == (read_number(self.value) is not None)
+            is_number = read_number(self.value) is not None
+            return kind == "unknown" or (kind != "other" and (kind == "number") == is_number)
         return kind == "text" or self.action not in ("trim", "number", "duration")
 
     def _dropped(self, table: Table, chosen: list[str]) -> str:
@@ -139,9 +144,19 @@ class Cleaning(Item):
             case "number":
                 return self._number(table, name, f"{field}.decimal")
         value = _cell(table, name, self.value, f"{field}.value")
-        if self.action == "fill":
+        is_fill = self.action == "fill"
+        new = _cell(table, name, self.to, f"{field}.to") if self.to and not is_fill else None
+        if value.kind == table.kind(name) and _is_calculated(table, name):
+            scope = Scope(table, f"{field}.columns")
+            column = scope.column(name, None)
+            if is_fill:
+                return scope.stored(call(scope, "coalesce", [column, value], None))
+            if value.kind == "date":  # a moment, and not all hours of its day
+                value = replace(value, constant=value.code)
+            differs = operate(scope, "not", [operate(scope, "in", [column, value])])
+            return scope.stored(call(scope, "if", [differs, column, new or constant(None)], None))
+        if is_fill:
             return f"{_taking(table, name, value, _with_gaps(table, name))}.fillna({value.code})"
-        new = _cell(table, name, self.to, f"{field}.to") if self.to else None
         code = _taking(table, name, new, _plain(table, name))
         if new is None and table.kind(name) in ("number", "boolean", "unknown"):
             code = f"allow_gaps({code})"
@@ -238,6 +253,8 @@ def _plain(table: Table, name: str) -> str:
 
 def _with_gaps(table: Table, name: str) -> str:
     """Return the code of a column in which empty strings are missing."""
+    if table.frame is not None and "" not in getattr(table.frame[name].dtype, "categories", [""]):
+        return table.column(name)
     code = _plain(table, name)
     if table.frame is not None and table.kind(name) == "text":
         return f'{code}.mask({code}.isin([""]))'
@@ -259,21 +276,28 @@ def _with_fractions(table: Table, name: str, code: str) -> str:
     if table.frame is None:
         return code
     column = table.frame[name]
-    needs_none = column.dtype.kind in "fm" or (column.dtype.kind in "iu" and not column.hasnans)
-    if not needs_none:
-        warn_of_rounding(table, name)
-    return code if needs_none else f'{code}.astype("float64")'
+    if column.dtype.kind in "fm" or (column.dtype.kind in "iu" and not column.hasnans):
+        return code
+    if _is_calculated(table, name) and not functions()["fits_floats"](column):
+        advice = "To keep all digits, fill it with a value."
+        table.warn(f'Column "{name}" may be rounded, as floats have about 15 digits. {advice}')
+    exact = table.column(name) if is_arrow_decimal(table, name) else code
+    return f'as_type({exact}, "float64")'
+
+
+def _is_calculated(table: Table, name: str) -> bool:
+    """Return whether a column has a type of numbers or dates, which formulas keep."""
+    is_typed = table.frame is not None and table.frame[name].dtype.kind in "iufM"
+    return is_typed or is_decimal(table, name)
 
 
 def _taking(table: Table, name: str, value: Value | None, code: str) -> str:
     """Return the code of a column in a type that can hold a value."""
     if table.frame is None or value is None:
         return code
-    if isinstance(value.constant, float) and table.frame[name].dtype.kind in "iu":
-        warn_of_rounding(table, name)
-        return f'{code}.astype("float64")'
-    is_void = table.kind(name) == "number" and isinstance(value.constant, str)
-    return f'{code}.astype("string")' if is_void else code
+    if value.kind == "text" and (table.kind(name) == "number" or is_category(table, name)):
+        return f'{code}.astype("string")'
+    return code + '.astype("object")' * (table.frame[name].dtype.name == "null[pyarrow]")
 
 
 def _cell(table: Table, name: str, text: str, field: str) -> Value:
@@ -286,11 +310,6 @@ def _cell(table: Table, name: str, text: str, field: str) -> Value:
     ):
         return constant(text if number is None else number)
     try:
-        value = Scope(table, field).to(kind, constant(text))
+        return Scope(table, field).to(kind, constant(text))
     except FieldError as error:
         raise FieldError(f'Column "{name}": {error}', field=field) from None
-    if is_decimal(table, name):
-        return Value(f"to_decimal({literal(text.replace(',', '.'))})", kind)
-    if (zone := getattr(frame[name].dtype, "tz", None)) is not None and not value.has_zone:
-        return Value(f"{value.code}.tz_localize({literal(zone_name(zone))})", kind)
-    return value

@@ -13,6 +13,7 @@ from vgd_kernel.features.tables.nodes._columns import (
     numbers,
     read_duration,
     read_number,
+    type_warnings,
 )
 from vgd_kernel.features.tables.nodes._frames import to_frame
 from vgd_kernel.features.tables.nodes._helpers import functions
@@ -34,7 +35,6 @@ from vgd_kernel.model.form import hint
 from vgd_kernel.model.message import SENDER, step_results
 from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.units.times import zone_name
 from vgd_kernel.model.values.row_numbers import Jumps, jumps_of, note_jumps
 
 if TYPE_CHECKING:
@@ -174,7 +174,7 @@ class JoinTables(TableStep):
         (second,) = others
         second.after_row = " of the second table"
         if self.how == "append":
-            yield appended(table, second)
+            yield from appended(table, second)
         elif self.how == "cross":
             yield _crossed(table, second)
         else:
@@ -264,8 +264,8 @@ class JoinTables(TableStep):
 # Code generation for joins, and warnings about their keys.
 
 
-def appended(*tables: Table) -> str:
-    """Return the code of tables one below the other; the first one gets the warnings."""
+def appended(*tables: Table) -> Iterator[str]:
+    """Yield the code of tables one below the other; the first one gets the warnings."""
     filled = [
         (
             f"the {_ORDINALS[at]} table" if at < len(_ORDINALS) else f"table {at + 1}",
@@ -283,23 +283,18 @@ def appended(*tables: Table) -> str:
                 "there."
             )
     kinds: dict[str, tuple[str, str]] = {}
-    zones: dict[str, str] = {}
     for which, table, frame in filled:
         for name in frame.columns[frame.count() > 0]:
-            zone = getattr(frame[name].dtype, "tz", None)
-            zone = zone and zone_name(zone)
-            if zone and zones.setdefault(name, zone) != zone:
-                tables[0].warn(
-                    f'Column "{name}" of {which} was converted from {zone} to {zones[name]}, so '
-                    'its times may fall on other days. Choose a zone with "dates and text".'
-                )
             kind, where = kinds.setdefault(name, (table.kind(name), which))
             if kind != table.kind(name):
                 tables[0].warn(
                     f'Column "{name}" has type {kind} in {where} and {table.kind(name)} in '
                     f'{which.removesuffix(" table")}. Convert it with "clean table".'
                 )
-    return f"append_rows({', '.join(map(str, tables))})"
+    yield f"append_rows({', '.join(map(str, tables))})"
+    for name, dtype in () if tables[0].frame is None else tables[0].frame.dtypes.items():
+        parts = [frame[name] for _, _, frame in filled if name in frame]
+        tables[0].warn(*type_warnings(str(name), parts, dtype))
 
 
 def _crossed(left: Table, right: Table) -> str:
@@ -379,8 +374,12 @@ def joined(left: Table, right: Table, keys: Mapping[str, str], node: JoinTables)
     if how == "asof":
         options = _as_of_options(node, (left, names[-1]), (right, keys[names[-1]]))
         yield f"join_nearest({arguments}, {options})"
-    else:
-        yield f"join_rows({arguments}, how={literal(how)})"
+        return
+    first = left.frame
+    yield f"join_rows({arguments}, how={literal(how)})"
+    if how in ("right", "outer") and first is not None and left.frame is not None:
+        for name in names:
+            left.warn(*type_warnings(name, [first[name], renamed[name]], left.frame[name].dtype))
 
 
 def _as_of_options(node: JoinTables, *sides: tuple[Table, str]) -> str:

@@ -7,7 +7,7 @@ from typing import Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._columns import texts, without_fractions
+from vgd_kernel.features.tables.nodes._columns import texts, type_warnings
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._summaries import (
     METHODS,
@@ -95,7 +95,12 @@ class PivotTable(TableStep):
         if self.action == "pivot" and self.column:
             yield from self._pivot(table, [name for name in rows if name != self.column])
         elif self.action == "unpivot" and (rows or self.columns):
+            before = table.frame
             yield self._unpivot(table, rows)
+            if before is not None and table.frame is not None:
+                parts = [before[name] for name in self.columns or before if name not in rows]
+                name = self.valuesTo.strip() or "value"
+                table.warn(*type_warnings(name, parts, table.frame[name].dtype))
 
     def _pivot(self, table: Table, rows: list[str]) -> Iterator[str]:
         (heading,) = table.need([self.column], "column")
@@ -103,7 +108,7 @@ class PivotTable(TableStep):
         function = self.function if self.values else "count"
         is_number = table.kind(heading) == "number"  # these are ordered before they become texts
         key, cell = f"{heading} (heading)", f"{self.values} (cell)"
-        yield table.assign({key: (without_fractions if is_number else texts)(table, heading)})
+        yield table.assign({key: table.column(heading) if is_number else texts(table, heading)})
         keys = [*rows, key]
         yield from aggregated(table, keys, {cell: Aggregation(function, self.values, "values")})
         code = f"{table}.groupby({literal(keys)}, dropna=False, observed=True)"
@@ -116,7 +121,7 @@ class PivotTable(TableStep):
         yield f"{code}.rename_axis(columns=None)"
         if table.frame is not None and not is_number:
             yield f"sort_headings({table})"
-        names = f'{table}.columns.astype("string").fillna({literal(_NO_HEADING)})'
+        names = f"spell_cells(pd.Series({table}.columns)).fillna({literal(_NO_HEADING)})"
         yield f"{table}.set_axis(list({names}), axis=1)"
         yield f"{table}.reset_index({'' if rows else 'drop=True'})"
         yield groups_in_order(table, rows)

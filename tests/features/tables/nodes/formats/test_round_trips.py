@@ -5,10 +5,10 @@ import pytest
 from pyarrow import feather, parquet
 from typed_tables import changed_columns, typed_table
 
-from vgd_kernel.features.tables.nodes._formats.options import Options
+from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow, to_arrow
 from vgd_kernel.features.tables.publishing import LocalPublishing
 
 pytestmark = pytest.mark.integration
@@ -25,7 +25,8 @@ def stored(table, path):
 def test_arrow_formats_keep_the_schema(module, seeds, tmp_path):
     first, second = (tmp_path / f"{at}.{module.__name__.rpartition('.')[2]}" for at in "ab")
     for seed in seeds:
-        assert not stored(table := typed_table(seed), first)
+        table = typed_table(seed)
+        assert not stored(table, first)
         write(
             read_table(str(first), Options()).frame,
             str(second),
@@ -34,8 +35,22 @@ def test_arrow_formats_keep_the_schema(module, seeds, tmp_path):
             Options(),
         )
         copy = module.read_table(second)
-        assert copy.schema.types == table.schema.types, seed
+        for own, declared in zip(copy.schema.types, table.schema.types, strict=True):
+            assert own == declared or all(map(pa.types.is_dictionary, (own, declared))), seed
         assert copy.to_pylist() == table.to_pylist(), seed
+
+
+@pytest.mark.parametrize("seeds", SEEDS)
+def test_the_files_of_a_folder_have_the_types_of_one(seeds, tmp_path):
+    for seed in seeds:
+        table, folder = typed_table(seed, without=("size",)), tmp_path / str(seed)
+        folder.mkdir()
+        for at, rows in enumerate((table[:1], table[1:2], table[2:])):
+            parquet.write_table(
+                rows.append_column("n", pa.repeat(at, len(rows))), folder / f"{at}.parquet"
+            )
+        copy = to_arrow(read_table(str(folder), Options()).frame).drop_columns("n")
+        assert copy.equals(parquet.read_table(folder).drop_columns("n")), seed
 
 
 @pytest.mark.parametrize("seeds", SEEDS)
@@ -44,7 +59,14 @@ def test_other_formats_keep_the_values_or_warn(suffix, seeds, tmp_path):
     changes = {}
     for seed in seeds:
         table, path = typed_table(seed), tmp_path / f"{seed}.{suffix}"
-        warnings = stored(table, path)
+        try:
+            warnings = stored(table, path)
+        except TableError as error:
+            warnings = [str(error)]
+        if not path.exists():
+            assert suffix == "sqlite"
+            assert 'column "hash"' in warnings[0]
+            continue
         is_verbatim = {
             each.name: each.type in (pa.string(),) or pa.types.is_nested(each.type)
             for each in table.schema

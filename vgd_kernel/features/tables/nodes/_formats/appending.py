@@ -14,13 +14,13 @@ from pandas.io.common import get_handle  # type: ignore[import-not-found]  # not
 from vgd_kernel.features.tables.nodes._formats.dates import align_zones
 from vgd_kernel.features.tables.nodes._formats.options import Options, Rule, listed, quoted
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
-from vgd_kernel.features.tables.nodes._formats.script_reading import stacked
 from vgd_kernel.features.tables.nodes._formats.script_writing import (
     for_csv,
     json_text,
     write_arrow,
     write_text,
 )
+from vgd_kernel.features.tables.nodes._helpers.common_types import append_rows, common_type
 from vgd_kernel.features.tables.nodes._table import kind_of
 
 _COMMA_NUMBER = re.compile(r"[;\n]-?\d+,\d+(?![^;\r\n])")
@@ -77,11 +77,9 @@ def _below(before: pd.DataFrame, frame: pd.DataFrame) -> pd.DataFrame:
         old, new = before[name], frame[name]
         if not old.count() or not new.count() or old.dtype == new.dtype:
             continue
-        is_rounded = {old.dtype.kind, new.dtype.kind} == {"i", "f"} and any(
-            each.dtype.kind == "i" and each.abs().max() > 2**53 for each in (old, new)
-        )
+        is_mixed = object not in (old.dtype, new.dtype) and common_type(old, new)[0].dtype == object
         zones = [getattr(each.dtype, "tz", None) for each in (old, new)]
-        if kind_of(old) != kind_of(new) or is_rounded or zones.count(None) == 1:
+        if kind_of(old) != kind_of(new) or is_mixed or zones.count(None) == 1:
             raise ValueError(
                 f"column {quoted(name)} is {old.dtype} in the file, but {new.dtype} in the table. "
                 'Convert it with "clean table"'
@@ -92,7 +90,7 @@ def _below(before: pd.DataFrame, frame: pd.DataFrame) -> pd.DataFrame:
             f"column {quoted(without_zone[0])} has another time zone in the file. Convert it with "
             '"dates and text"'
         )
-    return stacked(frames)
+    return append_rows(*frames)
 
 
 def _append_csv(frame: pd.DataFrame, data: bytes, path: Path, options: Options) -> list[str]:

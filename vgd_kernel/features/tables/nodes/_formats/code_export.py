@@ -87,7 +87,7 @@ def _loop(
         body.append(f"part[{literal(options.file_column)}] = Path(path).name")
     loop = [f"    {line}" for each in body for line in each.split("\n")]
     lines = ["parts = []", f"for path in {paths}:", *loop, "    parts.append(part)"]
-    return [*lines, f"{result} = stacked(parts)"]
+    return [*lines, f"{result} = append_rows(*parts)"]
 
 
 def _verify(code: PandasCode, result: str, frame: pd.DataFrame) -> None:

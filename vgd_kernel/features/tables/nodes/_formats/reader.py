@@ -22,10 +22,10 @@ from vgd_kernel.features.tables.nodes._formats.options import (
     listed,
     quoted,
 )
-from vgd_kernel.features.tables.nodes._formats.script_reading import stacked
 from vgd_kernel.features.tables.nodes._formats.sources import Source, sources_of, without_secrets
 from vgd_kernel.features.tables.nodes._formats.workbooks import filled_sheets
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow, with_string_types
+from vgd_kernel.features.tables.nodes._helpers.common_types import append_rows
 from vgd_kernel.features.tables.nodes._table import kind_of, no_column
 from vgd_kernel.features.tables.nodes._warnings import pattern_of, summarize
 
@@ -174,7 +174,7 @@ def joined(parts: list[Part], options: Options) -> Reading:
         combined.is_cut |= part.is_cut
     without_zone = align_zones(frames) if frames[1:] else []
     combined.lines = () if frames[1:] else combined.lines
-    combined.frame = stacked(frames) if frames[1:] else frames[0]
+    combined.frame = append_rows(*frames) if frames[1:] else frames[0]
     with_string_types(combined.frame, [part.frame for _, part in parts])
     if first.sheet:
         combined.guesses = {**combined.guesses, "sheet": "*"}

@@ -266,23 +266,3 @@ def flat_row(row: dict[str, Any], prefix: str = "") -> dict[str, Any]:
 def in_order(paths: list[str]) -> list[str]:
     """Sort paths in natural order: 2.csv before 10.csv."""
     return sorted(paths, key=lambda path: re.sub(r"\d+", lambda n: n[0].zfill(20), path))
-
-
-def stacked(frames: list[pd.DataFrame]) -> pd.DataFrame:
-    """Return all rows; a column that is empty in one file has the type of the others."""
-    names = list(dict.fromkeys(name for frame in frames for name in frame.columns))
-    used = [set(frame.columns[frame.count() > 0]) for frame in frames if len(frame)]
-    partial = set().union(*used) - set(names).intersection(*used)
-    parts = []
-    for frame in [frame for frame in frames if len(frame)] or frames:
-        part = frame.drop(columns=[n for n in partial if n in frame and not frame[n].count()])
-        for name in partial.intersection(part.columns):
-            if part[name].dtype.kind in "iub":
-                part[name] = part[name].convert_dtypes()
-        parts.append(part)
-    types = [{name: dtype.kind for name, dtype in part.dtypes.items()} for part in parts]
-    for name in (name for name in names if len({each.get(name) for each in types} - {None}) > 1):
-        whole = (part[name] for part in parts if name in part and part[name].dtype.kind in "iu")
-        if not all(column.between(-(2**53), 2**53).all() for column in whole):  # floats would round
-            parts = [part.astype({name: object}) if name in part else part for part in parts]
-    return pd.concat(parts, ignore_index=True).reindex(columns=names)

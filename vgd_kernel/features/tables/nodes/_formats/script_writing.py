@@ -108,6 +108,8 @@ def refuse_changed_cells(column: pd.Series, stored: str) -> None:
     if column.dtype.kind == "f" or not stored or re.search("(?i)CHAR|CLOB|TEXT|BLOB|ANY", stored):
         return
     largest = 2**53 if re.search("(?i)REAL|FLOA|DOUB", stored) else 2**63 - 1
+    if column.dtype.kind in "bM" or (column.dtype.kind == "i" and largest > 2**53):
+        return
     for text in map(str, cells_of(column)):
         is_long = re.fullmatch(r"-?[0-9]{16,}", text) and abs(int(text)) > largest
         if is_long or re.fullmatch(r"0[0-9]+([.][0-9]*)?", text):
@@ -133,10 +135,10 @@ def write_rows(
     database.execute("BEGIN IMMEDIATE")
     if not appends:
         database.execute(f"DROP TABLE IF EXISTS {table}")
+    database.execute(f"CREATE TABLE IF NOT EXISTS {table} ({', '.join(columns)})")
     for _, name, stored, *_ in database.execute(f"PRAGMA table_info({table})").fetchall():
         for own in (own for own in frame.columns if own.lower() == name.lower()):
             refuse_changed_cells(frame[own], stored)
-    database.execute(f"CREATE TABLE IF NOT EXISTS {table} ({', '.join(columns)})")
     inferred = enumerate((name, pd.api.types.infer_dtype(frame[name])) for name in frame.columns)
     times = {at: sql_name(name) for at, (name, kind) in inferred if kind.startswith("date")}
     rows, warnings = with_stored_time_format(rows, database, table, times)

@@ -20,6 +20,7 @@ _MODULES = (
     "arithmetic",
     "arrow_columns",
     "checks",
+    "common_types",
     "decimals",
     "gaps",
     "joins",

@@ -184,9 +184,11 @@ def is_among(values: Any, numbers: Any) -> Any:
     return pd.Series(np.array(compute.is_in(pa.array(values), items)), values.index)
 
 
-def round_decimal(values: Any, digits: int = 0, half_even: bool = False) -> Any:
-    """Round by decimal digits, as Excel and SQL do: 1.005 becomes 1.01."""
-    context = decimal.Context(400, decimal.ROUND_HALF_EVEN if half_even else decimal.ROUND_HALF_UP)
+def round_decimal(values: Any, digits: int = 0, half_even: bool = False, mode: str = "") -> Any:
+    """Round by digits, as SQL does: 1.005 becomes 1.01. Decimals also have modes down and up."""
+    mode = mode or ("half_to_even" if half_even else "half_towards_infinity")
+    modes = {"down": "FLOOR", "up": "CEILING", "half_to_even": "HALF_EVEN"}
+    context = decimal.Context(400, f"ROUND_{modes.get(mode, 'HALF_UP')}")
 
     def exact(value: Any) -> Any:
         if (number := to_decimal(value)) is None or number.is_infinite():
@@ -204,9 +206,7 @@ def round_decimal(values: Any, digits: int = 0, half_even: bool = False) -> Any:
 
         (precision, scale), places = decimal_digits(values), max(digits, 0)
         wide = pa.array(values).cast(pa.decimal256(76, scale))
-        rounded = compute.round(
-            wide, digits, "half_to_even" if half_even else "half_towards_infinity"
-        )
+        rounded = compute.round(wide, digits, mode)
         size = min(38, precision - scale + places + 1), places
         if (cast := cast_decimals(rounded, size, values.index)) is not None:
             return cast
@@ -227,11 +227,15 @@ def round_decimal(values: Any, digits: int = 0, half_even: bool = False) -> Any:
 
 def round_down(values: Any) -> Any:
     """Return the floor; before version 2.1, NumPy turns integers into floats."""
+    if values.dtype.kind == "O":
+        return round_decimal(values, mode="down")
     return values if values.dtype.kind in "iu" else np.floor(values)
 
 
 def round_up(values: Any) -> Any:
     """Return the ceiling; integers keep their type."""
+    if values.dtype.kind == "O":
+        return round_decimal(values, mode="up")
     return values if values.dtype.kind in "iu" else np.ceil(values)
 
 

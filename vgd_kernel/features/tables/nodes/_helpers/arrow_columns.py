@@ -14,7 +14,7 @@ import pandas as pd
 
 ARROW_TYPES = "arrow_types"
 STRING_TYPES = "string_types"
-"""The key in ``attrs`` for JSON that says which of Arrow's string types each column had."""
+"""The key in ``attrs`` for JSON with Arrow's types of strings, and of floats without values."""
 
 STORED_NAN = np.array(0x7FFC << 48).view("float64").item()
 """A NaN that a file had as a value. As in R, only its bits differ from those of an empty cell."""
@@ -36,6 +36,7 @@ def from_arrow(table: Any) -> Any:
     """Convert an Arrow table without changing a type or a value."""
     held = {kind: pd.ArrowDtype(kind) for kind in table.schema.types if is_held(kind)}
     frame = table.to_pandas(use_threads=len(table) > 50_000, types_mapper=held.get)
+    notes = {}
     for name, cells in zip(table.column_names, table.columns, strict=True):
         kind = str(cells.type)
         if cells.null_count and name in frame and re.fullmatch(r"u?int\d+|bool", kind):
@@ -47,8 +48,10 @@ def from_arrow(table: Any) -> Any:
             if is_nan.sum() > cells.null_count:
                 is_stored = is_nan & np.array(cells.is_valid())
                 frame[name] = np.where(is_stored, STORED_NAN, frame[name].to_numpy())
-    if strings := {x.name: str(x.type) for x in table.schema if x.type in _string_types()}:
-        frame.attrs[STRING_TYPES] = json.dumps(strings)
+        if cells.type in _string_types() or (kind == "double" and cells.null_count == len(cells)):
+            notes[name] = kind
+    if notes:
+        frame.attrs[STRING_TYPES] = json.dumps(notes)
     return frame
 
 
@@ -81,7 +84,8 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
 
     frame = frame.copy(deep=False)
     frame.attrs.pop(ARROW_TYPES, None)
-    strings = json.loads(frame.attrs.pop(STRING_TYPES, "{}"))
+    notes = json.loads(frame.attrs.pop(STRING_TYPES, "{}"))
+    strings = {name: kind for name, kind in notes.items() if kind != "double"}
     table = pa.Table.from_pandas(frame, schema, preserve_index=False)
     for at, field in enumerate(table.schema):
         column = frame.iloc[:, at]
@@ -118,9 +122,16 @@ def as_objects(frame: Any) -> Any:
     for at in held:
         cells = object_cells(pa.array(frame.iloc[:, at]))
         result.isetitem(at, pd.Series(cells, frame.index, dtype=object))
-    schema = pa.schema({str(frame.columns[at]): kind for at, kind in held.items()})
-    result.attrs[ARROW_TYPES] = schema.serialize().to_pybytes().hex()
-    return result
+    return noting_types(result, {str(frame.columns[at]): kind for at, kind in held.items()})
+
+
+def noting_types(frame: Any, kinds: dict[str, Any]) -> Any:
+    """Return a table after noting the Arrow types that `as_declared` is to restore."""
+    import pyarrow as pa
+
+    if held := {name: kind for name, kind in kinds.items() if is_held(kind)}:
+        frame.attrs[ARROW_TYPES] = pa.schema(held).serialize().to_pybytes().hex()
+    return frame
 
 
 def as_declared(frame: Any, *sources: Any) -> Any:

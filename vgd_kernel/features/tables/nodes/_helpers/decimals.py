@@ -27,7 +27,7 @@ def is_arrow_decimal(values: Any) -> bool:
 
 def common_digits(*columns: Any) -> Any:
     """Return a precision and scale for the values of all columns."""
-    digits = [decimal_digits(each) for each in columns]
+    digits = [(20, 0) if each.dtype.kind == "u" else decimal_digits(each) for each in columns]
     if None in digits:
         return None
     scale = max(own for _, own in digits)
@@ -108,7 +108,7 @@ def decimal_floats(values: Any) -> Any:
 
 def arrow_math(left: Any, sign: str, right: Any) -> Any:
     """Add, subtract, multiply or compare decimals; an empty cell differs from all others."""
-    if (common := common_digits(left, right)) is None:
+    if not (decimal_digits(left) and decimal_digits(right)):
         return None
     import pyarrow as pa
     from pyarrow import compute
@@ -116,6 +116,7 @@ def arrow_math(left: Any, sign: str, right: Any) -> Any:
     names = {"+": "add", "-": "subtract", "*": "multiply", "==": "equal", "!=": "not_equal"}
     names |= {"<": "less", "<=": "less_equal", ">": "greater", ">=": "greater_equal"}
     (p, s), (q, t) = decimal_digits(left), decimal_digits(right)
+    common = common_digits(left, right)
     digits = (min(38, p + q), s + t) if sign == "*" else (min(38, common[0] + 1), common[1])
     if not 0 <= digits[1] <= 38:
         return None

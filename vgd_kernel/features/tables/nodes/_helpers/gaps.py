@@ -21,63 +21,13 @@ def allow_gaps(data: Any) -> Any:
         return result
     if not isinstance(data.dtype, np.dtype) or data.dtype.kind not in "iub":
         return data
-    return data.astype({"bool": "boolean", "uint64": "UInt64"}.get(data.dtype.name, "Int64"))
-
-
-def restore_types(result: Any, *sources: Any) -> Any:
-    """Give columns that have gained no empty cell the plain type that they had in the sources."""
-    for name, dtype in result.dtypes.items():
-        if dtype.kind in "iubf" and not isinstance(dtype, np.dtype):
-            before = [source[name].dtype for source in sources if name in source]
-            is_plain = before and all(isinstance(each, np.dtype) for each in before)
-            if is_plain and (dtype.kind == "f" or not result[name].hasnans):
-                is_same = len(set(before)) == 1
-                result[name] = result[name].astype(before[0] if is_same else dtype.numpy_dtype)
-    return result
-
-
-def common_type(*columns: Any) -> list[Any]:
-    """Return columns in types that can be combined without changing a value."""
-    filled = [column for column in columns if column.count()]
-    if not filled or len({column.dtype for column in columns}) == 1:
-        return list(columns)
-    empty = allow_gaps(filled[0].head(0)).reset_index(drop=True)
-    parts = [
-        allow_gaps(each) if each.count() else empty.reindex(range(len(each))).set_axis(each.index)
-        for each in columns
-    ]
-    kinds = {part.dtype.kind for part in parts}
-    integers = [column for column in filled if column.dtype.kind in "iu"]
-    if len(kinds) > 1 and any(each.max() > 2**53 or each.min() < -(2**53) for each in integers):
-        return [part.astype(object) for part in parts]
-    if kinds == {"M"} and all(part.dt.tz is not None for part in parts):
-        return [part.dt.tz_convert(parts[0].dt.tz) for part in parts]
-    return parts
-
-
-def append_rows(*tables: Any) -> Any:
-    """Return tables one below the other, with their columns matched by name."""
-    columns = {}
-    for name in dict.fromkeys(name for table in tables for name in table.columns):
-        parts = [t[name] if name in t else pd.Series(np.nan, index=t.index) for t in tables]
-        columns[name] = pd.concat(common_type(*parts), ignore_index=True)
-    return restore_types(pd.DataFrame(columns, copy=False), *(t for t in tables if len(t)))
+    return data.astype(pd.array(np.empty(0, data.dtype)).dtype)
 
 
 def unstack_cells(cells: Any) -> Any:
     """Turn the last level of the index into columns."""
     wide = allow_gaps(cells).unstack()
     return wide if wide.size > len(cells) else wide.astype(cells.dtype)
-
-
-def melt_columns(table: Any, id_vars: list[str], value_vars: Any = None, **names: str) -> Any:
-    """Turn columns into rows."""
-    chosen = value_vars or list(table.columns.drop(id_vars))
-    result = table.melt(id_vars, chosen, **names)
-    if table[chosen].dtypes.nunique() > 1:
-        parts = [table[name].to_frame("value") for name in chosen]
-        result[names["value_name"]] = append_rows(*parts)["value"]
-    return result
 
 
 def make_table(data: Any) -> Any:
@@ -121,13 +71,6 @@ def parse_numbers(values: Any) -> Any:
     return allow_gaps(filled).reindex(range(len(values))).set_axis(values.index)
 
 
-def drop_fractions(values: Any) -> Any:
-    """Return floats as integers if all of them are whole."""
-    filled = values.dropna()
-    is_whole = ((filled == filled.round()) & (filled.abs() < 2**53)).all()
-    return values.astype("Int64") if is_whole else values
-
-
 def nan_as_empty(values: Any) -> Any:
     """Turn NaN into an empty cell; the nullable types of pandas 2 treat it as a value."""
     if isinstance(values.dtype, np.dtype) or values.dtype.kind != "f":
@@ -143,15 +86,10 @@ def keep_integers(values: Any) -> Any:
 
 __all__ = (
     "allow_gaps",
-    "append_rows",
-    "common_type",
-    "drop_fractions",
     "keep_integers",
     "make_table",
-    "melt_columns",
     "nan_as_empty",
     "parse_csv",
     "parse_numbers",
-    "restore_types",
     "unstack_cells",
 )

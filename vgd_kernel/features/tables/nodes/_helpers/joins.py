@@ -8,13 +8,11 @@ import numpy as np
 import pandas as pd
 
 from vgd_kernel.features.tables.nodes._helpers.arithmetic import to_decimal
-from vgd_kernel.features.tables.nodes._helpers.gaps import (
-    allow_gaps,
-    append_rows,
-    common_type,
-    parse_numbers,
-)
+from vgd_kernel.features.tables.nodes._helpers.common_types import append_rows, common_type
+from vgd_kernel.features.tables.nodes._helpers.decimals import is_arrow_decimal
+from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps, parse_numbers
 from vgd_kernel.features.tables.nodes._helpers.notation import iso_dates, plain_numbers
+from vgd_kernel.features.tables.nodes._helpers.strings import plain_keys, spell_cells
 from vgd_kernel.features.tables.nodes._helpers.times import parse_times
 
 
@@ -40,7 +38,7 @@ def key_text(values: Any, ignore: Any = ()) -> Any:
     if values.dtype.kind not in "iu" and key_kind(values) == "number":
         cells = [None if pd.isna(value) else f"{to_decimal(value):zf}" for value in values]
         return trim_zeros(pd.Series(cells, index=values.index, dtype="string"))
-    texts = values if isinstance(values.dtype, pd.StringDtype) else values.astype("string")
+    texts = values if isinstance(values.dtype, pd.StringDtype) else spell_cells(values)
     if "spaces" in ignore:
         texts = texts.str.replace("[\\s\u00a0\u202f]+", "", regex=True).str.strip()
         texts = texts.mask(texts.isin([""]))
@@ -51,7 +49,9 @@ def key_text(values: Any, ignore: Any = ()) -> Any:
 
 def key_pair(first: Any, second: Any, ignore: Any = ()) -> list[Any]:
     """Return two key columns in one type, in which different keys are still different."""
-    pair = [each.astype(object) if each.dtype == "category" else each for each in (first, second)]
+    if first.dtype == second.dtype and is_arrow_decimal(first):
+        return [first, second]
+    pair = [x.astype(object) if x.dtype == "category" else plain_keys(x) for x in (first, second)]
     pair = [
         each.infer_objects()
         if each.dtype == object and pd.api.types.infer_dtype(each) == "integer" and not each.hasnans
@@ -76,9 +76,8 @@ def key_pair(first: Any, second: Any, ignore: Any = ()) -> list[Any]:
     if "text" in kinds:
         return [key_text(each, ignore) for each in pair]
     if kinds == {"number"} and {each.dtype.kind for each in pair} not in ({"i"}, {"u"}, {"f"}):
-        if any(each.dtype.kind == "O" for each in common_type(*pair)):
-            return [key_text(each) for each in pair]
-        return [each.astype("float64") for each in pair]
+        same = common_type(*pair)
+        return [key_text(each) for each in pair] if same[0].dtype.kind == "O" else same
     return pair
 
 
@@ -149,9 +148,12 @@ def join_rows(left: Any, right: Any, on: list[str], how: str, ignore: Any = ()) 
         keyless = right_keys.loc[right_keys.isna().any(axis=1), ["right"]]
         pairs = pd.concat([pairs[["left", "right"]], keyless], ignore_index=True)
     result = take_rows(left, pairs["left"])
-    for name in on if pairs["left"].hasnans else ():
+    for name in on if how in ("right", "outer") else ():
         sides = [left[name], right[name]]
-        if {key_kind(side) for side in sides if side.count()} == {"text", "number"}:
+        kinds = {key_kind(side) for side in sides if side.count()}
+        if not pairs["left"].hasnans and (len(kinds) > 1 or sides[0].dtype == sides[1].dtype):
+            continue
+        if kinds == {"text", "number"}:
             sides = [key_text(side) for side in sides]
         both = append_rows(*(side.to_frame(name) for side in sides))
         result[name] = take_rows(both, pairs["left"].fillna(pairs["right"] + len(left)))[name]

@@ -105,6 +105,8 @@ def text_rank(values: Any, ignore_case: bool = False, strays: int = 1) -> Any:
         strays, texts = 1 if has_letter_codes(words) else strays, plain_numbers(words)
         numbers = as_decimals(texts) if has_codes(texts) else parse_numbers(texts)
         ranks = numbers.factorize(sort=True)[0]
+        if has_codes(texts):  # 007 and 7 differ
+            ranks = np.where(ranks < 0, -1, ranks * len(words) + words.factorize(sort=True)[0])
     else:
         ranks = dictionary_ranks(words, ignore_case)
     if strays and (is_stray := (ranks < 0) & words.str.strip().ne("").to_numpy(bool)).any():
@@ -174,7 +176,7 @@ def comparable_text(values: Any) -> Any:
     if kind == "number" and not (has_codes(values) or has_letter_codes(values)):
         return parse_numbers(plain_numbers(values))
     ranks = text_rank(values, strays=0)
-    order = ranks.set_axis(values).dropna().sort_values(kind="stable").index.unique()
+    order = ranks.set_axis(values).dropna().sort_index().sort_values(kind="stable").index.unique()
     return values.where(ranks.notna()).astype(pd.CategoricalDtype(order, ordered=True))
 
 

@@ -42,6 +42,8 @@ def for_json(cell: Any) -> Any:
         return {str(key): for_json(item) for key, item in cell.items()}
     if isinstance(cell, list | tuple | set):
         return [for_json(item) for item in cell]
+    if type(cell) is datetime.date:
+        return cell.isoformat()
     if isinstance(cell, datetime.date) and not pd.isna(cell):
         unit: Any = "nanoseconds" if getattr(cell, "nanosecond", 0) else "microseconds"
         return pd.Timestamp(cell).isoformat(timespec=unit).replace("+00:00", "Z")
@@ -71,9 +73,34 @@ def spell_cell(cell: Any) -> Any:
 
 
 def spell_cells(values: Any) -> Any:
-    """Apply `spell_cell` to the filled cells of a column."""
-    cells = as_objects(values.to_frame()).iloc[:, 0].to_numpy(object, na_value=None)
-    return pd.Series(list(map(spell_cell, cells)), values.index, dtype=object)
+    """Return a column as strings, each of which depends on its own value alone.
+
+    pandas would write 1 or 1.0, and a day or its midnight, depending on the other rows.
+    """
+    if values.dtype.kind == "O" and values.dtype != "category" and not is_strings(values):
+        cells = as_objects(values.to_frame()).iloc[:, 0].to_numpy(object, na_value=None)
+        values = pd.Series(list(map(spell_cell, cells)), values.index, dtype=object)
+    texts = values.astype("string")
+    if values.dtype.kind == "f":
+        is_whole = ((values == values.round()) & (values.abs() < 2**53)).fillna(False).astype(bool)
+        return texts.mask(is_whole, values.where(is_whole).astype("Int64").astype("string"))
+    if values.dtype.kind in "Mm":
+        zeros = r"(?:\.0+|(\.(?:\d{3})+?)(?:000)+)([-+]|$)"
+        texts = texts.str.replace(zeros, r"\1\2", regex=True)
+        return texts.str.replace(r" \+?00:00:00$", "", regex=True)
+    return texts
+
+
+def plain_keys(data: Any) -> Any:
+    """Return a column or table with Arrow's lists and structs as text, which pandas can group."""
+    if isinstance(data, pd.DataFrame):
+        return pd.DataFrame({name: plain_keys(each) for name, each in data.items()}, copy=False)
+    return spell_cells(data) if is_nested(data) else data
+
+
+def is_nested(values: Any) -> bool:
+    """Return whether a column has Arrow's lists, structs or maps."""
+    return bool(getattr(getattr(values.dtype, "pyarrow_dtype", None), "num_fields", 0))
 
 
 def split_rows(table: Any, name: str, cells: Any, separator: str | None = None) -> Any:
@@ -88,4 +115,12 @@ def split_rows(table: Any, name: str, cells: Any, separator: str | None = None) 
     return rows
 
 
-__all__ = ("as_strings", "is_strings", "spell_cells", "split_rows", "text_is_object")
+__all__ = (
+    "as_strings",
+    "is_nested",
+    "is_strings",
+    "plain_keys",
+    "spell_cells",
+    "split_rows",
+    "text_is_object",
+)

@@ -22,6 +22,7 @@ from vgd_kernel.features.tables.nodes._helpers.decimals import (
     is_arrow_decimal,
 )
 from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps
+from vgd_kernel.features.tables.nodes._helpers.strings import plain_keys
 
 
 def add_up(values: Any, groups: Any, running: bool = False) -> Any:
@@ -32,6 +33,8 @@ def add_up(values: Any, groups: Any, running: bool = False) -> Any:
         return grouped.cumsum() if running else grouped.sum()
 
     kind = values.dtype.kind
+    if kind in "iu" and values.dtype.itemsize < 8:  # pandas widens only if a sum needs it
+        values = values.astype("int64" if isinstance(values.dtype, np.dtype) else "Int64")
     if kind == "f":
         totals = add(values)
         return clean_sum(totals, add(values.abs()) if (values < 0).any() else totals)
@@ -107,8 +110,12 @@ def summarize_groups(table: Any, keys: list[str], /, **columns: Any) -> Any:
     """Aggregate like groupby(keys).agg(name=(column, function)), with exact sums."""
     result, codes = pd.DataFrame(index=range(1)), np.zeros(len(table), "int8")
     if keys:
-        grouped = table.groupby(keys, dropna=False, observed=True)
+        grouped = plain_keys(table[keys]).groupby(keys, dropna=False, observed=True)
         result, codes = grouped.size().index.to_frame(index=False), grouped.ngroup().to_numpy()
+        for key in (key for key in keys if isinstance(table[key].dtype, pd.ArrowDtype)):
+            rows = np.zeros(len(result), "int64")
+            rows[codes] = np.arange(len(codes))
+            result[key] = table[key].array.take(rows)
     groups: Any = pd.Categorical.from_codes(codes, result.index)
     for name, (source, function, *arguments) in columns.items():
         values = pd.Series(codes) if function == "size" else table[source]
@@ -129,6 +136,7 @@ def summarize_groups(table: Any, keys: list[str], /, **columns: Any) -> Any:
             is_filled = values.notna().to_numpy()
             cells = values[is_filled].groupby(codes[is_filled]).agg(function).reindex(result.index)
         else:
+            values = plain_keys(values) if function == "nunique" else values
             cells = values.groupby(groups, observed=False).agg(function, *arguments)
         if function == "count":  # which is in Arrow's type for Arrow's columns
             cells = cells.astype("int64") if isinstance(cells.dtype, pd.ArrowDtype) else cells
@@ -136,9 +144,15 @@ def summarize_groups(table: Any, keys: list[str], /, **columns: Any) -> Any:
     return result
 
 
+def group_numbers(keys: Any) -> Any:
+    """Return the number of each row's group."""
+    grouped = plain_keys(keys).groupby(list(keys), dropna=False, observed=True, sort=False)
+    return grouped.ngroup().to_numpy()
+
+
 def fill_groups(values: Any, keys: Any, method: str) -> Any:
     """Fill empty cells from the rows that have the same keys; empty keys are a group too."""
-    groups = keys.groupby(list(keys), dropna=False, observed=True, sort=False).ngroup().to_numpy()
+    groups = group_numbers(keys)
     grouped = values.groupby(groups)
     if method in ("ffill", "bfill"):
         return grouped.transform(method)
@@ -175,7 +189,7 @@ def over_window(
     """Return a value for each row from the rows of its group; order has (column, ascending)."""
     keys: Any = pd.DataFrame({0: np.zeros(len(table), "int64")})
     if by:
-        keys[0] = table.groupby(by, dropna=False, observed=True, sort=False).ngroup().to_numpy()
+        keys[0] = group_numbers(table[by])
     for at, (column, _) in enumerate(order, 1):
         keys[at] = column.array
     ascending = [True, *(ascends for _, ascends in order)]

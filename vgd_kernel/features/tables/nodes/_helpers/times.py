@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps, restore_types
+from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps
 
 _COMMON_ZONES = (
     "Europe/Berlin", "Europe/London", "Europe/Athens", "America/New_York", "America/Chicago",
@@ -152,7 +152,7 @@ def fill_periods(table: Any, keys: list[str], period: str, zeros: Any, carry: bo
             result.loc[is_new, name] = pd.Timedelta(0) if table[name].dtype.kind == "m" else 0
         elif not carry:
             result[name] = result[name].mask(is_new)
-    return restore_types(result, table)
+    return result.astype({x: own for x, own in table.dtypes.items() if not result[x].hasnans})
 
 
 __all__ = (

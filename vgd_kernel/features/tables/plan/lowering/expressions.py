@@ -265,13 +265,13 @@ class Translator:
         if (source := method(*terms, **named)) is None:
             return None
         self.is_row_wise &= path in ROW_WISE
-        self._check_range(path, terms)
+        self._check_range(path, terms, kind)
         if path in ("min", "max") and kind.is_temporal():  # pandas' NaT has no unit and no zone
             is_empty = terms[0].exact.count() == 0
             self.checks.append(refuse_if(is_empty, "A column of dates or durations is empty."))
         return Term(value, source.cast(kind))
 
-    def _check_range(self, path: str, terms: list[Term]) -> None:
+    def _check_range(self, path: str, terms: list[Term], result: pl.DataType) -> None:
         """Leave numbers to pandas that are too large for the translation of a method."""
         sizes, kind = terms[0].exact.cast(pl.Float64).abs(), terms[0].dtype.kind
         reason = "Its numbers have more digits than a float can hold."
@@ -284,6 +284,9 @@ class Translator:
         elif path == "round_decimal" and kind == "f":
             is_long = (sizes * 10.0 ** terms[1].value >= 1e14) & sizes.is_finite()
             self.checks.append(refuse_if(is_long.sum(), reason))
+        elif path == "as_type" and result.is_float() and kind in "iO":
+            limit = 10.0 ** (15 - getattr(terms[0].type, "scale", 0))
+            self.checks.append(refuse_if((sizes >= limit).sum(), reason))
         elif path == "compare_exactly" and kind != terms[2].dtype.kind:
             is_tied = (sizes >= 2.0**53) & sizes.is_close(terms[2].exact.cast(pl.Float64).abs())
             self.checks.append(refuse_if(is_tied.sum(), reason))

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-import numpy as np
 import pandas as pd
 import polars as pl
 
@@ -39,6 +38,7 @@ from vgd_kernel.features.tables.plan.lowering.query import (
     Evidence,
     NotLowered,
     Query,
+    refuse_if,
 )
 from vgd_kernel.features.tables.plan.lowering.reference import TABLE
 from vgd_kernel.features.tables.plan.lowering.terms import Term
@@ -147,32 +147,15 @@ def _correlation(first: pl.Expr, second: pl.Expr) -> _Aggregate:
     )
 
 
-def fitted_sums(source: Query, dtypes: Mapping[str, Any]) -> Query:
-    """Return integer sums in 64 bits; pandas keeps a smaller dtype only if all of them fit."""
-    counts = {
-        name: (~pl.col(name).is_between(limits.min, min(limits.max, 2**63 - 1))).sum()
-        for name, dtype in dtypes.items()
-        for limits in [np.iinfo(dtype.name.lower())]
-    }
-
-    def judge(evidence: Evidence) -> list[str]:
-        for name in (name for name, count in evidence.counts.items() if count):
-            if dtypes[name].itemsize == 8:
-                raise NotLowered(OVERFLOW)
-            evidence.retyped[name] = _in_64_bits
-        return []
-
+def fitted_sums(source: Query, names: list[str]) -> Query:
+    """Return integer sums in 64 bits, or leave them to pandas."""
+    overflows = pl.sum_horizontal((~pl.col(names).is_between(-(2**63), 2**63 - 1)).sum())
     return Query(
-        lambda table: table.with_columns(pl.col(list(counts)).cast(pl.Int64, strict=False)),
+        lambda table: table.with_columns(pl.col(names).cast(pl.Int64, strict=False)),
         [source],
-        reads=frozenset(dtypes),
-        may_retype=dict.fromkeys(dtypes, _in_64_bits),
-        checks=[Check(lambda _, table: table.select(**counts), judge)],
+        reads=frozenset(names),
+        checks=[refuse_if(overflows, OVERFLOW)],
     )
-
-
-def _in_64_bits(dtype: Any) -> str:
-    return f"{dtype.name.rstrip('123468')}64"
 
 
 def lower_group(step: GroupRows, source: Query, *, result: pd.DataFrame) -> Query:
@@ -182,7 +165,7 @@ def lower_group(step: GroupRows, source: Query, *, result: pd.DataFrame) -> Quer
     if not aggregations:
         return source
     keys = [cells(probe, name) for name in names]
-    parts, merges, columns, sums = [], [], [], {}
+    parts, merges, columns, sums = [], [], [], []
     for name, aggregation in aggregations.items():
         aggregate = _aggregate(probe, aggregation)
         labels = [f"{HIDDEN}{name} {at}" for at in range(len(aggregate.parts))]
@@ -190,7 +173,7 @@ def lower_group(step: GroupRows, source: Query, *, result: pd.DataFrame) -> Quer
         merges += [aggregate.merge(pl.col(label)) for label in labels if aggregate.merge]
         column, dtype = aggregate.finish(*map(pl.col, labels)).alias(name), result[name].dtype
         if aggregation.function == "sum" and dtype.kind in "iu":
-            sums[name] = dtype
+            sums.append(name)
         elif (kind := polars_type(dtype)) is not None:
             column = column.cast(kind)
         columns.append(column)

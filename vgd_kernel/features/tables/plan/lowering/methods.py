@@ -55,6 +55,14 @@ def _astype(column: Term, dtype: Term) -> pl.Expr | None:
     return column.exact if source in (target, pl.Boolean) or source.is_integer() else None
 
 
+def _as_type(column: Term, dtype: Term) -> pl.Expr | None:
+    target = polars_type(pd.api.types.pandas_dtype(dtype.value))
+    if isinstance(own := column.type, pl.Datetime) and isinstance(target, pl.Datetime):
+        may_overflow = target.time_unit == "ns" != own.time_unit and column.source is not None
+        return None if may_overflow or own.time_zone != target.time_zone else column.raw
+    return column.exact
+
+
 def _isin(column: Term, items: Term) -> pl.Expr | None:
     kind, values = column.type, items.value
     if kind.is_temporal() or any(pd.isna(each) for each in values):
@@ -110,10 +118,17 @@ def _floats(column: Term) -> pl.Expr:
     return column.exact.cast(column.type).cast(pl.Float64)
 
 
+def _widened(column: Term) -> pl.Expr:
+    """Return decimals with room for a further digit, and other numbers as they are."""
+    kind = column.type
+    return (
+        column.raw.cast(pl.Decimal(38, kind.scale)) if isinstance(kind, pl.Decimal) else column.raw
+    )
+
+
 def _round(column: Term, digits: Term) -> pl.Expr | None:
-    if digits.value >= 0 and column.dtype != object and isinstance(kind := column.type, pl.Decimal):
-        wide = column.raw.cast(pl.Decimal(38, kind.scale))
-        return wide.round(digits.value, "half_away_from_zero")
+    if digits.value >= 0 and column.dtype != object and column.type.is_decimal():
+        return _widened(column).round(digits.value, "half_away_from_zero")
     if digits.value < 0 or column.dtype.kind not in "if":
         return None
     return round_half_up(column.raw, digits.value) if column.type.is_float() else column.raw
@@ -136,16 +151,18 @@ def _mean(floats: pl.Expr) -> pl.Expr:
 
 ROW_WISE: dict[str, Method] = {
     "astype": _astype,
+    "as_type": _as_type,
+    "spell_cells": lambda x: _astype(x, Term("string")),
     "abs": lambda x: x.raw.abs(),
     "isna": lambda x: x.exact.is_null(),
     "notna": lambda x: x.exact.is_not_null(),
     "isin": _isin,
-    "fillna": lambda x, y: x.exact if x.dtype == "int64" else pl.coalesce(x.exact, y.exact),
+    "fillna": lambda x, y: pl.coalesce(x.exact, y.exact),
     "where": _where,
     "mask": lambda x, condition, other=_EMPTY: _where(other, condition, x),
     "np.where": lambda condition, then, other: _where(then, condition, other),
-    "round_down": lambda x: x.raw.floor(),
-    "round_up": lambda x: x.raw.ceil(),
+    "round_down": lambda x: _widened(x).floor(),
+    "round_up": lambda x: _widened(x).ceil(),
     "np.sqrt": lambda x: _floats(x).sqrt(),
     "pd.to_datetime": _from_objects("date", lambda dates: dates),
     "parse_times": _from_objects("date", lambda dates: dates),
@@ -202,7 +219,7 @@ IN_BATCHES = frozenset(
     exp log log10 isin to_timedelta str upper title casefold contains count extract get split
     replace zfill dt strftime normalize tz_localize total_seconds
     add_days add_months compare_exactly decimal_math float_divmod key_text number_text round_decimal
-    is_among make_dates
+    is_among make_dates spell_cells
     """.split()  # noqa: SIM905 - a list would take a line for each
 )
 """Row-wise methods and helpers that polars lacks or does differently: pandas runs each batch."""

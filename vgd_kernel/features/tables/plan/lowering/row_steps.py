@@ -37,7 +37,7 @@ from vgd_kernel.model.python.syntax import parse_python
 def lower_code(step: TableStep, source: Query) -> Query:
     """Return the query for a step whose code does not depend on the rows."""
     query, probe = source, parsable(step, source.sample)
-    lines = code_of(step, probe)
+    lines = code_of(step, probe, warnings := [])
     if any(".assign(" in line for line in lines):
         query = _finding_gaps(step, source, "".join(lines))
     for at, line in enumerate(lines):
@@ -45,6 +45,9 @@ def lower_code(step: TableStep, source: Query) -> Query:
             result = evaluate(lines[at - 1], {TABLE: probe})
             probe = parsable(step, make_probe(result, result.columns, origins=[probe]))
         query = translate(line, query, probe)
+    if warnings and (warnings := step.apply(source.sample.head(0))[1]):  # whatever the rows are
+        check = Check(lambda table, _: table.head(0).select(pl.len()), lambda _: warnings)
+        query = Query(lambda table: table, [query], checks=[check])
     return query
 
 

@@ -74,7 +74,7 @@ def lower_window(step: Window, source: Query) -> Query:
         translator.checks.append(refuse_infinite(values.raw))
     result = replace(result, checks=[*checks, *translator.checks])
     if step.function == "running sum" and values.dtype.kind in "iub":
-        return fitted_sums(result, {name: translator.value(call).dtype})
+        return fitted_sums(result, [name])
     return result
 
 
