@@ -28,6 +28,7 @@ import community.command
 import community.costs
 import companion.command
 import conformance.command
+import cost.command
 import engine.command
 import jobs.command
 import kube.command
@@ -77,6 +78,7 @@ GOALS = {
     "real series": series.command,
     "backup": backup.command,
     "tables": tables.command,
+    "fixed cost": cost.command,
 }
 """What rows with goals are about, to what names its parts."""
 PARTS = (

@@ -1,0 +1,1 @@
+"""The fixed costs of scripts, commands and servers."""

@@ -1,0 +1,17 @@
+"""The parts of the benchmark of fixed costs."""
+
+from __future__ import annotations
+
+from goals import Measure
+
+from cost import scripts, servers
+
+PARTS: dict[str, Measure] = {
+    "cost-script": scripts.script_rows,
+    "cost-start": servers.start_rows,
+    "cost-idle": servers.idle_rows,
+    "cost-deploying": servers.deploying_rows,
+    "cost-jupyter": servers.jupyter_rows,
+}
+
+ABOUT = "CPU time with child processes, on {machine[cpu]}, {machine[cores]} cores."

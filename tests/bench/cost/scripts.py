@@ -1,0 +1,104 @@
+"""The CPU time of a whole script beside the same job in pandas, start-up included."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from goals import NO_GOAL, Row, middle_of
+
+FLOW = """
+import sys
+from vgd_kernel import Flow, col
+
+flow = Flow("monthly")
+(
+    flow.read_table(sys.argv[1])
+    .filter_rows("qty > 2")
+    .add_column("rev", "qty * price * (1 - coalesce(discount, 0))")
+    .dates_and_text("ordered_at", action="period", period="month", to="month")
+    .group_rows("month", "region", rev=col("rev").sum(), orders=col.count())
+    .write_table("flow.csv")
+)
+with flow.run() as run:
+    run.wait(600)
+"""
+PANDAS = """
+import sys
+import pandas as pd
+
+file = sys.argv[1]
+df = pd.read_csv(file, parse_dates=["ordered_at"]) if ".csv" in file else pd.read_parquet(file)
+df = df[df.qty > 2].copy()
+df["rev"] = df.qty * df.price * (1 - df.discount.fillna(0))
+df["month"] = df.ordered_at.dt.to_period("M").dt.start_time
+sums = df.groupby(["month", "region"]).agg(rev=("rev", "sum"), orders=("rev", "size"))
+sums.to_csv("pandas.csv")
+"""
+
+
+def environment(folder: Path) -> dict[str, str]:
+    """Return the variables of a user who has nothing stored yet, and whose bytecode is cached."""
+    variables = {name: text for name, text in os.environ.items() if not name.startswith("VGD_")}
+    variables.pop("PYTHONDONTWRITEBYTECODE", None)
+    return variables | {"HOME": str(folder / "home")}
+
+
+def cpu_of(command: Sequence[str | Path], folder: Path) -> float:
+    """Return the CPU seconds of a command and of the processes that it waits for."""
+    process = subprocess.Popen(
+        command, cwd=folder, env=environment(folder), stdout=subprocess.DEVNULL
+    )
+    _, status, usage = os.wait4(process.pid, 0)
+    process.returncode = os.waitstatus_to_exitcode(status)
+    assert process.returncode == 0, command
+    return usage.ru_utime + usage.ru_stime
+
+
+def ratio_rows(
+    name: str, goal: float, ours: Sequence[float], peer: str, theirs: Sequence[float]
+) -> Iterator[Row]:
+    yield middle_of(name, "s", NO_GOAL, ours)
+    ratios = [our / their for our, their in zip(ours, theirs, strict=True)]
+    yield middle_of(f"{name}, against {peer}", "times", goal, ratios)
+
+
+def _write_orders(file: Path, count: int) -> None:
+    import numpy as np
+    import pandas as pd
+
+    random = np.random.default_rng(1)
+    minutes = pd.to_timedelta(random.integers(0, 500_000, count), unit="min")
+    orders = pd.DataFrame(
+        {
+            "ordered_at": pd.Timestamp("2023-01-01") + minutes,
+            "region": random.choice(["north", "south", "east", "west"], count),
+            "qty": random.integers(1, 10, count),
+            "price": random.integers(100, 10_000, count) / 100,
+            "discount": random.choice([0.05, 0.1, np.nan], count),
+        }
+    )
+    orders.to_csv(file, index=False) if file.suffix == ".csv" else orders.to_parquet(file)
+
+
+def script_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Read, filter, group and write a small CSV file and a large Parquet file."""
+    import pandas as pd
+
+    sizes = [("orders.csv", 1000, 1.5), ("orders.parquet", 2_000_000, 1.0)]
+    for file, count, goal in sizes[: 1 if quick else 2]:
+        with tempfile.TemporaryDirectory() as name:
+            folder = Path(name)
+            _write_orders(folder / file, count)
+            laps = [
+                [cpu_of([sys.executable, "-c", code, file], folder) for code in (FLOW, PANDAS)]
+                for _ in range(repetitions + 1)  # the first compiles the bytecode
+            ]
+            ours, theirs = (pd.read_csv(folder / x).rev.sum() for x in ("flow.csv", "pandas.csv"))
+            assert abs(ours / theirs - 1) < 1e-9, (ours, theirs)
+        flow_s, pandas_s = zip(*laps[1:], strict=True)
+        yield from ratio_rows(f"a script on {count:,} rows", goal, flow_s, "pandas", pandas_s)

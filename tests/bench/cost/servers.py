@@ -1,0 +1,158 @@
+"""The CPU time and memory of servers, with their child processes, and of commands."""
+
+from __future__ import annotations
+
+import contextlib
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.request
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+from unittest import mock
+
+import psutil
+from goals import NO_GOAL, Row, middle_of, single
+from nodered.install import install
+from nodered.runtimes import NodeRed
+from ports import free_port
+from waiting import wait_until
+
+from cost.scripts import cpu_of, environment, ratio_rows
+from vgd_kernel.services.client import Client
+
+VGD = Path(sys.executable).with_name("vgd")
+TOKEN = "bench"
+IDLE_S = 60
+"""Each flow handles one message in this time."""
+
+
+class Server:
+    """A server process that has answered its first request."""
+
+    def __init__(self, process: psutil.Process, folder: Path) -> None:
+        self._process, self.folder = process, folder
+
+    def _family(self) -> list[psutil.Process]:
+        return [self._process, *self._process.children(recursive=True)]
+
+    def cpu_s(self) -> float:
+        return float(sum(sum(each.cpu_times()[:4]) for each in self._family()))
+
+    def memory_mb(self) -> float:
+        """Return the proportional set size, which counts shared pages once."""
+        return float(sum(each.memory_full_info().pss for each in self._family())) / 1e6
+
+    def idle_percent(self, seconds: float) -> float:
+        time.sleep(seconds / 4)  # work that follows a change is not idle cost
+        before_s = self.cpu_s()
+        time.sleep(seconds)
+        return 100 * (self.cpu_s() - before_s) / seconds
+
+
+@contextlib.contextmanager
+def _started(command: Sequence[str | Path], url: str) -> Iterator[Server]:
+    with tempfile.TemporaryDirectory(prefix="vgd-bench-") as name:
+        folder = Path(name)
+        variables = environment(folder) | {"JUPYTER_TOKEN": TOKEN, "VGD_ADMIN_TOKEN": TOKEN}
+        variables["VGD_HTTP_PORT"] = str(free_port())
+        with (folder / "log").open("wb") as log:
+            process = subprocess.Popen(command, cwd=folder, env=variables, stdout=log, stderr=log)
+        request = urllib.request.Request(url, headers={"Authorization": f"Bearer {TOKEN}"})
+        try:
+            wait_until(lambda: urllib.request.urlopen(request).read(), url, despite=(OSError,))
+            yield Server(psutil.Process(process.pid), folder)
+        finally:
+            process.terminate()
+            process.wait()
+
+
+def _serve() -> contextlib.AbstractContextManager[Server]:
+    port = free_port()
+    url = f"http://127.0.0.1:{port + 1}/vgd/api/deployments"  # the later of its two APIs
+    return _started([VGD, "serve", "--port", str(port)], url)
+
+
+def _flow(number: int) -> list[dict[str, Any]]:
+    tab, code = f"t{number}", "msg.payload = [msg.payload].map(x => x / 1000);\nreturn msg;"
+    inject = {"repeat": str(IDLE_S), "props": [{"p": "payload"}], "payloadType": "date"}
+    return [
+        {"id": tab, "type": "tab", "label": tab},
+        {"id": "a", "z": tab, "type": "inject", "wires": [["b"]], **inject},
+        {"id": "b", "z": tab, "type": "function", "outputs": 1, "func": code, "wires": [["c"]]},
+        {"id": "c", "z": tab, "type": "debug", "wires": []},
+    ]
+
+
+@contextlib.contextmanager
+def _client(server: Server) -> Iterator[Client]:
+    """Connect as a script in the server's folder would."""
+    variables = mock.patch.dict("os.environ", environment(server.folder), clear=True)
+    with variables, contextlib.chdir(server.folder):
+        yield Client.connect({}, near=Path.cwd())
+
+
+def start_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Start ``vgd serve`` and Node-RED, and run commands."""
+    ours, theirs, installation = [], [], install()
+    for _ in range(repetitions + 1):
+        with _serve() as server:
+            ours.append(server.cpu_s())
+        with NodeRed([], installation) as peer:
+            theirs.append(peer.cpu_s())
+    yield from ratio_rows("vgd serve, to its first answer", 1.5, ours[1:], "Node-RED", theirs[1:])
+    with _serve() as server, _client(server) as client:
+        client.deploy("f0", _flow(0))
+        for word, goal in (("--help", 10), ("ps", 20)):
+            commands = [VGD, word], [sys.executable, "-c", "pass"]
+            laps = [[cpu_of(x, server.folder) for x in commands] for _ in range(repetitions + 1)]
+            vgd_s, python_s = zip(*laps[1:], strict=True)
+            yield from ratio_rows(f"vgd {word}", goal, vgd_s, "python -c pass", python_s)
+
+
+def idle_rows(_: int, /, *, quick: bool) -> Iterator[Row]:
+    """Measure a server with one nearly idle flow, and with 200."""
+    seconds, many = (2, 5) if quick else (IDLE_S, 200)
+    with _serve() as server, _client(server) as client:
+        client.deploy("f0", _flow(0))
+        yield single("an idle server with one flow", "% of a core", 1, server.idle_percent(seconds))
+        yield single("its memory", "MB", 300, server.memory_mb())
+        for number in range(1, many):
+            client.deploy(f"f{number}", _flow(number))
+        percent = server.idle_percent(seconds)
+        yield single(f"{many} nearly idle deployments", "% of a core", 5, percent)
+        yield single("their memory", "MB", NO_GOAL, server.memory_mb())
+
+
+def deploying_rows(_: int, /, *, quick: bool) -> Iterator[Row]:
+    """Deploy 1,000 flows one by one, each time waiting until it runs."""
+    step = 1 if quick else 100
+    with _serve() as server, _client(server) as client:
+        client.deploy("first", _flow(0))  # starts the workers
+        used_s = [server.cpu_s()]
+        for number in range(10 * step):
+            client.deploy(f"f{number}", _flow(number))
+            if (number + 1) % step == 0:
+                used_s.append(server.cpu_s())
+    yield single(f"deploying {10 * step:,} flows one by one", "s", 15, used_s[-1] - used_s[0])
+    growth = (used_s[-1] - used_s[-2]) / max(used_s[1] - used_s[0], 0.01)
+    yield middle_of("the last tenth of them, against the first", "times", 1.2, [growth])
+
+
+def jupyter_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Start JupyterLab's server with the extension and without it."""
+
+    def costs(*, is_enabled: bool) -> tuple[float, float]:
+        port = free_port()
+        options = [f"--ServerApp.jpserver_extensions=vgd_server={is_enabled}"]
+        command = [sys.executable, "-m", "jupyterlab", "--allow-root", "--no-browser", *options]
+        with _started([*command, f"--port={port}"], f"http://127.0.0.1:{port}/api") as server:
+            time.sleep(0 if quick else 5)  # extensions continue to start after the first answer
+            return server.cpu_s(), server.memory_mb()
+
+    laps = [(costs(is_enabled=True), costs(is_enabled=False)) for _ in range(repetitions + 1)][1:]
+    name = "the unused extension in JupyterLab's server"
+    yield middle_of(f"{name}, CPU time", "s", 0.3, [on[0] - off[0] for on, off in laps])
+    yield middle_of(f"{name}, memory", "MB", 20, [on[1] - off[1] for on, off in laps])
