@@ -1,8 +1,10 @@
 """The history of real jobs and deployments, through the REST API."""
 
 import asyncio
+import contextlib
 import dataclasses
 import json
+import sqlite3
 from functools import partial
 
 import pytest
@@ -184,6 +186,21 @@ async def test_a_resumed_run_does_not_append_its_rows_again(jobs, jp_root_dir):
     resumed = await jobs.call("POST", "/jobs/{id}/runs", id=jobs.id, body=body, expect=202)
     assert (await jobs.end(resumed))["state"] == "succeeded"
     assert (jp_root_dir / "all.csv").read_text() == "n\n1\n"
+
+
+async def test_a_retry_of_failed_messages_does_not_empty_the_table_again(jobs, jp_root_dir):
+    with contextlib.closing(sqlite3.connect(jp_root_dir / "a.db", isolation_level=None)) as db:
+        db.executescript("CREATE TABLE t (n INT); CREATE UNIQUE INDEX one ON t (n)")
+        load = {"file": "a.db", "setup": "DELETE FROM t", "query": "INSERT INTO t VALUES (?)"}
+        entries = flow(
+            node("go", "inject", "each", payload="[1, 1, 2]", payloadType="json"),
+            node("each", "split", "load"), node("load", "sql", **load),
+        )  # fmt: skip
+        await jobs.add("a.flow.json", entries)
+        failed = await jobs.run()
+        db.execute("DROP INDEX one")
+        assert (await jobs.end(await jobs.retry(failed)))["state"] == "succeeded"
+        assert db.execute("SELECT n FROM t ORDER BY n").fetchall() == [(1,), (1,), (2,)]
 
 
 DUE = "2025-03-01T06:00"

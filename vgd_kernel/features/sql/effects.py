@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from vgd_kernel.features.sql.model import Database
-from vgd_kernel.features.sql.statements import Statement, parse_script, words_of
+from vgd_kernel.features.sql.statements import Script, Statement, parse_script, words_of
 
 _REPEATABLE = re.compile(
     r"alter|analyze|attach|checkpoint|comment|create|detach|drop|grant|install|lock|optimize|pragma"
     r"|refresh|reindex|rename|revoke|set|truncate|use|vacuum"
 )
 _COUNTED = frozenset({"insert", "replace", "update", "delete", "merge"})
+_LASTING = _COUNTED | {"alter", "call", "copy", "create", "do", "drop", "rename", "truncate"}
+_TEMPORARY = re.compile(r"^create (?:or replace )?temp(?:orary)? \w+ (?:if not exists )?(\S+)")
+_TARGET = re.compile(r"\b(?:table|view|macro|into|update|from|on) (?:if (?:not )?exists )?(\S+)")
 _ACCUMULATES = re.compile(  # SET n = n + 1
     r"""(?i)(?:\bset|\bupdate|,)\s*(?:\w+\.)?["`]?(\w+)["`]?\s*=(?=[^=;]*(?:[-+*/|(]|\bnot\b))"""
     r"(?:(?!\bwhere\b)[^=;])*?(?<![:\w])(?<!excluded\.)(?<!values\()\1\b"
@@ -53,7 +56,8 @@ class Effects:
 def effects_of(sql: str, database: Database) -> Effects:
     """Return the effects of a node's SQL, and the deletions of its setup."""
     effects, dialect = Effects(), database.dialect
-    for statement in parse_script(database.setup, dialect).statements:
+    setup = "" if database.is_resumed else database.setup
+    for statement in parse_script(setup, dialect).statements:
         _add_removals(effects, statement, dialect)
     if database.table:
         effects.written = {database.table.lower().rpartition(".")[2].replace(" ", "_")}
@@ -68,6 +72,18 @@ def effects_of(sql: str, database: Database) -> Effects:
         _add_removals(effects, statement, dialect)
         _add_writes(effects, statement, dialect)
     return effects
+
+
+def session_part(setup: Script) -> Script:
+    """Return the statements of a setup whose effect ends with the connection."""
+    texts = [_text(statement, setup.dialect) for statement in setup.statements]
+    temporary = {name for text in texts for name in _TEMPORARY.findall(text)}
+    statements = tuple(
+        statement
+        for statement, text in zip(setup.statements, texts, strict=True)
+        if statement.verb not in _LASTING or temporary & {*_TARGET.findall(text)[:1]}
+    )
+    return replace(setup, statements=statements)
 
 
 def _text(statement: Statement, dialect: str) -> str:

@@ -52,6 +52,7 @@ class Database:
         setup: Statements that run when it is opened.
         is_preview: Nothing is changed or created, and rows beyond the limit are omitted.
         is_dry_run: The setup is rolled back, and stops at the first irreversible statement.
+        is_resumed: An earlier attempt has run the setup, so only its session settings run again.
         is_confined: The SQL can access only this database; `Databases.open` sets it.
         is_file_granted: The guard has allowed `file`.
         readable: Further files that the guard has allowed confined DuckDB to read.
@@ -81,6 +82,7 @@ class Database:
     if_exists: IfExists = "append"
     exact_decimals: bool = False
     zone: str = ""
+    is_resumed: bool = False
 
     @property
     def address(self) -> str:

@@ -12,6 +12,7 @@ from functools import lru_cache
 from itertools import takewhile, zip_longest
 from typing import Any, Protocol, TypeVar
 
+from vgd_kernel.features.sql.effects import session_part
 from vgd_kernel.features.sql.functions import Fetch, ModelFunctions
 from vgd_kernel.features.sql.incoming import Bound, Incoming, quoted
 from vgd_kernel.features.sql.model import BulkError, Database, SqlError, read_only_error, too_slow
@@ -43,6 +44,7 @@ _DELETE_IDS = "DELETE FROM vgd_message_ids WHERE written_at < ?"
 
 _RACE = re.compile(r'write-write conflict on create|"pg_(type_typ|class_rel)name_nsp_index"')
 _SETS_ZONE = re.compile(r"(?i)\bSET\s+(\w+\s+)?TIME\s*ZONE\b")
+_UTC = ("UTC", "Etc/UTC", "+00:00")
 _NO_COLUMNS = "The incoming table is empty and has no columns. Send a DataFrame with its columns."
 _DELETES_AGAIN = (
     "DELETE runs for each incoming row, and has removed rows that this message had just written. "
@@ -247,6 +249,8 @@ class Session:
                     "The setup SQL contains placeholders, but it runs without parameters. Remove "
                     "them."
                 )
+            if database.is_resumed:
+                setup = session_part(setup)
             is_in_memory = not database.file and database.engine != "server"
             if database.is_dry_run:
                 self._dry_run(setup)
@@ -373,12 +377,13 @@ class Session:
 
     def _with_warnings(self, fetched: Fetched, message: Bound) -> Fetched:
         fetched.schema = self._schema
+        has_zone = any(zone not in _UTC for table in message.tables for zone in table.zones)
         columns = ((x.data, *pair) for x in message.tables for pair in enumerate(x.columns.items()))
         for rows, at, (name, type) in columns:
             if self.database.dialect == "postgresql" and len(name.encode()) > 63:
                 short = name.encode()[:63].decode(errors="ignore")
                 fetched.warnings.add(_CUT_NAME.format(name=name, short=short))
-            if self.database.dialect == "mysql" and type == "TIMESTAMPTZ":
+            if self.database.dialect == "mysql" and type == "TIMESTAMPTZ" and has_zone:
                 fetched.warnings.add(_NO_ZONE.format(name))
             is_text = self.database.dialect == "mysql" and type == "TEXT"
             if is_text and any(str(row[at]).endswith(" ") for row in rows):

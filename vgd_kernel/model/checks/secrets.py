@@ -78,13 +78,15 @@ def check_secrets(view: View) -> Iterator[Problem]:
                 )
             elif field not in seen:
                 seen.add(field)
+                is_credential = field.startswith("credentials")
+                store = "the secret store" if is_credential else "the node's credentials"
                 yield make_problem(
                     entry,
                     field,
                     f"Found {what} in plain text",
                     "a credential or an environment variable such as ${NAME}",
-                    "Move it to the node's credentials or an environment variable, and rotate it "
-                    "if the file has been shared.",
+                    f"Move it to {store} or an environment variable, and rotate it if the file has "
+                    "been shared.",
                     code="secret",
                 )
 

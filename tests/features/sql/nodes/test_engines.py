@@ -17,6 +17,7 @@ from waiting import wait_until
 from vgd_kernel import Flow
 from vgd_kernel.features.jobs.running.folder import APPENDS, warning_of
 from vgd_kernel.features.sql import sqlite
+from vgd_kernel.features.sql.effects import session_part
 from vgd_kernel.features.sql.model import Database
 from vgd_kernel.features.sql.nodes.sql import Sql
 from vgd_kernel.features.sql.sqlite_times import compare_times
@@ -749,6 +750,36 @@ def test_a_retry_knows_what_other_nodes_have_changed_again(
     assert [row["id"] for row in desk.rows()] == stored
     assert warning in warning_of(tmp_path)
     assert bool(warning) == ('"second"' in warning_of(tmp_path))
+
+
+@only(MARIADB)
+@pytest.mark.parametrize("zone", ["UTC", "Europe/Berlin"])
+def test_the_warnings_of_a_write_are_those_of_the_job(desk, tmp_path, monkeypatch, zone):
+    monkeypatch.setenv(APPENDS_VARIABLE, str(tmp_path / APPENDS))
+    frame = pd.DataFrame({"at": pd.to_datetime(["2026-03-01"] * 2).tz_localize(zone)})
+    with desk.start("", table=f"{desk.table}_times") as live:
+        call(live, payload=frame)
+        assert live.engine.statuses()["node"].text == "2 rows written"
+    assert ("keeps its clock time" in warning_of(tmp_path)) == (zone != "UTC")
+
+
+@only("sqlite")
+def test_exactly_once_writes_each_branch_that_merges_before_it(desk):
+    flow = Flow("branches")
+    start = flow.inject(name="go")
+    merged = flow.gather(start.change(payload=1), start.change(payload=2)).change(topic="t")
+    merged.sql(f"INSERT INTO {desk.table} (id) VALUES (?)", exactly_once=True, **desk.config)
+    with flow.run() as run:
+        run.send("go")
+        run.wait(30)
+    assert [row["id"] for row in desk.rows()] == [1, 2]
+
+
+def test_a_resumed_setup_keeps_only_what_belongs_to_the_connection():
+    session = ["SET a = 1", "CREATE TEMP TABLE t AS SELECT * FROM s", "INSERT INTO t VALUES (1)"]
+    lasting = ["DROP TABLE s", "CREATE TABLE s (a INT)", "INSERT INTO s SELECT * FROM t"]
+    setup = session_part(parse_script(";".join(lasting + session), "postgresql"))
+    assert [statement.text for statement in setup.statements] == session
 
 
 def test_a_float_that_becomes_text_keeps_its_digits_or_is_named(desk):

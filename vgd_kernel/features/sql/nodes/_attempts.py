@@ -11,6 +11,7 @@ import contextlib
 import hashlib
 import re
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
@@ -28,6 +29,9 @@ _WRITING_FUNCTIONS = {
         AND pronamespace <> CAST('pg_catalog' AS regnamespace) LIMIT 1""",
     "mysql": "SELECT 1 FROM information_schema.routines WHERE routine_name IN :names LIMIT 1",
 }
+_SET_UP = "is_set_up"
+"""In the node's state, which a retry restores if it resends only the failed messages."""
+
 _MARK = "changed"
 """In place of a hash: the entry only says how a node has changed the database."""
 
@@ -39,7 +43,7 @@ class Attempts:
     """
 
     def __init__(self, ctx: Context, database: Database, sql: str) -> None:
-        self._ctx, self._database, self._sql = platform(ctx), database, sql
+        self._ctx, self.database, self._sql = platform(ctx), database, sql
         self._log = AppendLog([], is_repeat=False)
         with contextlib.suppress(PlatformError, KeyError):  # the run has no log
             self._log = ctx.service(AppendLog)
@@ -47,10 +51,12 @@ class Attempts:
         for write in self._log.unmatched:
             if write.node == ctx.id and write.rows != _MARK:
                 self._earlier.setdefault(write.rows, []).append(write)
-        self._effects = effects_of(sql, database)
         self._store = f"sql:{database.engine}:{database.file}"
         is_stored = bool(database.file or database.engine == "server")
         self._is_lasting = self._log.is_job and is_stored and not database.read_only
+        if self._is_lasting and ctx.state.get(_SET_UP):
+            self.database = replace(database, is_resumed=True)
+        self._effects = effects_of(sql, self.database)
         self._name = self._ctx.name or ctx.id
         self._has_begun = False
         self._reused, self._warned = set[str](), set[str]()
@@ -68,8 +74,8 @@ class Attempts:
                 self._record(table, _MARK)
         if not (ids and self._can_skip):
             return ids
-        script = parse_script(self._sql, self._database.dialect)
-        digests = (_digest(bind(script, each, self._database)) for each in values)
+        script = parse_script(self._sql, self.database.dialect)
+        digests = (_digest(bind(script, each, self.database)) for each in values)
         for at, rows in enumerate(await asyncio.to_thread(list[str], digests)):
             if (same := self._earlier.get(rows)) and not self._was_reset():
                 self._log.reach(write := same.pop(0))
@@ -83,6 +89,8 @@ class Attempts:
         """Report what was skipped, and warn if skipping or repeating may have been wrong."""
         if not self._is_lasting:
             return
+        if self.database.setup.strip():
+            self._ctx.state[_SET_UP] = True
         pairs = list(zip(ids or [""] * len(results), results, strict=True))
         if any(each.is_repeat and id in self._reused for id, each in pairs):
             self._report_skip()
@@ -152,7 +160,7 @@ class Attempts:
 
     async def _calls_writing_function(self, connection: Connection) -> bool:
         """Return whether a query calls a function of the user's that the server allows to write."""
-        query, names = _WRITING_FUNCTIONS.get(self._database.dialect), self._effects.functions
+        query, names = _WRITING_FUNCTIONS.get(self.database.dialect), self._effects.functions
         if not (query and names):
             return False
         try:
@@ -166,9 +174,9 @@ class Attempts:
     @cached_property
     def _can_skip(self) -> bool:
         """Return False if later nodes need its result or its deletions, or if it stores events."""
-        last = parse_script(self._sql, self._database.dialect).statements[-1:]
+        last = parse_script(self._sql, self.database.dialect).statements[-1:]
         returns = any(x.may_only_read or re.search(r"(?i)\breturning\b", x.text) for x in last)
-        if self._effects.deleted or (returns and not self._database.table):
+        if self._effects.deleted or (returns and not self.database.table):
             return False
         sources = (node.config for node in self._ctx.upstream().values() if not node.senders)
         return not any(source and source.listens_or_repeats() for source in sources)

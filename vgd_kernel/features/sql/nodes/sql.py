@@ -76,6 +76,13 @@ from vgd_kernel.model.services import ConfigNodes
 
 _EMBEDDED = {"engine": ["sqlite", "duckdb"]}
 _LAST_PART = "Each part of the sequence replaces the table, so only the last remains. Join them."
+_COPY_SKIPPED = (
+    "Skipped a message whose ID was written before. Copies on branches that merge before this node "
+    "share their ID, so only one is written. Wire each branch directly to this node."
+)
+_SETS_NOTHING = "A read-only node skips its setup, including SET and USE. Qualify the table names."
+_SETS = re.compile(r"(?i)(^|;)\s*(set|use)\s")
+_GENERATED = re.compile(r"[0-9a-f]{16}")
 _DEFAULT_QUERY = "SELECT 1 AS one"
 
 PREVIEW_ROWS = 20
@@ -139,8 +146,8 @@ class Sql(NodeWithCredentials):
     **Exactly once**: a deployment may deliver a message again after a crash. With this option the
     node records each `_msgid` in the table `vgd_message_ids`, in the message's own transaction, for
     30 days. A duplicate is not written; it is sent on without rows and with `msg.sql.repeat`. This
-    works in SQLite, DuckDB and PostgreSQL. Copies of a message have the same ID, so wire each
-    branch directly to this node. A job's retry skips the rows that an earlier attempt wrote.
+    works in SQLite, DuckDB and PostgreSQL. In a deployment, wire each branch directly to this node,
+    because copies of a message share its ID. A job's retry skips what an earlier attempt wrote.
 
     **At startup** SQLite and DuckDB are checked, with a dry run of the setup. If that fails, a
     deployment is degraded until a message succeeds. A server is first contacted by a message.
@@ -416,13 +423,16 @@ def handler(node: Sql, ctx: Context) -> Receive:
     choice = ctx.shared(node.embeddings) if node.embeddings else EmbeddingChoice()
     models = SqlModels(ctx.service, choice, complete)
     connect = partial(_open, policy=policy, service=ctx.service)
+    attempts, ids_of = Attempts(ctx, database, node.statements()), WriteIds(ctx)
+    database = attempts.database
+    if database.read_only and database.engine == "server" and _SETS.search(node.setup):
+        ctx.log(_SETS_NOTHING, level="warn")
     connection = connect(database, models.ask)
     ctx.on_close(connection.close)
     circuits = Circuits(ctx) if database.engine == "server" else None
     inputs = InputTables(ctx, names) if (names := node.table_names()) else None
     has_failed, warned, types, schema = False, set[str](), dict[str, Any](), 0
     inserts = node.if_exists == "append" if node.table else INSERTS.search(node.query)
-    attempts = Attempts(ctx, database, node.statements())
     is_checked, in_order = asyncio.Event(), asyncio.Lock()
     # a connection's thread inherits the directory, for files that a query names
     folder = folder_of(ctx.service).for_code(quoted_paths(f"{node.setup}\n{node.query}"))
@@ -452,10 +462,13 @@ def handler(node: Sql, ctx: Context) -> Receive:
             for msg in msgs:
                 payload = await typed_payload(ctx, msg, sql, database, connection)
                 values.append(Arguments(msg.get("params", payload), payload, bool(inputs)))
-            ids = [write_id(ctx, msg) for msg in msgs] if node.exactly_once else []
+            ids = list(map(ids_of.next, msgs)) if node.exactly_once else []
             ids = await attempts.before(connection, values, ids)
         results = await connection.run(sql, values, ids)
         attempts.after(ids, results)
+        if any(each.is_repeat for each in results) and ids_of.may_get_copies:
+            results[0] = replace(results[0], warnings=[*results[0].warnings, _COPY_SKIPPED])
+        attempts.add_warnings([text for each in results if each.changed for text in each.warnings])
         if node.if_exists == "replace" and node.transaction == "sequence" and len(msgs) > 1:
             attempts.add_warnings([_LAST_PART])
             results[0] = replace(results[0], warnings=[*results[0].warnings, _LAST_PART])
@@ -505,7 +518,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
         return results
 
     size = node.batch_size if node.transaction == "batch" else None
-    batches = Batches(ctx, transact, size, node.wait_s)
+    batches, shown = Batches(ctx, transact, size, node.wait_s), -1
 
     async def work(msg: Message) -> Message | None:
         if inputs is None:
@@ -514,6 +527,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
             return await answer(merged) if merged else None
 
     async def answer(msg: Message) -> Message:
+        nonlocal shown
         if not node.exactly_once:
             msg.pop(SENDER, None)
         is_alone = node.transaction == "message"
@@ -521,6 +535,10 @@ def handler(node: Sql, ctx: Context) -> Receive:
         for warning in (each for each in result.warnings if each not in warned):
             warned.add(warning)
             ctx.log(warning, level="warn")
+        is_load = not result.columns and (node.table or is_table(msg.get("payload")))
+        if is_load and result.changed != shown:  # its output has no rows to count
+            shown = result.changed
+            ctx.status("green", "dot", f"{shown:,} row{'s' * (shown != 1)} written")
         msg["payload"] = result.rows
         msg["sql"] = {"columns": result.columns, "count": result.count, "changed": result.changed}
         if node.exactly_once:
@@ -531,10 +549,31 @@ def handler(node: Sql, ctx: Context) -> Receive:
     return ctx.parallel(work, at_once=at_once[node.transaction])
 
 
-def write_id(ctx: Context, msg: Message) -> str:
-    """Return a write's deduplication ID, derived from the node, the sender and the message ID."""
-    parts = ctx.id, msg.pop(SENDER, ""), msg.get("_msgid") or ctx.new_id()
-    return derived_id(*parts) + derived_id(*reversed(parts))
+class WriteIds:
+    """Derives the IDs for *Exactly once* from the node, the sender and the message's ID."""
+
+    def __init__(self, ctx: Context) -> None:
+        self._ctx = platform(ctx)
+        self._is_deployed = bool(self._ctx.deliveries and self._ctx.deliveries.is_available)
+
+    @cached_property
+    def _has_merge(self) -> bool:
+        """Whether branches merge before the node, so that one sender passes on copies."""
+        upstream = self._ctx.upstream().items()
+        return any(len(node.senders) > 1 for id, node in upstream if id != self._ctx.id)
+
+    @property
+    def may_get_copies(self) -> bool:
+        """Whether it cannot tell a copy of a message from a second delivery."""
+        return self._is_deployed and self._has_merge
+
+    def next(self, msg: Message) -> str:
+        ctx, id = self._ctx, msg.get("_msgid")
+        # only a deployment delivers a message twice, so elsewhere a known generated ID is a copy
+        if not id or (not self._is_deployed and self._has_merge and _GENERATED.fullmatch(str(id))):
+            id = ctx.new_id()
+        parts = ctx.id, msg.pop(SENDER, ""), id
+        return derived_id(*parts) + derived_id(*reversed(parts))
 
 
 async def form_preview(node: Sql, field: str, service: FindService) -> str:
