@@ -56,6 +56,15 @@ def test_objects_are_merged(play: Play) -> None:
     assert [msg["payload"] for msg in out] == [{"a": 1, "b": 2}]
 
 
+def test_values_that_refuse_comparison_are_joined(play: Play) -> None:
+    import numpy as np
+
+    msgs = [{"payload": np.arange(2), "topic": topic} for topic in "ab"]
+    config = {"mode": "custom", "build": "object", "key": "topic", "count": "2"}
+    [msg] = play("join", config, *msgs).outputs[0]
+    assert {key: list(value) for key, value in msg["payload"].items()} == {"a": [0, 1], "b": [0, 1]}
+
+
 def test_a_group_is_sent_when_its_time_is_over(play: Play) -> None:
     config = {"mode": "custom", "build": "array", "timeout": "2"}
     msgs = [{"payload": 1}, {"payload": 2}]

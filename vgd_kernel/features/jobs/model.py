@@ -399,7 +399,8 @@ def trigger_text(trigger: Mapping[str, Any]) -> str:
 
 def run_remarks(run: Mapping[str, Any]) -> str:
     """Return the error, the interruptions and the warning in a run's JSON, as one text."""
-    return " ".join(filter(None, map(run.get, ("error", "interruption", "warning"))))
+    warning = run.get("warning") and f"Warning: {run['warning']}"
+    return " ".join(filter(None, (run.get("error"), run.get("interruption"), warning)))
 
 
 def utc_text(epoch_s: float) -> str:

@@ -197,7 +197,7 @@ def text(notice: Notice, settings: ScheduleSettings | None = None) -> str:
         "Report": link(notice, settings),
     }
     lines += [f"{name}: {value}" for name, value in facts.items() if value]
-    for remark in filter(None, (run.interruption, run.warning)):
+    for remark in filter(None, (run.interruption, run.warning and f"Warning: {run.warning}")):
         lines += ["", remark]
     if notice.on != "failure" and run.results:
         results = list(run.results.items())[:MAX_RESULTS]

@@ -481,7 +481,7 @@ class Group:
         return record if self.separator is UNDEFINED else record | {"separator": self.separator}
 
     def _defined(self) -> dict[str, Any]:
-        if UNDEFINED not in self.values.values():
+        if not any(value is UNDEFINED for value in self.values.values()):  # tables refuse ==
             return self.values
         return {key: value for key, value in self.values.items() if value is not UNDEFINED}
 

@@ -230,7 +230,7 @@ def ordered(
             return 0
         return sign if less(right[0], left[0]) else -sign
 
-    if key is None and UNDEFINED in items:  # which JavaScript never compares
+    if key is None and any(item is UNDEFINED for item in items):  # JavaScript never compares it
         known = [item for item in items if item is not UNDEFINED]
         missing = [item for item in items if item is UNDEFINED]
         return ordered(known, None, descending=descending, numbers=numbers) + missing

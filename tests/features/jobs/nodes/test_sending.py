@@ -142,6 +142,15 @@ async def test_tables_charts_and_files_are_attached(running, mailbox, tmp_path):
     assert len(mailbox.mails) == 3
 
 
+async def test_joined_lists_of_rows_are_attached(running, mailbox):
+    async with running(email(mailbox, message="See the files.")) as send:
+        assert await send(payload={"a": [{"x": 1}], "b": [{"y": 2}], "c": []}) == ""
+        files = {name: data.decode("utf-8-sig") for name, data in files_of(mailbox).items()}
+        assert files == {"a.csv": "x\n1\n", "b.csv": "y\n2\n", "c.csv": ""}
+        assert await send(payload={"name": "Ada", "items": [{"x": 1}]}) == ""
+        assert not files_of(mailbox)
+
+
 async def test_an_arrow_table_is_attached_and_lost_labels_are_named(running, mailbox):
     events = []
     async with running(email(mailbox), observer=events.append) as send:

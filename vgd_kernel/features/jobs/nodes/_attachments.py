@@ -19,7 +19,7 @@ from vgd_kernel.model.runtime.folders import absolute_file
 from vgd_kernel.system.live_files import open_content
 
 
-def of_payload(msg: Message, title: str, table_suffix: str, ctx: Context) -> list[Attachment]:
+def of_payload(msg: Message, title: str, suffix: str, ctx: Context) -> list[Attachment]:
     """Return the report, tables, charts or bytes in the payload; none for any other value."""
     payload, filename = msg.get("payload"), Path(str(msg.get("filename") or "")).name
     if isinstance(payload, str) and filename.endswith(PAGE_SUFFIX):
@@ -27,7 +27,15 @@ def of_payload(msg: Message, title: str, table_suffix: str, ctx: Context) -> lis
         return [page, _report_pdf(str(msg["pdf"]), ctx)] if msg.get("pdf") else [page]
     if isinstance(payload, bytes | bytearray):
         return [Attachment(filename or "attachment.bin", bytes(payload))]
-    return [_convert(value, name, table_suffix, ctx) for name, value in _parts(payload, title)]
+    return [
+        _no_rows(name) if type(value) is list and not value else _convert(value, name, suffix, ctx)
+        for name, value in _parts(payload, title)
+    ]
+
+
+def _no_rows(name: str) -> Attachment:
+    """Return an empty file, since an empty list of rows has no column names."""
+    return Attachment(f"{file_stem(name)}.csv", b"")
 
 
 def of_list(items: Any, table_suffix: str, ctx: Context) -> Iterator[Attachment]:
@@ -82,9 +90,18 @@ def _parts(value: Any, name: str) -> list[tuple[str, Any]]:
         items = [(str(key), item) for key, item in value.items()]
     elif isinstance(value, list | tuple):
         items = [(f"{name} {number}", item) for number, item in enumerate(value, 1)]
-    if any(_is_chart(item) or _is_table(item, has_rows=False) for _, item in items):
-        return [(k, v) for k, v in items if _is_chart(v) or _is_table(v, has_rows=True)]
+    parts = [(key, item) for key, item in items if _is_part(item)]
+    if any(type(item) is not list for _, item in parts):
+        return parts
+    if len(parts) == len(items) > 1 and any(item for _, item in parts):  # only lists of rows
+        return parts
     return [(name, value)] if _is_table(value, has_rows=True) else []
+
+
+def _is_part(value: Any) -> bool:
+    return (
+        _is_chart(value) or _is_table(value, has_rows=True) or (type(value) is list and not value)
+    )
 
 
 def _is_chart(value: Any) -> bool:
@@ -112,7 +129,7 @@ def _convert(value: Any, title: str, table_suffix: str, ctx: Context) -> Attachm
         page = chart_page(value, title or "Chart", moment)
         return Attachment(f"{file_stem(title or 'chart')}.html", page.encode(errors="replace"))
     with tempfile.TemporaryDirectory() as folder:
-        path = Path(folder, file_stem(title or "table") + table_suffix)
+        path = Path(folder, file_stem(title or "table").removesuffix(table_suffix) + table_suffix)
         warnings = write_table(value, path, _publishing(ctx))
         return replace(_read(path, path.name), warnings=tuple(warnings))
 

@@ -52,7 +52,7 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
         [
           last_run?.state === 'failed' ? last_run.error : '',
           last_run?.interruption,
-          last_run?.warning,
+          last_run?.warning && `Warning: ${last_run.warning}`,
           undeliveredText(last_run)
         ]
           .filter(Boolean)

@@ -36,7 +36,8 @@ const dueText = (run: JobRun, job: Job): string =>
 
 export function RunItem({ run, job }: RunProps): JSX.Element {
   const { state, attempt, scheduled, started, progress, error } = run;
-  const remarks = [run.interruption, run.warning].filter(Boolean).join(' ');
+  const warning = run.warning && `Warning: ${run.warning}`;
+  const remarks = [run.interruption, warning].filter(Boolean).join(' ');
   const isForPast = run.backfill || scheduled - Date.parse(run.due_time ?? '') / 1000 >= 60;
   const [open, setOpen] = useState(false);
   const took = durationOf(run);
