@@ -5,7 +5,15 @@ import os
 
 import pytest
 
-from vgd_kernel.services.server_discovery import ServerPlace, find_server, local_servers
+from vgd_kernel.model.errors import ServerError
+from vgd_kernel.services import base_client
+from vgd_kernel.services.server_discovery import (
+    ServerPlace,
+    announced,
+    find_server,
+    is_announced,
+    local_servers,
+)
 
 NOBODY = 1 << 22
 """More than the largest process id of Linux."""
@@ -63,3 +71,16 @@ def test_servers_that_have_ended_and_broken_files_are_passed_over(runtime, tmp_p
     (tmp_path / "jpserver-3.json").write_text("[]")
     assert list(local_servers()) == []
     assert find_server({}, NOBODY) is None
+
+
+def test_a_client_waits_for_a_server_that_is_starting(runtime, tmp_path, monkeypatch):
+    def start(_seconds):
+        runtime(1, pid=os.getpid(), url="http://here:1/", root_dir=str(tmp_path))
+
+    monkeypatch.setattr(base_client, "_answers", lambda _server: True)
+    monkeypatch.setattr(base_client.time, "sleep", start)
+    with announced(tmp_path / "other"), pytest.raises(ServerError, match="No VisualGridDev server"):
+        base_client.BaseClient.connect({}, near=tmp_path)
+    with announced(tmp_path), base_client.BaseClient.connect({}, near=tmp_path / "a") as client:
+        assert client.url == "http://here:1/"
+    assert not is_announced(tmp_path)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import os
+import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from types import TracebackType
@@ -22,12 +23,16 @@ from vgd_kernel.services.server_discovery import (
     ServerPlace,
     find_server,
     find_space,
+    is_announced,
     local_servers,
     servers_with,
 )
 
 TIMEOUT_S = 30.0
 """Response timeout, in addition to the time that a call asks the server to wait."""
+
+START_WAIT_S = 30.0
+"""How long to wait for the API of a ``vgd serve`` that is still starting."""
 
 POLL_S = 20.0
 """Maximum duration of one long poll; longer waits use several requests."""
@@ -87,9 +92,14 @@ class BaseClient:
         place = find_server(environment, os.getppid())
         if place is not None:
             return cls(place.url, place.token)
-        servers = [] if near is None else [s for s in local_servers() if s.lasts or not lasting]
-        containing = servers_with(near, servers) if near is not None else []
-        match = next(filter(_answers, containing), None)
+        until_s = time.monotonic() + START_WAIT_S
+        while True:
+            servers = [] if near is None else [s for s in local_servers() if s.lasts or not lasting]
+            containing = servers_with(near, servers) if near is not None else []
+            match = next(filter(_answers, containing), None)
+            if match or near is None or time.monotonic() > until_s or not is_announced(near):
+                break
+            time.sleep(0.1)
         if match is None:
             others = [server for server in servers if server not in containing and _answers(server)]
             if len(others) > 1:

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
+import os
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass
 from pathlib import Path
+from typing import Any
 from urllib.parse import quote, urlsplit, urlunsplit
 
 from vgd_kernel.model.errors import ServerError
@@ -102,17 +105,44 @@ _IN_HUB = re.compile(r"(\w+://[^/]+.*?)/(?:user|services/vgd/spaces)/[^/]")
 
 def local_servers() -> Iterator[LocalServer]:
     """Yield this user's running Jupyter servers, from their runtime files."""
+    for info in _runtime_files("jpserver"):
+        if info.get("url"):
+            place = ServerPlace(_with_slash(str(info["url"])), str(info.get("token", "")))
+            root = Path(str(info.get("root_dir", "/"))).resolve()
+            yield LocalServer(info["pid"], place, root, lasts=PRIVATE not in info)
+
+
+@contextlib.contextmanager
+def announced(folder: Path) -> Iterator[None]:
+    """Let clients know that this process starts a server for a folder, and restarts it."""
+    from jupyter_core.paths import jupyter_runtime_dir
+
+    file = Path(jupyter_runtime_dir(), f"vgdserve-{os.getpid()}.json")
+    with contextlib.suppress(OSError):  # the server reports that it cannot write there
+        file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        write_private(file, json.dumps({"pid": os.getpid(), "root_dir": str(folder)}).encode())
+    try:
+        yield
+    finally:
+        with contextlib.suppress(OSError):
+            file.unlink()
+
+
+def is_announced(folder: Path) -> bool:
+    """Return whether a running process has `announced` a server whose root contains a folder."""
+    return any(folder.is_relative_to(info["root_dir"]) for info in _runtime_files("vgdserve"))
+
+
+def _runtime_files(prefix: str) -> Iterator[dict[str, Any]]:
+    """Yield the contents of this user's runtime files whose processes are running."""
     try:
         from jupyter_core.paths import jupyter_runtime_dir
     except ImportError:
         return
-    for file in sorted(Path(jupyter_runtime_dir()).glob("jpserver-*.json")):
+    for file in sorted(Path(jupyter_runtime_dir()).glob(f"{prefix}-*.json")):
         info = read_json_object(file)  # empty if the server has just ended, or is writing it
-        pid = _number(str(info.get("pid", "")))
-        if info.get("url") and pid and pid_exists(pid):
-            place = ServerPlace(_with_slash(str(info["url"])), str(info.get("token", "")))
-            root = Path(str(info.get("root_dir", "/"))).resolve()
-            yield LocalServer(pid, place, root, lasts=PRIVATE not in info)
+        if (pid := _number(str(info.get("pid", "")))) and pid_exists(pid):
+            yield info | {"pid": pid}
 
 
 def path_on_server(file: Path, url: str) -> str:

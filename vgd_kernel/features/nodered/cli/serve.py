@@ -13,6 +13,7 @@ import logging
 import os
 import platform
 import sys
+from contextlib import nullcontext
 from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -127,11 +128,13 @@ def run(arguments: argparse.Namespace) -> int:
             raise PlatformError("JupyterHub does not support Windows, so run it on Linux.")
         os.execv(sys.executable, (sys.executable, "-P", "-m", "vgd_server.hub"))  # noqa: S606 - no shell is meant
     from vgd_kernel.services.redacted_output import print_no_secrets
+    from vgd_kernel.services.server_discovery import announced
 
     print_no_secrets()
     waiting = _spawn_early(arguments)
     try:
-        asyncio.run(_serve(arguments, waiting))
+        with announced(Path(arguments.folder or "").resolve()) if waiting else nullcontext():
+            asyncio.run(_serve(arguments, waiting))
     finally:
         for process in waiting:
             process.dismiss()
