@@ -11,12 +11,30 @@
 `measurement`. The ``folder`` modules give each run its own working directory and Python modules.
 """
 
-from vgd_kernel.engine.lifecycle.deployment import Deployed
-from vgd_kernel.engine.measurement.counters import NodeCounters
-from vgd_kernel.engine.measurement.metrics import NodeMetrics, PortMetrics
-from vgd_kernel.engine.planning.differences import DeployKind
-from vgd_kernel.engine.run import Run, RunOptions, start
-from vgd_kernel.engine.scheduling.clock import Clock
+from typing import TYPE_CHECKING
+
+from vgd_kernel._lazy_names import export_lazily
+
+if TYPE_CHECKING:
+    from vgd_kernel.engine.lifecycle.deployment import Deployed
+    from vgd_kernel.engine.measurement.counters import NodeCounters
+    from vgd_kernel.engine.measurement.metrics import NodeMetrics, PortMetrics
+    from vgd_kernel.engine.planning.differences import DeployKind
+    from vgd_kernel.engine.run import Run, RunOptions, start
+    from vgd_kernel.engine.scheduling.clock import Clock
+
+export_lazily(
+    __name__,
+    Deployed="lifecycle.deployment",
+    NodeCounters="measurement.counters",
+    NodeMetrics="measurement.metrics",
+    PortMetrics="measurement.metrics",
+    DeployKind="planning.differences",
+    Run="run",
+    RunOptions="run",
+    start="run",
+    Clock="scheduling.clock",
+)
 
 __all__ = (
     "Clock",

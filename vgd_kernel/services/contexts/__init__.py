@@ -1,10 +1,26 @@
 """Persistent context stores (Node-RED's JSON files, SQLite) and saved run state."""
 
-from vgd_kernel.services.contexts.config import ContextSettings, ContextStoreSettings
-from vgd_kernel.services.contexts.local_files import LocalFiles
-from vgd_kernel.services.contexts.persistence import FilePersister, StatePersister
-from vgd_kernel.services.contexts.sqlite_store import SqliteStore
-from vgd_kernel.services.contexts.stores import ContextStores
+from typing import TYPE_CHECKING
+
+from vgd_kernel._lazy_names import export_lazily
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.contexts.config import ContextSettings, ContextStoreSettings
+    from vgd_kernel.services.contexts.local_files import LocalFiles
+    from vgd_kernel.services.contexts.persistence import FilePersister, StatePersister
+    from vgd_kernel.services.contexts.sqlite_store import SqliteStore
+    from vgd_kernel.services.contexts.stores import ContextStores
+
+export_lazily(
+    __name__,
+    ContextSettings="config",
+    ContextStoreSettings="config",
+    LocalFiles="local_files",
+    FilePersister="persistence",
+    StatePersister="persistence",
+    SqliteStore="sqlite_store",
+    ContextStores="stores",
+)
 
 __all__ = (
     "ContextSettings",

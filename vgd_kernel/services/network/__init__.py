@@ -3,20 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.net.http import HttpClient, HttpServer, NetworkTimes
 from vgd_kernel.model.net.mqtt import MqttConnector
 from vgd_kernel.services.network.config import NetworkSettings
-from vgd_kernel.services.network.http_client import AiohttpClient
-from vgd_kernel.services.network.http_server import FlowHttpServer
-from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
-from vgd_kernel.services.network.port_holders import PortHolders
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.network.port_holders import PortHolders
 
 
 def network_services(
     settings: NetworkSettings, holders: PortHolders | None = None
 ) -> Mapping[type, Any]:
+    # reading the settings imports this package too
+    from vgd_kernel.services.network.http_client import AiohttpClient
+    from vgd_kernel.services.network.http_server import FlowHttpServer
+    from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
+
     return {
         HttpServer: FlowHttpServer(settings, holders),
         HttpClient: AiohttpClient(settings.http_user_agent),
