@@ -45,6 +45,8 @@ BUSY_AFTER_S = 2.0
 CHECK_S = 0.5
 """The step in which those times are counted, so that a blocked server blames no worker."""
 
+QUIET_POLL_S = 60.0
+
 _IMMEDIATE = frozenset({"beat", "cluster", "leader"})
 """Requests that a worker answers as soon as its event loop runs."""
 
@@ -329,13 +331,12 @@ class Link:
         self._ordered.clear()
         await wait_for_event(self._ordered, max(usual_s, pace.beat_s, pace.report_s * until_report))
 
-    def take_turn(self, key: str) -> bool:
-        """Return whether a periodic request is due; it always is, except for an idle device."""
-        if self.card.uplink:
-            now_s = time.monotonic()
-            if self._is_resting and now_s < self._turns.get(key, 0.0):
-                return False
-            self._turns[key] = now_s + PACES[self.card.uplink].report_s
+    def take_turn(self, key: str, *, is_quiet: bool = False) -> bool:
+        """Return whether a periodic request is due; rarely for an idle device or quiet replica."""
+        now_s, uplink = time.monotonic(), self.card.uplink
+        if (self._is_resting if uplink else is_quiet) and now_s < self._turns.get(key, 0.0):
+            return False
+        self._turns[key] = now_s + (PACES[uplink].report_s if uplink else QUIET_POLL_S)
         return True
 
     async def poll(self, op: str, **fields: Any) -> Any:

@@ -20,6 +20,9 @@ from vgd_kernel.model.telemetry.faults import Fault
 BEAT_S = 1.0
 """The interval at which a worker is polled and its lease renewed."""
 
+QUIET_S = 12.0
+"""Long enough for two more rounds of the periodic requests to a replica."""
+
 logger = logging.getLogger(__name__)
 
 
@@ -50,6 +53,7 @@ class Vitals:
         faults: The epoch and the failing nodes of each replica.
         tables: The file and the last change of each replicated table.
         undelivered: The messages that wait on its disk, in outboxes and for other workers.
+        quiet: The replicas without messages, faults or a restart for `QUIET_S`.
     """
 
     load: float = 0.0
@@ -62,6 +66,7 @@ class Vitals:
     faults: Mapping[str, tuple[int, tuple[Fault, ...]]] = field(default_factory=dict)
     tables: Mapping[str, Any] = field(default_factory=dict)
     undelivered: int = 0
+    quiet: Collection[str] = ()
 
 
 async def poll_vitals(
@@ -79,6 +84,7 @@ async def poll_vitals(
     """
     since: float | None = None
     handled: Mapping[str, int] = {}
+    changed: dict[str, tuple[object, float]] = {}  # each replica's state, and since when
     last_s = time.monotonic()
     while True:
         sent_s = time.monotonic()
@@ -95,6 +101,12 @@ async def poll_vitals(
         passed_s, last_s = max(now_s - last_s, 1e-3), now_s
         counts = {copy: int(of["handled"]) for copy, of in answer["copies"].items()}
         reports = answer.get("faults", {})
+        states = {copy: (of, reports.get(copy)) for copy, of in answer["copies"].items()}
+        changed = {
+            copy: changed[copy] if changed.get(copy, [None])[0] == state else (state, now_s)
+            for copy, state in states.items()
+            if not (state[0]["queued"] or reports.get(copy, {}).get("faults"))
+        }
         on_vitals(
             Vitals(
                 load=answer["load"],
@@ -107,6 +119,7 @@ async def poll_vitals(
                 faults={c: (of["epoch"], faults_of(of)) for c, of in reports.items()},
                 tables=answer.get("tables", {}),
                 undelivered=answer.get("undelivered", 0),
+                quiet={copy for copy, (_, at_s) in changed.items() if now_s - at_s > QUIET_S},
             )
         )
         handled = counts

@@ -94,7 +94,8 @@ class DeadLetterQueues:
         controller = self._deployments.controller
         copy = controller.machine.copy(id)
         link = controller.links.get(copy.address) if copy else None
-        return link is None or link.take_turn(f"dead letters of {id}")
+        is_quiet = controller.is_quiet(id)
+        return link is None or link.take_turn(f"dead letters of {id}", is_quiet=is_quiet)
 
     async def _collect_leftovers(self, flow: str) -> None:
         """Take the dead letters of stopped replicas, and all messages of removed ones."""

@@ -78,10 +78,11 @@ class MessageHistory:
                     await asyncio.to_thread(self._store, name, parts, limits)
 
     def _is_due(self, copy: Any) -> bool:
-        link = self._deployments.controller.links.get(copy.address)
-        return link is not None and (
-            link.card.uplink != METERED or link.take_turn(f"history of {copy.id}")
-        )
+        controller = self._deployments.controller
+        link, is_quiet = controller.links.get(copy.address), controller.is_quiet(copy.id)
+        if link is None or (link.card.uplink and link.card.uplink != METERED):
+            return link is not None
+        return link.take_turn(f"history of {copy.id}", is_quiet=is_quiet)
 
     async def _limits_of(self, name: str) -> tuple[HistoryLimits, bool]:
         item = self._deployments.controller.machine.items.get(name)

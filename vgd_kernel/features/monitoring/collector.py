@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.features.deployments.replicas import copy_labels, partition_of
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.services.telemetry.readings import process_samples, run_samples
+from vgd_kernel.services.telemetry.readings import Json, process_samples, run_samples
 from vgd_kernel.services.telemetry.snapshot import Differences, Sample, Snapshot
 from vgd_kernel.system.tasks import TaskSet
 
@@ -122,10 +122,13 @@ class ClusterSamples:
 
     def __init__(self, deployments: Deployments) -> None:
         self._deployments = deployments
+        self._known: dict[str, tuple[Json, list[Sample]]] = {}  # the last reading of each replica
 
     async def __call__(self) -> list[Sample]:
         links = tuple(self._deployments.controller.links.values())
         batches = await asyncio.gather(*map(self._of_worker, links))
+        is_placed = self._deployments.controller.machine.copy
+        self._known = {id: known for id, known in self._known.items() if is_placed(id)}
         return [*self._of_deployments(), *(sample for batch in batches for sample in batch)]
 
     def _of_deployments(self) -> Iterator[Sample]:
@@ -172,5 +175,15 @@ class ClusterSamples:
         for id, run in reading["copies"].items():
             copy = controller.machine.copy(id)
             if copy is not None and copy.address == card.address:  # else it is about to stop there
-                samples += run_samples(copy_labels(id, run["revision"]), run)
+                samples += self._of_replica(id, run)
+        return samples
+
+    def _of_replica(self, id: str, run: Json) -> list[Sample]:
+        """Return a replica's samples; those of the last round if only its age has changed."""
+        before, samples = self._known.get(id, ({}, []))
+        if before | {"counted_s": run["counted_s"]} == run:
+            samples[0] = samples[0]._replace(value=run["counted_s"])
+        else:
+            samples = list(run_samples(copy_labels(id, run["revision"]), run))
+            self._known[id] = run, samples
         return samples

@@ -8,6 +8,7 @@ nothing between calls and never sees an author's code.
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import cache
 from importlib.resources import files
 
 from vgd_kernel.model.errors import PlatformError
@@ -48,6 +49,7 @@ def _bundle(name: str) -> str:
         ) from None
 
 
+@cache
 def part(name: str) -> str:
     """Return a part of Node.js's library; see `vgd_kernel.model.services.JavaScript.provide`."""
     if name != "globals":

@@ -8,6 +8,7 @@ update.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import cache
 
 from vgd_kernel.feature import parts
 from vgd_kernel.model.telemetry.metric import Metric
@@ -92,6 +93,7 @@ def metric_of(sample_name: str) -> Metric | None:
     return _BY_SAMPLE.get(sample_name)
 
 
+@cache
 def is_counter(sample_name: str) -> bool:
     """Return whether samples with this name only increase."""
     metric = _BY_SAMPLE.get(sample_name)

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
-from vgd_kernel.services.telemetry.snapshot import Sample
+from vgd_kernel.services.telemetry.snapshot import FixedLabels, Sample
 
 if TYPE_CHECKING:
     from vgd_kernel.engine import Run
@@ -80,8 +80,8 @@ def process_samples(worker: str, values: Mapping[str, float]) -> list[Sample]:
 
 
 def run_samples(labels: Mapping[str, str], reading: Json) -> Iterator[Sample]:
-    """Yield the samples for a run's meter reading, with its replica's labels."""
-    nodes = reading["nodes"].values()
+    """Yield the samples for a run's meter reading, with its replica's labels; first its age."""
+    labels, nodes = FixedLabels(labels), reading["nodes"].values()
     yield Sample("vgd_copy_counted_seconds", labels, reading["counted_s"])
     yield Sample("vgd_flow_inputs_total", labels, reading["inputs"])
     yield Sample("vgd_flow_messages_total", labels, sum(node["received"] for node in nodes))
@@ -97,7 +97,7 @@ def run_samples(labels: Mapping[str, str], reading: Json) -> Iterator[Sample]:
     sum_s = sum(node["sum_s"] for node in nodes)
     yield from _histogram("vgd_flow_latency_seconds", labels, buckets, sum_s)
     for id, node in reading["nodes"].items():
-        own = {**labels, "node": id}
+        own = FixedLabels(labels, node=id)
         yield Sample("vgd_node_info", {**own, "name": node["name"], "type": node["type"]}, 1)
         yield Sample("vgd_node_messages_total", own, node["received"])
         yield Sample("vgd_node_sent_total", own, node["sent"])
@@ -113,6 +113,6 @@ def _histogram(
     name: str, labels: Mapping[str, str], buckets: Sequence[int], sum_s: float
 ) -> Iterator[Sample]:
     for bound, count in zip(_BOUNDS, buckets, strict=True):
-        yield Sample(f"{name}_bucket", {**labels, "le": bound}, count)
+        yield Sample(f"{name}_bucket", FixedLabels(labels, le=bound), count)
     yield Sample(f"{name}_sum", labels, sum_s)
     yield Sample(f"{name}_count", labels, buckets[-1])

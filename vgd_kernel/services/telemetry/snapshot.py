@@ -11,10 +11,24 @@ from typing import NamedTuple
 
 from vgd_kernel.services.telemetry.metrics import is_counter
 
-SeriesKey = tuple[str, frozenset[tuple[str, str]]]
+Pairs = frozenset[tuple[str, str]]
+SeriesKey = tuple[str, Pairs]
 
 REMEMBERED_S = 600.0
 """A counter that reappears within this time continues from its last value."""
+
+
+class FixedLabels(dict[str, str]):
+    """Labels that never change, so that samples of many snapshots can share their `pairs_of`."""
+
+    @cached_property
+    def pairs(self) -> Pairs:
+        return frozenset(pair for pair in self.items() if pair[1])
+
+
+def pairs_of(labels: Mapping[str, str]) -> Pairs:
+    """Return labels as a key, without empty ones, which Prometheus treats as missing."""
+    return (labels if type(labels) is FixedLabels else FixedLabels(labels)).pairs
 
 
 class Sample(NamedTuple):
@@ -24,7 +38,7 @@ class Sample(NamedTuple):
 
     @property
     def key(self) -> SeriesKey:
-        return self.name, frozenset(self.labels.items())
+        return self.name, pairs_of(self.labels)
 
 
 @dataclass(frozen=True)
@@ -35,7 +49,7 @@ class Snapshot:
         time_s: Wall-clock time, which may jump.
         samples: Counters and buckets are cumulative, as in Prometheus.
         elapsed_s: Monotonic time since the previous snapshot; 0 in the first.
-        increases: The increase of each counter and bucket in that time.
+        increases: The counters and buckets that have grown in that time, and by how much.
     """
 
     time_s: float
@@ -68,10 +82,12 @@ class Snapshot:
         return self.increase(name, **labels) / self.elapsed_s if self.elapsed_s else 0.0
 
     def buckets(self, name: str, /, **labels: str) -> dict[float, float]:
-        """Return the increase of a histogram's cumulative buckets, by ascending bound."""
+        """Return the increase of a histogram's cumulative buckets, by bound; empty if none grew."""
         counts: defaultdict[float, float] = defaultdict(float)
         for sample in self._increases.select(f"{name}_bucket", labels):
             counts[float(sample.labels["le"])] += sample.value
+        for sample in self.select(f"{name}_bucket", **labels) if counts else ():
+            counts[float(sample.labels["le"])] += 0
         return dict(sorted(counts.items()))
 
 
@@ -129,31 +145,36 @@ class Differences:
     """Turns the counters of successive snapshots into increases."""
 
     def __init__(self) -> None:
-        self._last: dict[SeriesKey, tuple[float, float]] = {}
+        self._last: dict[SeriesKey, float] = {}
+        self._missing: dict[SeriesKey, tuple[float, float]] = {}  # the value, and when it was seen
         self._starts: dict[tuple[str, str], float] = {}
         self._now_s = 0.0
 
     def increases(self, samples: Sequence[Sample], elapsed_s: float) -> list[Sample]:
         """Return what each counter grew by; ``elapsed_s`` is 0 for the first samples."""
-        self._now_s += elapsed_s
         restarted, adopted = self._copies(samples, elapsed_s)
-        increases = []
-        for sample in samples:
-            name, labels, value = sample
+        increases, last, self._last = [], self._last, {}
+        for name, labels, value in samples:
             if not is_counter(name):
                 continue
-            key, copy = sample.key, (labels.get("copy", ""), labels.get("revision", ""))
-            before, _ = self._last.get(key, (None, 0.0))
+            key = name, pairs_of(labels)
+            before, self._last[key] = last.pop(key, None), value
+            if before == value and not restarted:
+                continue
+            if key in self._missing:
+                before = self._missing.pop(key)[0]
+            copy = labels.get("copy", ""), labels.get("revision", "")
             if copy in restarted:
                 before = 0.0
             elif before is None:  # counts from before the first observation are not an increase
                 is_old = copy in adopted or not elapsed_s or name in _NEVER_FROM_ZERO
                 before = value if is_old else 0.0
-            increases.append(Sample(name, labels, value - before if value >= before else value))
-            self._last[key] = value, self._now_s
-        if len(self._last) > len(increases):
-            oldest_s = self._now_s - REMEMBERED_S
-            self._last = {key: last for key, last in self._last.items() if last[1] >= oldest_s}
+            if increase := value - before if value >= before else value:
+                increases.append(Sample(name, labels, increase))
+        self._missing |= {key: (value, self._now_s) for key, value in last.items()}
+        self._now_s += elapsed_s
+        oldest_s = self._now_s - REMEMBERED_S
+        self._missing = {key: seen for key, seen in self._missing.items() if seen[1] >= oldest_s}
         return increases
 
     def _copies(

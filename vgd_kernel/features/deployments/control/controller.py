@@ -447,11 +447,18 @@ class Controller:
         self.backlogs.forget(name)
         self.post(Forget(name))
 
+    def is_quiet(self, id: str) -> bool:
+        """Return whether a replica has done nothing lately, so that polling it finds nothing."""
+        copy = self.machine.copy(id)
+        vitals = self.vitals.get(copy.address) if copy else None
+        return vitals is not None and id in vitals.quiet
+
     async def _drive(self) -> None:
         for count in itertools.count():
             event, handled = await self._events.get()
             effects = self.machine.handle(event)
-            if count % (1 + len(self.links) // 8) == 0:  # it looks at every device
+            size = len(self.links) + len(self.machine.items)
+            if count % (1 + size // 8) == 0:  # it looks at every device and deployment
                 self.machine.check()
             handled.set()
             await self._save_placements([e for e in effects if isinstance(e, Place | SaveDevice)])

@@ -84,10 +84,11 @@ groups:
             `vgd ps` shows the worker and the reason. They are safe as long as that disk
             is. When the log of a wire is full, the flow's sources have to wait.
 
+      # Only the buckets around the threshold decide, and the others are most of all series.
       - alert: VgdFlowSlow
         expr: >-
-          histogram_quantile(0.99, sum by (flow, le) (rate(vgd_flow_latency_seconds_bucket[2m])))
-          > 30
+          histogram_quantile(0.99, sum by (flow, le)
+          (rate(vgd_flow_latency_seconds_bucket{le=~"(10|60)(.0)?|.Inf"}[2m]))) > 30
         for: 5m
         labels: {severity: warning}
         annotations:

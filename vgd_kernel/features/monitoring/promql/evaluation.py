@@ -7,6 +7,7 @@ from array import array
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
+from functools import lru_cache
 
 from vgd_kernel.features.monitoring.promql.functions import (
     AGGREGATIONS,
@@ -23,18 +24,22 @@ from vgd_kernel.features.monitoring.promql.syntax import (
     Call,
     Expression,
     Grouping,
+    Matcher,
     Number,
     PromqlError,
     Selector,
     kind_of,
 )
-from vgd_kernel.services.telemetry.snapshot import Sample, quantile
+from vgd_kernel.services.telemetry.snapshot import Sample, pairs_of, quantile
 
 Labels = frozenset[tuple[str, str]]
 """The labels of a series, without empty ones, which Prometheus treats as missing."""
 
 MAX_POINTS = 4_000_000
 """64 MB. The shipped rules take 0.6 million for 500 flows."""
+
+CACHED_SERIES = 32_768
+"""Every round matches and groups the labels of the same series."""
 
 
 class History:
@@ -86,10 +91,10 @@ class History:
             ranges = self._ranges.get(name)
             if ranges is None:
                 continue
-            key = frozenset(pair for pair in labels.items() if pair[1])
+            key = pairs_of(labels)
             self._current[name][key] = value
             series = self._past[name].get(key)
-            if series is None and any(selector.matches(labels) for selector in ranges):
+            if series is None and any(_selects(each, key) for each in ranges):
                 series = self._past[name][key] = array("d"), array("d")
             if series is not None and (not series[0] or series[0][-1] < self.now_s):
                 series[0].append(self.now_s)
@@ -110,7 +115,12 @@ class History:
 
 
 def _selects(selector: Selector, labels: Labels) -> bool:
-    return not selector.matchers or selector.matches(dict(labels))
+    return not selector.matchers or _matches(selector.matchers, labels)
+
+
+@lru_cache(maxsize=CACHED_SERIES)
+def _matches(matchers: tuple[Matcher, ...], labels: Labels) -> bool:
+    return Selector("", matchers).matches(dict(labels))
 
 
 Vector = dict[Labels, float]
@@ -142,6 +152,7 @@ def evaluate(expression: Expression, history: History) -> Vector:
     )
 
 
+@lru_cache(maxsize=CACHED_SERIES)
 def _group(labels: Labels, grouping: Grouping) -> Labels:
     return frozenset(pair for pair in labels if (pair[0] in grouping.labels) != grouping.excludes)
 

@@ -56,7 +56,7 @@ def _growth(window: Window, *, is_counter: bool) -> float | None:
     if len(values) < 2:
         return None
     growth = values[-1] - values[0]
-    if is_counter:
+    if is_counter and any(map(operator.lt, values[1:], values)):
         growth += sum(before for before, after in pairwise(values) if after < before)
     sampled_s = times[-1] - times[0]
     mean_step_s = sampled_s / (len(times) - 1)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
-from typing import Literal
+from dataclasses import dataclass, field
+from typing import Literal, NamedTuple
 
 from vgd_kernel.model.errors import FlowError
 
@@ -26,8 +26,7 @@ class Number:
     value: float
 
 
-@dataclass(frozen=True, slots=True)
-class Matcher:
+class Matcher(NamedTuple):
     """A condition on a label; one that is missing counts as empty."""
 
     label: str
@@ -58,8 +57,7 @@ class Call:
     kind: Kind
 
 
-@dataclass(frozen=True, slots=True)
-class Grouping:
+class Grouping(NamedTuple):
     """The labels that count (``by``, ``on``), or those that do not (``without``, ``ignoring``)."""
 
     labels: frozenset[str] = frozenset()
@@ -84,7 +82,7 @@ class Binary:
     right: Expression
     kind: Kind
     returns_bool: bool = False
-    matching: Grouping = Grouping()
+    matching: Grouping = field(default_factory=Grouping)
     many: Literal["", "left", "right"] = ""
     copied: frozenset[str] = frozenset()
 

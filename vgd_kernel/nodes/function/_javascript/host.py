@@ -5,6 +5,7 @@ from __future__ import annotations
 import codecs
 import re
 from collections.abc import Callable, Mapping
+from functools import cache
 from importlib.resources import files
 from typing import Any
 
@@ -141,6 +142,7 @@ def load_prelude(engine: JavaScript, answer: Callable[[bytes], bytes], source: s
     return is_fresh
 
 
+@cache
 def _script(name: str) -> str:
     """Concatenate a folder's scripts, in name order, into one scope."""
     folder = files("vgd_kernel.nodes.function").joinpath("javascript", name)
