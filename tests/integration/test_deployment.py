@@ -266,6 +266,19 @@ async def test_nothing_counted_is_lost_by_a_new_revision_or_a_restart_of_the_ser
         assert first.body["msg"]["payload"][0] > last
 
 
+@pytest.mark.long
+async def test_a_server_that_stops_saves_its_running_deployments(tmp_path, ticks):
+    settings = {"cluster": {"workers": 1}, "context": {"state_interval_s": 3600}}
+    async with run_platform(tmp_path, **settings) as running:
+        await running.deployments.put("plant", counting(ticks))
+        await more_ticks(running.deployments, "plant")
+        last = counts(running.deployments, "plant")[-1]
+    async with run_platform(tmp_path, **settings) as running:
+        journal = running.deployments.journal("plant")
+        first, *_ = await journal.wait("debug", after=journal.cursor.seq, timeout_s=PATIENCE_S)
+        assert min(first.body["msg"]["payload"]) > max(last)
+
+
 LARGE = [
     {"id": "tab", "type": "tab"},
     {"id": "fill", "type": "python", "z": "tab", "wires": [["out"]],

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from waiting import until
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine.debugging.buffers import ValueCache
@@ -116,7 +117,7 @@ async def test_the_log_names_what_saving_the_state_changes(make_palette, tmp_pat
         await flow.ask("f")
         log = "\n".join(flow.log)
     assert "A restart does not restore context.count" in log
-    assert "It collects copies" in log
+    assert "It holds copies" in log
 
 
 RESTORED = """if (!flow.get('plant')) {
@@ -149,3 +150,36 @@ async def test_a_strict_run_refuses_a_syntax_error_in_node_red_too(make_palette)
     with pytest.raises(FlowInvalidError, match="line 2: SyntaxError"):
         async with make_palette().run([FUNCTION | {"func": "this.a;\nreturn (;"}], strict=True):
             pass
+
+
+@pytest.mark.asyncio
+async def test_a_deploy_that_changes_the_engine_keeps_what_it_can(make_palette):
+    code = """if (!flow.get('lib')) flow.set('lib', {next: () => 1});
+      if (!flow.get('seen')) flow.set('seen', new Map());
+      flow.get('seen').set(flow.get('seen').size, 0);
+      const size = flow.get('seen').size * 1, one = flow.get('lib').next();
+      msg.payload = size * one"""
+    entries, edited = joining(code, "n => n"), FUNCTION | {"id": "edited", "func": "this"}
+    entries[1]["count"], entries[2]["func"] = "3", "return msg"
+    async with make_palette().run(entries) as flow:
+        await flow.ask("f")
+        assert not flow.run.engines()
+        await flow.deploy([*entries, edited])
+        await flow.ask("f")
+        await flow.deploy(entries)
+        assert (await flow.ask("f"))[0]["payload"] == [1, 2, 3]
+        (restarted, deleted) = flow.log
+    assert "Unmodified functions change their engine" in restarted
+    assert "'lib' has a function" in deleted
+
+
+@pytest.mark.asyncio
+async def test_a_change_without_a_get_is_saved_and_keys_keep_their_order(make_palette):
+    code = """const state = flow.get('b');
+      setTimeout(() => state.n++, 2500).unref();
+      return {payload: flow.keys().join() + typeof this}"""
+    saved = {"version": 2, "contexts": {"memory": {"t": {"b": {"n": 0}, "a": 1}}}}
+    async with make_palette().run([FUNCTION | {"func": code}], snapshot=saved) as flow:
+        assert (await flow.ask("f"))[0]["payload"] == "b,aobject"
+        store = flow.run.contexts.stores["memory"]
+        await until(lambda: store.last_known["t"]["b"] == {"n": 1})

@@ -102,3 +102,9 @@ def test_a_message_without_parts_is_warned_of(play: Play) -> None:
 def test_a_bad_expression_is_refused(play: Play) -> None:
     with pytest.raises(NodeConfigError, match="reduceExp"):
         play("join", {"mode": "reduce", "reduceExp": "1 +"}, {})
+
+
+def test_integer_keys_ascend_as_in_javascript(play: Play) -> None:
+    msgs = [{"topic": topic, "payload": 0} for topic in ("b", "9", "7")]
+    (out,) = play("join", {"mode": "custom", "build": "object", "count": "3"}, *msgs).outputs[0]
+    assert list(out["payload"]) == ["7", "9", "b"]

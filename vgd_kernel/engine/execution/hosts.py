@@ -13,11 +13,13 @@ from vgd_kernel.engine.execution.node_context import NodeContext
 from vgd_kernel.engine.execution.targets import ignore, tapped
 from vgd_kernel.engine.execution.world import World
 from vgd_kernel.engine.planning.compile import Plan, flow_policy
-from vgd_kernel.engine.planning.islands import Guarantees, Islands, choose_engines
+from vgd_kernel.engine.planning.islands import HOLDING, Guarantees, Islands, choose_engines
 from vgd_kernel.engine.scheduling.clock import LoopClock
 from vgd_kernel.engine.scheduling.ports import Port, Target
-from vgd_kernel.engine.state.context_loans import Loans
+from vgd_kernel.engine.state.context_loans import Loans, export_values
+from vgd_kernel.engine.state.contexts import GLOBAL
 from vgd_kernel.model.catalog.community import Host, Interest, StandingPackages, WatchState
+from vgd_kernel.model.distribution.shared_state import uses_global
 from vgd_kernel.model.errors import FlowError, Problem, field_problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import Message
@@ -33,6 +35,10 @@ _LISTENING = frozenset({"http in", "tcp in", "tcp out", "udp in", "websocket-lis
 _IDLE_POLL_S = 0.02
 _ANSWER_S = 1.0
 """The minimum time that the host gets to report whether it is idle."""
+
+
+def _functions(plan: Plan, ids: Iterable[str]) -> set[str]:
+    return {id for id in ids if id in plan.nodes and plan.nodes[id].builtin_type == "function"}
 
 
 class Hosts:
@@ -58,9 +64,14 @@ class Hosts:
         self._placed: tuple[Plan, Islands] | None = None
         self.islands = Islands()
 
-    def islands_of(self, plan: Plan) -> Islands:
-        """Return the part of a plan that this run would give to Node-RED."""
+    def islands_of(self, plan: Plan, stopped: Collection[str] = ()) -> Islands:
+        """Return the part of a plan that this run would give to Node-RED, once some nodes stop."""
         if self._placed is None or self._placed[0] is not plan:
+            hosted, nodes = self.islands.hosted, self._world.nodes.items()
+            holding = {
+                id for id, n in nodes if n.plan.builtin_type in HOLDING and id not in stopped
+            }
+            stateful = holding | _functions(plan, hosted)
             promises = Guarantees(
                 is_confined=self._is_confined(plan),
                 keeps_state=self._world.commons.persister is not None,
@@ -68,16 +79,25 @@ class Hosts:
                 has_folder=self.folder() is not NO_FOLDER,
                 guards_code=not self._services.get(FlowLimits, FlowLimits()).code_files,
                 has_virtual_time=not isinstance(self._world.clock, LoopClock),
+                in_python=frozenset(holding - hosted),
+                in_node_red=frozenset() if self._world.plan.has_guests else hosted & stateful,
             )
             self._placed = plan, choose_engines(plan, promises, self._services)
         return self._placed[1]
 
     def place(self) -> None:
         """Adopt the islands of the current plan, and log the warnings that are new."""
-        known, self.islands = set(self.islands.warnings), self.islands_of(self._world.plan)
+        plan, before = self._world.plan, self.islands
+        self.islands, known = self.islands_of(plan), set(before.warnings)
         for warning in self.islands.warnings:
             if warning not in known:
                 self._world.reports.log(self._world.nodes[warning.node], "warn", warning.finding)
+        moved = [plan.nodes[id] for id in _functions(plan, self.islands.hosted - before.hosted)]
+        owners = {node.container for node in moved}
+        owners |= {GLOBAL for node in moved if uses_global(node.entry, in_subflow=False)}
+        for key in export_values(self._world.contexts, owners):
+            text = "has a function, timer or instance that cannot move to Node-RED's runtime"
+            self.log("warn", f"The context value {key!r} {text}, so it was deleted.")
 
     def _is_confined(self, plan: Plan) -> bool:
         return flow_policy(plan, self._services.get(Policy, TRUSTED)).confined
@@ -115,9 +135,10 @@ class Hosts:
 
     def syntax_errors(self) -> Iterator[Problem]:
         """Yield the errors in hosted functions that Node.js finds only after the run has begun."""
-        for id in sorted(self.islands.hosted - self.problems().keys()):
-            node = self._world.nodes[id]
-            if node.plan.builtin_type == "function" and node.plan.config is not None:
+        for id in sorted(
+            _functions(self._world.plan, self.islands.hosted - self.problems().keys())
+        ):
+            if (node := self._world.nodes[id]).plan.config is not None:
                 for error in node.plan.config.examine(NodeContext(self._world, node).service):
                     yield field_problem(id, "function", *error)
 

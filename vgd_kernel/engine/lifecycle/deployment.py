@@ -301,7 +301,7 @@ class Deployer:
     def _with_moved(self, change: Change) -> Change:
         """Also restart the nodes that move between Python and Node-RED."""
         hosts = self._starter.hosts
-        moved = hosts.islands.hosted ^ hosts.islands_of(change.plan).hosted
+        moved = hosts.islands.hosted ^ hosts.islands_of(change.plan, change.stopped).hosted
         moved = frozenset(id for id in moved - change.stopped if id in self._world.nodes)
         if not moved:
             return change
@@ -323,6 +323,10 @@ class Deployer:
 
     async def deploy(self, planned: PlannedDeployment) -> Deployed:
         known = set(self._world.plan.problems)
+        moved = [self._world.nodes[id] for id in sorted(planned.change.moved)]
+        if names := ", ".join(str(node) for node in moved if node.plan.builtin_type == "function"):
+            text = "change their engine, so their timers end and On Start runs again"
+            self._world.reports.log(None, "warn", f"Unmodified functions {text}: {names}.")
         deployed = await deploy(self._world, planned.change, self._starter, self._scheduler)
         self._entries, self._references = planned.entries, planned.references
         self.report_bad_configs(known)

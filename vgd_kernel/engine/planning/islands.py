@@ -21,13 +21,13 @@ from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.document.node_names import name_and_type
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.js.fast_path import SHARED, differences, restart_losses
+from vgd_kernel.model.js.fast_path import CAPTURED, SHARED, differences, restart_losses
 
-_HOLDING = frozenset({"batch", "csv", "delay", "join", "rbe", "sort", "split", "trigger"})
+HOLDING = frozenset({"batch", "csv", "delay", "join", "rbe", "sort", "split", "trigger"})
 FILE_TYPES = frozenset({"exec", "file", "file in", "watch"})
 _SUPERVISED = frozenset({"http request", "mqtt in", "mqtt out"})
 _WEBSOCKETS = frozenset({"websocket-client", "websocket-listener"})
-_SELF_CONTAINED = _HOLDING | FILE_TYPES | {
+_SELF_CONTAINED = HOLDING | FILE_TYPES | {
     "change", "html", "http request", "json", "junction", "range", "switch", "template", "xml",
     "yaml",
 }  # fmt: skip
@@ -59,6 +59,8 @@ class Guarantees:
         has_folder: Their paths are resolved through a `FlowFolder`.
         guards_code: Functions may not access files.
         has_virtual_time: Timers follow the clock of a test.
+        in_python: Nodes that hold messages in Python during a deploy, and so stay there.
+        in_node_red: Nodes whose state is in Node-RED, which keeps their tabs there.
     """
 
     is_confined: bool = False
@@ -67,6 +69,8 @@ class Guarantees:
     has_folder: bool = False
     guards_code: bool = False
     has_virtual_time: bool = False
+    in_python: frozenset[str] = frozenset()
+    in_node_red: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +110,7 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
         for id, node in (plan.nodes.items() if guarantees.keeps_state else ())
         for loss in restart_losses(node.entry, shows_copies=id in inexact)
     ]
-    if not (inexact or demand or plan.has_guests):
+    if not (inexact or demand or plan.has_guests or guarantees.in_node_red):
         return Islands(warnings=tuple(warnings))
     obstacle = runtime.obstacle() if runtime and inexact else ""
     if guarantees.is_confined or guarantees.has_virtual_time:
@@ -118,15 +122,21 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
         return str(demand.reason(entry)) if demand else ""
 
     islands = find_islands(plan, guarantees, reason)
+    if earlier := guarantees.in_node_red - islands.hosted:
+        why = "It stays there until the flow is started again, so that its nodes keep their state."
+        islands = find_islands(plan, guarantees, lambda e: reason(e) or why * (e["id"] in earlier))
     advice = obstacle or "Node-RED's runtime runs only JavaScript without the replicated store."
     for id, (cause, effect) in inexact.items():
         if id not in islands.hosted:
             text = f"The code {cause}. Unlike in Node-RED, {effect}"
             warnings.append(_warning(plan.nodes[id], text, advice))
-    sharing = {_tab(plan, plan.nodes[id]) for id in islands.hosted if inexact.get(id) is SHARED}
+    shared = [id for id in islands.hosted if inexact.get(id) in (SHARED, CAPTURED)]
+    sharing = {_tab(plan, plan.nodes[id]) for id in shared}
     for id, node in plan.nodes.items():
-        if node.builtin_type == "join" and id not in islands.hosted and _tab(plan, node) in sharing:
-            text = "It collects copies. Unlike in Node-RED, later changes to an object miss them"
+        kind, receivers = node.builtin_type, {each for port in node.wires for each in port}
+        copies = kind == "join" or (kind in ("delay", "trigger") and receivers - islands.hosted)
+        if copies and id not in islands.hosted and _tab(plan, node) in sharing:
+            text = "It holds copies. Unlike in Node-RED, later changes to an object miss them"
             warnings.append(_warning(node, text, "Read current values from the context after it."))
     return replace(islands, warnings=tuple(warnings))
 
@@ -169,9 +179,11 @@ def find_islands(
 
 def _can_move(node: NodePlan, guarantees: Guarantees) -> bool:
     kind, entry = node.builtin_type, node.entry
+    if node.id in guarantees.in_python:
+        return False
     if kind not in _CORE:
         return node.type.startswith(SUBFLOW_PREFIX)
-    if guarantees.has_virtual_time and (kind == "inject" or kind in _HOLDING):
+    if guarantees.has_virtual_time and (kind == "inject" or kind in HOLDING):
         return False
     if kind == "function":
         is_plain = entry.get("language") in (None, "", "javascript") and not entry.get("sandbox")
@@ -179,7 +191,7 @@ def _can_move(node: NodePlan, guarantees: Guarantees) -> bool:
         return is_plain and not awaits_commits and not guarantees.guards_code
     if kind == "inject":  # only an interval is frequent enough for its crossings to matter
         return bool(entry.get("repeat")) or uses_global(entry, in_subflow=False)
-    if kind in _HOLDING or (kind == "switch" and _remembers(entry)):
+    if kind in HOLDING or (kind == "switch" and _remembers(entry)):
         return not (guarantees.keeps_state or guarantees.is_deployed)
     if kind in FILE_TYPES:
         return not guarantees.has_folder
@@ -232,7 +244,7 @@ def _behind_python(plan: Plan, moved: set[str], guests: Mapping[str, NodePlan]) 
             for id in port:
                 senders[id].add(node.id)
     others = plan.nodes.keys() - moved - guests.keys()
-    python = {id for id in others if plan.nodes[id].type not in _COMMON | _HOLDING}
+    python = {id for id in others if plan.nodes[id].type not in _COMMON | HOLDING}
     waiting = list(python)
     while waiting:
         for id in {id for port in plan.nodes[waiting.pop()].wires for id in port} - python:

@@ -9,12 +9,13 @@ Node.js saved, which is what snapshots, backends and the next Node.js process ge
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
 from vgd_kernel.engine.state.context_store import CommittedStore, NamedStore
 from vgd_kernel.engine.state.contexts import Contexts
+from vgd_kernel.engine.state.snapshot import has_live_object
 from vgd_kernel.model.message import UNDEFINED, clone_value
 from vgd_kernel.model.runtime.context_stores import ScopeId
 
@@ -128,6 +129,17 @@ class Loans:
         store, home = self._contexts.stores[name], self._home.get((name, scope))
         if _is_shared(store) or (home is not None and key not in home):
             store.put(scope, key, value)
+
+
+def export_values(contexts: Contexts, owners: Container[str]) -> Iterator[Any]:
+    """Fetch the exact values of some tabs from V8; delete and yield the keys that cannot leave."""
+    for store in contexts.stores.values():
+        for scope in [id for id in store.last_known if id.rpartition(":")[2] in owners]:
+            for key, copy in tuple(store.record(scope).items()):
+                if (value := store.exact(scope, key)) is not copy:
+                    is_lost = has_live_object(value, set())
+                    store.put(scope, key, UNDEFINED if is_lost else value)
+                    yield from [key] * is_lost
 
 
 def _value(store: NamedStore, scope: ScopeId, key: Any) -> Any:

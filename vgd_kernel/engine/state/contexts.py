@@ -275,14 +275,18 @@ class Contexts:
         """
         self._scope(scope).set(path, UNDEFINED, store)
 
+    def update(self) -> None:
+        """Fetch what has changed in Node-RED's runtime."""
+        store = self.stores[self.default]
+        if store.borrower is not None:
+            store.borrower.update(store)
+
     def snapshot(self, *, held: bool = True) -> dict[str, Any]:
         """Return a copy of all serializable values, and log the others.
 
         Stores with a backend are skipped. ``held`` includes the messages that nodes hold.
         """
-        store = self.stores[self.default]
-        if store.borrower is not None:
-            store.borrower.update(store)
+        self.update()
         states = self.all_states() if held else self.states
         memory = {
             name: {id: {key: s.exact(id, key) for key in tuple(s.record(id))} for id in s.values}

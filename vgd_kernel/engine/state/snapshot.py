@@ -65,7 +65,7 @@ def _each(kind: str, scopes: Mapping[str, Mapping[Any, Any]]) -> dict[str, Any]:
 def _plain(where: str, values: Mapping[Any, Any]) -> dict[Any, Any]:
     copies = {}
     for key, value in values.items():
-        if is_plain(value) and (key == HELD or not _has_live_object(value, set())):
+        if is_plain(value) and (key == HELD or not has_live_object(value, set())):
             copies[key] = native_value(exact_copy(value), zone=None)
         elif isinstance(value, list) and key == HELD:
             copies[key] = [exact_copy(piece) for piece in value if is_plain(piece)]
@@ -80,14 +80,14 @@ def _plain(where: str, values: Mapping[Any, Any]) -> dict[Any, Any]:
     return copies
 
 
-def _has_live_object(value: Any, seen: set[int]) -> bool:
+def has_live_object(value: Any, seen: set[int]) -> bool:
     """Return whether a value has a JavaScript instance or function, which a copy would lack."""
     if not isinstance(value, (dict, list)) or id(value) in seen:
         return isinstance(value, Lent)
     seen.add(id(value))
     parts = [*value.values(), *getattr(value, "held", ())] if isinstance(value, dict) else value
     is_instance = isinstance(value, ObjectValue) and value.kind == "instance"
-    return is_instance or any(_has_live_object(part, seen) for part in parts)
+    return is_instance or any(has_live_object(part, seen) for part in parts)
 
 
 def is_plain(value: Any, inside: tuple[int, ...] = ()) -> bool:

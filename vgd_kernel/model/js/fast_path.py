@@ -41,6 +41,9 @@ _UNTYPED = Difference(
 _CLASS_TEST = Difference(
     "tests the class of a value and uses a context", "a restored value fails that test"
 )
+CAPTURED = Difference(
+    "may use a message later after sending it", "it misses the changes of later nodes"
+)
 _SANDBOX = Difference("uses `this` or its global object", "that object lacks msg, node and env")
 
 
@@ -119,6 +122,7 @@ _RUNS_LATER = re.compile(r"\bset(?:Timeout|Interval)\b")
 _STORES_FUNCTION = re.compile(r"\$store_(\w*)\(\s*(?:async|function|(?:\w+|\([^()]*\))\s*=>)")
 _SETS_PROPERTY = re.compile(rf"({_SCOPE}{_MEMBER}){_ASSIGNS}")
 _SENDS_ORIGINAL = re.compile(r"\breturn[ \t]+(?!null\b)[\w\[{]|,\s*false\s*\)")
+_WAITS_AFTER_SENDING = re.compile(r"\.send\s*\([^;\n]*,\s*false\s*\).*\bawait\b", re.DOTALL)
 _SENDS = frozenset({"return", "node", "function", "arguments"})
 
 
@@ -270,6 +274,9 @@ def _analyze(source: str, modules: _Modules) -> tuple[_Use, Difference | None]:
         return use, _BEHAVIOR
     if _SEES_SANDBOX.search(code):
         return use, _SANDBOX
+    later = _in_callbacks(code) if _SENDS_ORIGINAL.search(code) else ()
+    if any(names.has(name, "msg") for name in later) or _WAITS_AFTER_SENDING.search(code):
+        return use, CAPTURED
     if gets and re.search(r"\binstanceof\s+(?!Date\b|Buffer\b)", code):
         return use, _CLASS_TEST
     if modules and "$store" in code and re.search(_COLLECTION, code):
@@ -277,6 +284,18 @@ def _analyze(source: str, modules: _Modules) -> tuple[_Use, Difference | None]:
     packages = [name for name, module in modules if module not in FALLBACK_MODULES]
     is_foreign = any(names.has(name, "msg") for name in (*packages, "URL", "URLSearchParams"))
     return use, _FOREIGN if is_foreign else None
+
+
+def _in_callbacks(code: str) -> Iterator[str]:
+    """Yield the variables in the arguments of timers, promises and event listeners."""
+    for call in re.finditer(r"(?:\bset(?:Timeout|Interval)|\.(?:then|on|once))\s*\(", code):
+        depth = 1
+        for word in re.findall(rf"[()]|{_NAME}", code[call.end() :]):
+            depth += (word == "(") - (word == ")")
+            if not depth:
+                break
+            if word not in _SENDS:
+                yield word
 
 
 def _simplified(source: str) -> str:

@@ -31,7 +31,14 @@ from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.js.jsonata_errors import JsonataError
 from vgd_kernel.model.js.kinds import ErrorValue
-from vgd_kernel.model.js.values import is_number, to_json_text, to_number, to_text, type_name
+from vgd_kernel.model.js.values import (
+    in_order,
+    is_number,
+    to_json_text,
+    to_number,
+    to_text,
+    type_name,
+)
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.services import limits_of
 from vgd_kernel.model.values import paths
@@ -543,7 +550,7 @@ class Group:
 
     def _value(self) -> Any:
         if self.kind == "object":
-            return self._defined()
+            return in_order(self._defined())
         if self.kind not in ("string", "buffer"):
             return self._list()
         items = [None if item is UNDEFINED else item for item in self.items]

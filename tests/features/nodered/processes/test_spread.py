@@ -171,7 +171,7 @@ async def scenario(served, flows):
     assert [await served.echoes(id) for id in "ab"] == [True, True]
 
 
-@pytest.mark.long("tests/features/community/test_function_engines.py")
+@pytest.mark.long("features/community/test_function_engines.py")
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows runs all tabs in one process")
 @pytest.mark.asyncio
 async def test_a_map_outlives_its_process_and_a_function_does_not(tmp_path):

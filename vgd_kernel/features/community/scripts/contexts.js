@@ -22,8 +22,13 @@ const [BUDGET_MS, TIME_SHARE] = [30, 0.0002];
 /** After so many writes in quick succession, the journal is written at intervals. */
 const [PROMPT_WRITES, BUSY_JOURNAL_MS] = [200, 200];
 
+/** An acknowledgment waits for so many of the `exposed` keys, if they have at most so many bytes. */
+const [RECENT_KEYS, RECENT_BYTES] = [16, 4096];
+
 const stores = new Map();
 const unsaved = new Set();
+/** Keys with objects, which code that still has them can change without a `get`; newest last. */
+const exposed = new Set();
 const unjournaled = [];
 const identities = new WeakMap();
 /** The objects that came from Python, and so were not made by the function that stored them. */
@@ -70,6 +75,7 @@ function digestOf(value) {
 class Key {
   size = 0;
   savedAt = 0;
+  changedAt = 0;
   digest = '';
   isJournaled = false;
   isTouched = false;
@@ -133,12 +139,20 @@ class Key {
 
   save() {
     const { keys, values, isShared } = this.scope;
-    unsaved.delete(this);
+    if (unsaved.delete(this)) {
+      exposed.delete(this);
+      this.changedAt = performance.now();
+    }
     this.isJournaled = this.isTouched = false;
     this.savedAt = performance.now();
-    if (this.hasChanged()) border.notify('context.save', ...this.record);
+    if (this.hasChanged()) {
+      this.changedAt = this.savedAt;
+      border.notify('context.save', ...this.record);
+    }
     if (isShared) this.isAway = true;
     else if (!this.isAway && !(this.name in values)) keys.delete(this.name);
+    if (!this.isAway && isObject(values[this.name])) exposed.add(this);
+    else exposed.delete(this);
   }
 }
 
@@ -183,11 +197,19 @@ function save(keys) {
   fs.ftruncateSync(journal, (journalBytes = 0));
 }
 
+/** The larger a value is, and the longer it has not changed, the less often it is compared. */
 function saveDue() {
   const now = performance.now();
-  const isDue = key => now - key.savedAt >= Math.min(LATEST_SAVE_MS, key.size / SAVED_BYTES_PER_MS);
-  save([...unsaved].filter(isDue));
-  timer = unsaved.size ? timer.refresh() : undefined;
+  const pauseMs = key =>
+    Math.max(key.size / SAVED_BYTES_PER_MS, unsaved.has(key) ? 0 : key.savedAt - key.changedAt);
+  const isDue = key => now - key.savedAt >= Math.min(LATEST_SAVE_MS, pauseMs(key));
+  save([...new Set([...unsaved, ...exposed])].filter(isDue));
+  timer = unsaved.size + exposed.size ? timer.refresh() : undefined;
+}
+
+function saveChanged() {
+  const isRecent = key => key.size <= RECENT_BYTES && !unsaved.has(key);
+  save([...unsaved, ...[...exposed].slice(-RECENT_KEYS).filter(isRecent)]);
 }
 
 /** Node-RED's memory store, which fetches a key before it is used. */
@@ -200,7 +222,10 @@ function createStore(name, memory, { normalisePropertyExpression }) {
     const names = border.ask('context.open', ...place);
     const values = (memory.data[id] = Object.create(null));
     const scope = { id, place, values, keys: new Map(), isShared: !names };
-    for (const each of names ?? []) scope.keys.set(each, new Key(scope, each, true));
+    for (const each of names ?? []) {
+      scope.keys.set(each, new Key(scope, each, true));
+      values[each] = undefined; // keeps its place in the order of keys
+    }
     scopes.set(id, scope);
     lent.set(place[1], scope);
     return scope;
@@ -241,8 +266,9 @@ function createStore(name, memory, { normalisePropertyExpression }) {
       const { place, keys, isShared } = scopes.get(id) ?? open(id);
       const hasAway = isShared || [...keys.values()].some(key => key.isAway);
       const isAway = each => keys.get(each)?.isAway ?? isShared;
-      const away = hasAway ? border.ask('context.keys', ...place).filter(isAway) : [];
-      const all = [...away, ...memory.keys(id).filter(each => !isAway(each))];
+      const away = new Set(hasAway ? border.ask('context.keys', ...place).filter(isAway) : []);
+      const here = memory.keys(id).filter(each => !isAway(each) || away.has(each));
+      const all = [...new Set(isShared ? [...away, ...here] : [...here, ...away])];
       return callback ? callback(null, all) : all;
     }
   };
@@ -256,6 +282,7 @@ function dropRemoved() {
     const { scopes, lent, memory } = stores.get(name);
     const scope = lent.get(id);
     save([...unsaved].filter(key => key.scope === scope));
+    for (const key of scope.keys.values()) exposed.delete(key);
     lent.delete(id);
     scopes.delete(scope.id);
     delete memory.data[scope.id];
@@ -304,5 +331,5 @@ module.exports = {
   remove: (...place) => removed.push(place),
   saveAll,
   writeJournal,
-  saveChanged: () => save([...unsaved])
+  saveChanged
 };

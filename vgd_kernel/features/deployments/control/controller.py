@@ -519,6 +519,7 @@ class Controller:
 
     async def close(self) -> None:
         """Close the links. The workers keep running."""
+        await self._orders.save_embedded()
         await self._wirer.close()
         await self._tasks.close()
         await self.uplinks.close()

@@ -50,6 +50,9 @@ from vgd_kernel.services.secrets.secret_store import require_variables
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.tasks import TaskSet
 
+SAVE_LIMIT_S = 3.0
+"""How long a stopping server waits for the state of its own workers."""
+
 FOLLOW_AGAIN_S = 2.0
 """Pause after a state that could not be written."""
 
@@ -303,6 +306,19 @@ class Orders:
             await link.request(op, **fields)
         except VgdError as error:
             logger.warning("%s on %s: %s", op, link.card.name, error)
+
+    async def save_embedded(self) -> None:
+        """Save the state of the replicas that stop with this server."""
+        requests = [
+            self._request(link, "save", name=copy.id)
+            for address, link in self._controller.links.items()
+            for copy in self._controller.machine.copies_on(address)
+            if link.card.embedded
+        ]
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(SAVE_LIMIT_S):
+                await asyncio.gather(*requests)
+                await self._states.drain()
 
     async def settled(self, name: str) -> None:
         """Wait until a replica's pending stop has finished and its last state is saved."""

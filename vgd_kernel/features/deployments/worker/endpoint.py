@@ -305,6 +305,8 @@ class Endpoint:
                 return self._lease.give_up()
             case "stop":
                 return await self._host.stop(name, epoch=request.get("epoch"))
+            case "save":
+                return await self._host.get(name).save()
             case "follow":
                 self._follow(channel, name, after=request["after"])
                 self._follow_state(channel, name, version=request.get("state_version", -1))

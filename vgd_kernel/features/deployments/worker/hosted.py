@@ -285,6 +285,11 @@ class HostedFlow:
         self.state.leave(key)
         self.unwatch(key)
 
+    async def save(self) -> None:
+        """Push the current state now."""
+        self.run.contexts.update()
+        await self.state.persister.flush(whole=True)
+
     async def stop(self) -> None:
         """Stop the run, and push its last records and frame."""
         try:
