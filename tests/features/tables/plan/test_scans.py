@@ -233,3 +233,20 @@ def test_a_scan_warns_of_merged_numbers_as_the_reader_does(tmp_path, at):
 def test_a_scan_warns_of_a_subtotal_as_the_reader_does(tmp_path):
     assert is_scanned(with_row(tmp_path, "1,7.25,Subtotal,2024-01-01,true,00001"))
     assert "subtotal" in read_table(str(tmp_path), Options()).warnings[0]
+
+
+@pytest.mark.parametrize(
+    ("usual", "odd", "day"),
+    [
+        (["7.50", "8.25"], "7.5", "2024-01-01"),
+        (["7.25", "8.25"], "7.250", "Wednesday"),
+        (["7.5", "7"], "7.50", "Wednesday"),
+        (["7.25", "7.0"], "7", "2024-01-01"),
+    ],
+)
+def test_an_unusual_cell_is_checked_after_many_usual_ones(tmp_path, usual, odd, day):
+    rows = [f"{n},{usual[n % 2]},Department store {n % 9},{day}" for n in range(7000)]
+    rows[HIDDEN_ROW], rows[5000] = f"1,{odd},Department store 1,{day}", f"1,8.25,Total,{day}"
+    (tmp_path / "t.csv").write_text("\n".join(["n,price,store,day", *rows, ""]))
+    assert is_scanned(tmp_path)
+    assert len(read_table(str(tmp_path), Options()).warnings) == 2

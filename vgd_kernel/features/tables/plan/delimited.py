@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 import zlib
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -42,7 +42,7 @@ from vgd_kernel.features.tables.nodes._formats.script_reading import (
 )
 from vgd_kernel.features.tables.nodes._formats.sources import Source
 from vgd_kernel.features.tables.nodes._table import is_code_name
-from vgd_kernel.features.tables.plan.delimited_warnings import check_cells
+from vgd_kernel.features.tables.plan.delimited_warnings import CellChecks, float_pattern
 from vgd_kernel.features.tables.plan.escaped import scan_escaped, unescaped
 from vgd_kernel.features.tables.plan.files import SAMPLE_ROWS, File, NotScannedError, Scan
 from vgd_kernel.features.tables.plan.lowering.query import visible
@@ -52,22 +52,10 @@ BLOCK_BYTES = 4 * 2**20
 """The matcher has to warm up for each block."""
 
 _MAX_ROW_BYTES = 4 * 2**20
+_MARGIN = 1.1
+"""If a file has more rows than its first blocks suggest, text columns are read a second time."""
 
 _INTEGER = "0|-?[1-9][0-9]{0,17}"
-_FLOAT = "-?(?:{})".format(
-    "|".join(
-        (
-            "0(?:[.]0*[0-9]{1,17})?",
-            *(f"[1-9][0-9]{{{more}}}(?:[.][0-9]{{1,{16 - more}}})?" for more in range(13)),
-            "[1-9][0-9]{13,14}(?:[.]0)?",
-            "[1-9](?:[.][0-9]{1,16})?[eE](?:-[0-9]{1,2}|[+]?0?[0-9]|[+]?1[0-2])",
-            "[1-9](?:[.][0-9]{1,14})?[eE][+]?[0-9]{2}",
-            "inf|Infinity",
-        )
-    )
-)
-"""At most 17 digits, and 15 from 1e13 on: the reader checks whether longer ones fit a float."""
-
 _BOOLEAN = "true|false|True|False|TRUE|FALSE"
 _DAY = (
     "(?:(?:1[7-9]|2[01])[0-9]{2}-(?:(?:0[1-9]|1[0-2])-(?:0[1-9]|1[0-9]|2[0-8])"
@@ -98,12 +86,19 @@ class _Layout:
     gaps: set[str] = field(default_factory=set)
     has_escapes: bool = False
 
-    def row(self, *, allows_gaps: bool = False) -> str:
-        cells = (
-            f'(?:{cell}|""|)' if allows_gaps or name in self.gaps else f"(?:{cell})"
-            for name, cell in self.cells.items()
+    def row(self, usual: Mapping[str, str] | None = None) -> str:
+        """Return the pattern of any row, or of one with usual cells and only the known gaps."""
+        cells = self.cells | {name: f'{x}|"(?:{x})"' for name, x in (usual or {}).items()}
+        parts = (
+            f'(?:{cell}|""|)' if usual is None or name in self.gaps else f"(?:{cell})"
+            for name, cell in cells.items()
         )
-        return f"[{self.separator}]".join(cells) + r"\r?"
+        return f"[{self.separator}]".join(parts) + r"\r?"
+
+    def texts(self, lines: bytes) -> pl.LazyFrame:
+        """Return the cells of some lines as strings."""
+        schema = dict.fromkeys(self.schema, pl.String)
+        return replace(self, schema=schema, conversions=[], gaps=set(schema)).scan(lines)
 
     def scan(self, source: Path | bytes) -> pl.LazyFrame:
         """Return the rows of a file, or those in some of its lines."""
@@ -156,30 +151,26 @@ def _scan_file(
     reading.warnings = [text for text in reading.warnings if SAME_NUMBER not in text]  # see below
     layout = _layout(reading)
     *header, body = ends.split(b"\n", layout.header_lines)
-    if any(
-        _has(line.removeprefix(b"\xef\xbb\xbf"), rf"\A{layout.row(allows_gaps=True)}\z")
-        for line in header
-    ):
+    if any(_has(line.removeprefix(b"\xef\xbb\xbf"), rf"\A{layout.row()}\z") for line in header):
         raise NotScannedError("a repeated header could not be distinguished from the data")
     label = body.splitlines()[-1].decode().split(layout.separator)[0].strip('"')
     if options.footer_rows is None and (
         not label or re.match(TOTAL, label) or re.match(MEAN, label)
     ):
         raise NotScannedError("the last row may be a total")
-    index, checksum = _check_rows(file, ends[: len(ends) - len(body)], layout, options)
+    checks = CellChecks(reading, options)
+    index, checksum = _check_rows(file, ends[: len(ends) - len(body)], layout, checks, options)
     expected = pl.from_pandas(reading.frame)
     if not visible(layout.scan(excerpt.path)).collect().equals(expected):
         raise NotScannedError("some cells need to be converted")
-    as_texts = replace(layout, schema=dict.fromkeys(layout.schema, pl.String), conversions=[])
 
-    def blocks() -> Iterator[tuple[int, pl.LazyFrame]]:
-        for (rows, _), block in zip(index, _blocks(file.path, index[0][1]), strict=False):
+    def blocks() -> Iterator[pl.LazyFrame]:
+        for block in _blocks(file.path, index[0][1]):
             options.progress(f"checking {file.name}: cells")
-            yield layout.header_lines + rows + 1, as_texts.scan(block)
+            yield layout.texts(block)
 
-    warnings, doubtful = check_cells(blocks, index[-1][0], reading, options)
-    _check_texts(file, doubtful, layout, index, options, work)
-    reading.warnings += warnings
+    _check_texts(file, checks.doubtful(index[-1][0]), layout, index, options, work)
+    reading.warnings += checks.warnings(blocks)
     nullable = {"int64": "Int64", "bool": "boolean"}
     dtypes = {name: str(reading.frame[name].dtype) for name in layout.gaps}
     filled = {int(column.notna().argmax()) for _, column in reading.frame.items()}
@@ -244,7 +235,7 @@ def _add_column(layout: _Layout, name: str, rule: Rule, dtype: Any) -> None:
         )
         layout.has_dates = True
     elif dtype.kind == "f" and not is_code_name(name):
-        cell = "|".join((_FLOAT.replace(".", layout.decimal), *NOT_A_NUMBER))
+        cell = float_pattern(layout.decimal)
     elif dtype.kind in "ib":
         cell = _INTEGER if dtype.kind == "i" else _BOOLEAN
     blanks = set(rule.blanks).difference(NOT_A_NUMBER if dtype.kind == "f" else ())
@@ -294,9 +285,9 @@ def _blocks(path: Path, start: int) -> Iterator[bytes]:
 
 
 def _check_rows(
-    file: File, header: bytes, layout: _Layout, options: Options
+    file: File, header: bytes, layout: _Layout, checks: CellChecks, options: Options
 ) -> tuple[list[tuple[int, int]], int]:
-    """Match every row, and note the gaps.
+    """Match every row, note the gaps, and check the cells.
 
     Returns:
         The rows and bytes before each block's end, and the file's checksum.
@@ -309,22 +300,27 @@ def _check_rows(
         rows, offset = index[-1]
         checksum = zlib.crc32(block[: size - offset], checksum)
         options.progress(f"checking {file.name}: {offset / size:.0%}")
-        regular = rf"\A(?:{layout.row()}\n)*\z"
-        is_proved = False
-        if uses_shapes:
+        matches = partial(_has, pattern=rf"\A(?:{layout.row(checks.usual)}\n)*\z")
+        is_usual = False
+        if rows and uses_shapes and not checks.has_exact_digits:
             shapes, line_count = distinct_shapes(block)
             uses_shapes = 2 * len(shapes) < len(block)
-            is_proved = uses_shapes and regular_shapes.admit(shapes, partial(_has, pattern=regular))
+            is_usual = uses_shapes and regular_shapes.admit(shapes, matches)
         else:
-            line_count = int(np.count_nonzero(np.frombuffer(block, np.uint8) == ord("\n")))
-        if not (is_proved or _has(block, regular)):
-            lines = pl.Series(block.decode().split("\n")[:-1])
-            is_regular = lines.str.contains(rf"\A{layout.row(allows_gaps=True)}\z")
-            if not is_regular.all():
-                number = layout.header_lines + rows + (is_regular.arg_min() or 0) + 1
+            line_count = int(np.count_nonzero(np.frombuffer(block, np.uint8) == _NEWLINE))
+        lines = range(first := layout.header_lines + rows + 1, first + line_count)
+        if rows and (is_usual or matches(block)):
+            cells = layout.texts(block)
+        else:
+            if not _has(block, rf"\A(?:{layout.row()}\n)*\z"):
+                texts = pl.Series(block.decode().split("\n")[:-1])
+                number = lines[texts.str.contains(rf"\A{layout.row()}\z").arg_min() or 0]
                 raise NotScannedError(f"row {number:,} has an irregular cell or number of cells")
-            known, layout.gaps = layout.gaps, set(layout.cells)
-            layout.gaps = known | {c.name for c in layout.scan(block).collect() if c.has_nulls()}
+            checks.learn(table := layout.texts(block).collect())
+            layout.gaps |= {column.name for column in table if column.has_nulls()}
+            cells = table.lazy()
+        expected_rows = _MARGIN * lines.stop * size / (offset + len(block))
+        checks.add(cells, lines, expected_rows)
         is_sparse = len(layout.gaps) == len(layout.cells)
         if is_sparse and _has(block, rf'(?:\A|\n)["{layout.separator}]*\r?\n'):
             raise NotScannedError("there are empty rows")

@@ -1,4 +1,8 @@
-"""Checks the cells of a scanned CSV file for subtotals, merged numbers and mixed text."""
+"""Checks the cells of a scanned CSV file for subtotals, merged numbers and mixed text.
+
+Parsing cells costs more than matching rows. So the blocks that have been parsed yield a pattern for
+the usual cells of each column, which need no check, and later blocks that match are not parsed.
+"""
 
 from __future__ import annotations
 
@@ -10,65 +14,142 @@ import pyarrow as pa
 
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Cells, Column
 from vgd_kernel.features.tables.nodes._formats.columns import type_columns
+from vgd_kernel.features.tables.nodes._formats.delimited import NOT_A_NUMBER
 from vgd_kernel.features.tables.nodes._formats.files import subtotal_warning
 from vgd_kernel.features.tables.nodes._formats.kinds import KINDS, kind_counts, likely_kind
 from vgd_kernel.features.tables.nodes._formats.numbers import count, matches, spelling_styles
 from vgd_kernel.features.tables.nodes._formats.options import Options, Reading
 from vgd_kernel.features.tables.nodes._formats.script_reading import TOTAL
 
+_MAX_WORD_BYTES = 1000
+"""With longer lists of a column's words, the matcher's states no longer fit in its cache."""
 
-def check_cells(
-    blocks: Callable[[], Iterator[tuple[int, pl.LazyFrame]]],
-    rows: int,
-    reading: Reading,
-    options: Options,
-) -> tuple[list[str], list[str]]:
-    """Return the reader's warnings, and the text columns to which it may give another type.
 
-    Args:
-        blocks: Yields regular rows as strings, with the number of the first.
-        rows: The number of all rows.
-        reading: That of the file's ends.
+def float_pattern(decimal: str, style: int | str = "") -> str:
+    """Return the pattern of floats, or of those in one of the `spelling_styles`.
+
+    They have at most 17 digits, and 15 from 1e13 on: the reader checks whether longer ones fit.
     """
 
-    def cells(frame: pl.DataFrame, name: str) -> pa.ChunkedArray:
-        return pa.chunked_array([frame[name].str.strip_chars(" ").to_arrow().cast(TEXT)])
+    def fraction(most: int, zeros: str = "") -> str:
+        if isinstance(style, int):
+            return f"[.][0-9]{{{style - 1}}}" if style - 1 <= most else r"[^\s\S]"
+        digits = f"{zeros}[0-9]{{0,{most - 1}}}[{'1' if style else '0'}-9]"
+        return f"[.](?:0|{digits})" if style == "pointed" else f"(?:[.]{digits})?"
 
-    decimal, names = reading.guesses.get("decimal", "."), list(reading.frame.columns)
-    texts = [name for name in names if reading.rules[name].kind == "text"]
-    labels = texts[:2] if options.footer_rows is None and texts != names else []
-    floats = [x for x in names if reading.frame[x].dtype.kind == "f" and not options.types.get(x)]
-    first = next(blocks())[1].collect()
-    suspects = {x: _other_style(spelling_styles(cells(first, x), decimal), decimal) for x in floats}
-    counts = {name: Counter[str]() for name in texts if not options.types.get(name)}
-    subtotals, mixed = dict[str, str](), set[str]()
-    for number, block in blocks():
-        if not (used := {*labels, *floats, *counts}):
-            break
-        frame = block.select(pl.selectors.by_name(*used)).collect()
+    forms = [
+        f"0{fraction(17, '0*')}",
+        *(f"[1-9][0-9]{{{more}}}{fraction(16 - more)}" for more in range(13)),
+        *(() if style else ["[1-9][0-9]{13,14}(?:[.]0)?"]),
+        "[1-9](?:[.][0-9]{1,16})?[eE](?:-[0-9]{1,2}|[+]?0?[0-9]|[+]?1[0-2])",
+        "[1-9](?:[.][0-9]{1,14})?[eE][+]?[0-9]{2}",
+        "inf|Infinity",
+    ]
+    return "|".join((f"-?(?:{'|'.join(forms)})".replace(".", decimal), *NOT_A_NUMBER))
+
+
+class CellChecks:
+    """Collects what the reader would find in the cells of regular rows, block by block.
+
+    Attributes:
+        usual: By column, the pattern of the cells that need no check.
+        has_exact_digits: Such a pattern tells a trailing zero from other digits.
+    """
+
+    def __init__(self, reading: Reading, options: Options) -> None:
+        """Take the reading of the file's ends."""
+        self.usual: dict[str, str] = {}
+        self.has_exact_digits = False
+        self._decimal, names = reading.guesses.get("decimal", "."), list(reading.frame.columns)
+        texts = [name for name in names if reading.rules[name].kind == "text"]
+        guessed = [name for name in names if not options.types.get(name)]
+        self._labels = texts[:2] if options.footer_rows is None and texts != names else []
+        self._floats = [name for name in guessed if reading.frame[name].dtype.kind == "f"]
+        self._counts = {name: Counter[str]() for name in texts if name in guessed}
+        self._words = {name: set[str]() for name in texts if name in guessed + self._labels}
+        self._styles: dict[str, int | str] = {}
+        self._subtotals, self._mixed = dict[str, str](), set[str]()
+
+    def learn(self, block: pl.DataFrame) -> None:
+        """Check the floats of a block of strings that has unusual cells, and update `usual`."""
+        for name in (name for name in self._floats if name not in self._mixed):
+            if name not in self._styles:
+                styles = spelling_styles(_cells(block[name]), self._decimal) or set()
+                self._styles[name] = min(filter(None, styles), key=str, default="short")
+            style = self._styles[name]
+            self.has_exact_digits |= isinstance(style, str)
+            self.usual[name] = float_pattern(self._decimal, style)
+            if block[name].str.contains(f"^(?:{_other_style(style, self._decimal)})$").any():
+                self._mixed.add(name)
+                del self.usual[name]
+        for name, words in list(self._words.items()):
+            shapes = block[name].drop_nulls().unique().str.replace_all("[0-9]", "0").unique()
+            words.update(shapes.head(_MAX_WORD_BYTES + 1))
+            if len("".join(words)) <= _MAX_WORD_BYTES and _are_words(
+                pl.Series([*words], dtype=str)
+            ):
+                self.usual[name] = "|".join(map(pl.escape_regex, words)).replace("0", "[0-9]")
+            else:
+                self.usual.pop(name, None)
+                del self._words[name]
+
+    def add(self, block: pl.LazyFrame, lines: range, total: float) -> None:
+        """Check the text columns of a block that are not usual.
+
+        Args:
+            block: Its cells as strings.
+            lines: The numbers of its rows in the file.
+            total: An estimate of the number of all rows.
+        """
+        for name in self._counts.keys() & self.usual.keys():
+            self._counts[name]["rows"] += len(lines)  # more words cannot make it another type
+        labels = [name for name in self._labels if name not in (*self.usual, *self._subtotals)]
+        doubtful = [name for name in self.doubtful(total) if name not in self.usual]
+        if not (labels or doubtful):
+            return
+        frame = block.select(pl.selectors.by_name(*{*labels, *doubtful})).collect()
         for name in labels:
-            if count(matches(cells(frame[name].unique().to_frame(), name), TOTAL)):
-                at = matches(column := cells(frame, name), TOTAL).index(True).as_py()
-                subtotals.setdefault(name, subtotal_warning(number + at, column[at].as_py()))
-        mixed |= {x for x in floats if frame[x].str.contains(f"^(?:{suspects[x]})$").any()}
-        rest = Counter(dict.fromkeys(("filled", *KINDS), rows := rows - len(frame)))
-        counts = {x: own + kind_counts(frame[x].to_arrow()) for x, own in counts.items()}
-        counts = {x: own for x, own in counts.items() if likely_kind(own + rest) != "text"}
-    columns = []
-    for name in (name for name in floats if name in mixed):
-        distinct = [cells(block.collect(), name).unique() for _, block in blocks()]
-        columns.append(Column(name, pa.chunked_array([pa.chunked_array(distinct).unique()])))
-    own = Reading(guesses={"format": "csv"})
-    type_columns(Cells(columns, (), decimal), Options(decimal=decimal), own)
-    return own.warnings + [subtotals[name] for name in labels if name in subtotals][:1], [*counts]
+            if count(matches(_cells(frame[name].unique()), TOTAL)):
+                at = matches(column := _cells(frame[name]), TOTAL).index(True).as_py()
+                self._subtotals[name] = subtotal_warning(lines[at], column[at].as_py())
+        for name in doubtful:
+            self._counts[name].update(kind_counts(frame[name].to_arrow()), rows=len(lines))
+
+    def doubtful(self, rows: float) -> list[str]:
+        """Return the text columns that the unchecked ones of so many rows may give another type."""
+        return [
+            name
+            for name, own in self._counts.items()
+            for rest in [Counter(dict.fromkeys(("filled", *KINDS), int(rows) - own["rows"]))]
+            if likely_kind(own + +rest) != "text"
+        ]
+
+    def warnings(self, blocks: Callable[[], Iterator[pl.LazyFrame]]) -> list[str]:
+        """Return the reader's warnings, given a function that yields all blocks again."""
+        columns = []
+        for name in (name for name in self._floats if name in self._mixed):
+            cells = (each.select(pl.selectors.by_name(name)).collect() for each in blocks())
+            distinct = pl.concat(each[name].unique(maintain_order=True) for each in cells)
+            columns.append(Column(name, _cells(distinct.unique(maintain_order=True))))
+        own, decimal = Reading(guesses={"format": "csv"}), self._decimal
+        type_columns(Cells(columns, (), decimal), Options(decimal=decimal), own)
+        return own.warnings + [self._subtotals[x] for x in self._labels if x in self._subtotals][:1]
 
 
-def _other_style(styles: set[int | str] | None, decimal: str) -> str:
-    """Return the pattern of the numbers that lack one of the styles that the first rows have."""
+def _cells(column: pl.Series) -> pa.ChunkedArray:
+    return pa.chunked_array([column.str.strip_chars(" ").to_arrow().cast(TEXT)])
+
+
+def _are_words(shapes: pl.Series) -> bool:
+    """Return whether cells need no quotes, and are neither values nor totals with any digits."""
+    counts = kind_counts(cells := _cells(shapes))
+    is_text = counts["filled"] > 0 and not any(counts[kind] for kind in KINDS)
+    return is_text and not count(matches(cells, rf'{TOTAL}|[,;|"\\]'))
+
+
+def _other_style(style: int | str, decimal: str) -> str:
+    """Return the pattern of the numbers that lack a style."""
     start = rf"-?[0-9]+[{decimal}]"
-    for style in sorted(styles or (), key=str):
-        if isinstance(style, int) and style > 1:
-            return f"-?[0-9]+|{start}(?:[0-9]{{0,{style - 2}}}|[0-9]{{{style},}})"
-        if style:
-            return f"{start}[0-9]*0" if style == "short" else f"-?[0-9]+|{start}[0-9]+0"
-    return f"{start}[0-9]*0"
+    if isinstance(style, int):
+        return f"-?[0-9]+|{start}(?:[0-9]{{0,{style - 2}}}|[0-9]{{{style},}})"
+    return f"{start}[0-9]*0" if style == "short" else f"-?[0-9]+|{start}[0-9]+0"
