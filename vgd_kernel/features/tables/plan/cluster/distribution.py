@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import tempfile
 from collections.abc import Sequence
+from contextlib import closing
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -49,7 +50,11 @@ def distribute(query: Query, sources: Sources, client: Any, scratch: Path, work:
         QueryError: polars has failed.
         CancelledError: The work was cancelled.
     """
-    graph = Graph(client, work)
+    with closing(Graph(client, work)) as graph:
+        return _distribute(query, sources, graph, scratch)
+
+
+def _distribute(query: Query, sources: Sources, graph: Graph, scratch: Path) -> Query:
     partitioner = Partitioner(query, sources, graph)
     remote = [part for part in _distributed(query) if part.inputs]
     used_here = {query, *(x for part in query.walk() if part not in remote for x in part.inputs)}
@@ -62,7 +67,8 @@ def distribute(query: Query, sources: Sources, client: Any, scratch: Path, work:
 
     def run(outputs: Sequence[Query], checks: Sequence[tuple[Query, Check]]) -> list[pl.LazyFrame]:
         measures = [partitioner.view(part, check.measure) for part, check in checks]
-        frames = _download(graph, [*measures, *map(partitioner.result, outputs)], scratch)
+        tables = [*measures, *map(partitioner.result, outputs)]
+        frames = _download(graph, tables, scratch, holds=not outputs)
         for (part, check), counts in zip(checks, frames, strict=False):
             finding = judge(part, check, counts.collect(), partial(fetch, part))
             settled[check] = replace(check, finding=finding)
@@ -82,7 +88,7 @@ def distribute(query: Query, sources: Sources, client: Any, scratch: Path, work:
 
 
 def _download(
-    graph: Graph, tables: Sequence[Sequence[Partition]], scratch: Path
+    graph: Graph, tables: Sequence[Sequence[Partition]], scratch: Path, *, holds: bool = False
 ) -> list[pl.LazyFrame]:
     """Compute tables into files, so that they need not fit in memory."""
     folder = Path(tempfile.mkdtemp(dir=scratch))
@@ -91,6 +97,6 @@ def _download(
     ]
     targets = [path for own in paths for path in own]
     refs = [graph.add(tasks.store, partition) for each in tables for partition in each]
-    for at, content in graph.compute(refs):
+    for at, content in graph.compute(refs, holds=holds):
         targets[at].write_bytes(content)
     return [pl.scan_ipc(own, glob=False, hive_partitioning=False) for own in paths]

@@ -23,6 +23,7 @@ from vgd_kernel.features.tables.plan.work import Work
 Partition: TypeAlias = Task
 """A nested task that gives a LazyFrame. It is computed as part of the task that contains it."""
 
+_STORING = tasks.store, operator.getitem
 _POLL_S = 0.1
 _DOWNLOADS = 4
 """Most results that are in memory at once."""
@@ -39,7 +40,13 @@ class Graph:
     def __init__(self, client: Any, work: Work) -> None:
         self._client, self._work = client, work
         self._tasks: dict[Any, Task] = {}
+        self._held: dict[Any, Any] = {}
         self._token = uuid.uuid4().hex
+
+    def close(self) -> None:
+        """Let the workers forget the rows that they hold."""
+        while self._held:
+            self._held.popitem()[1].release()
 
     def add(self, function: Callable[..., Any], *arguments: Any) -> TaskRef:
         key = f"table-{function.__name__}-{self._token}", len(self._tasks)
@@ -66,8 +73,10 @@ class Graph:
         results = dict(self.compute(refs))
         return [results[at] for at in range(len(refs))]
 
-    def compute(self, refs: Sequence[TaskRef]) -> Iterator[tuple[int, Any]]:
+    def compute(self, refs: Sequence[TaskRef], *, holds: bool = True) -> Iterator[tuple[int, Any]]:
         """Yield the position and result of each task as it ends.
+
+        With ``holds``, the workers keep the stored and shuffled rows on the way for later calls.
 
         Raises:
             ClusterError: The cluster has failed.
@@ -81,7 +90,12 @@ class Graph:
         if self._client.status != "running":
             raise _failure(ConnectionError("the scheduler is not connected"))
         keys = [each.key for each in watched]
-        submitted = self._client.get(self._needed(watched), keys, sync=False)
+        needed, own = self._needed(watched), set(keys)
+        stored = (key for key, each in needed.items() if each.func in _STORING and key not in own)
+        held = list(stored) if holds else []
+        submitted = self._client.get(needed, keys + held, sync=False)
+        self._held |= zip(held, submitted[len(keys) :], strict=True)
+        submitted = submitted[: len(keys)]
         loop, slots = self._client.loop.asyncio_loop, asyncio.Semaphore(_DOWNLOADS)
         pending = {
             asyncio.run_coroutine_threadsafe(self._download(future, slots), loop): at
@@ -111,7 +125,7 @@ class Graph:
     def _needed(self, refs: Sequence[TaskRef]) -> dict[Any, Task]:
         needed, keys = {}, [each.key for each in refs]
         while keys:
-            if (key := keys.pop()) not in needed:
+            if (key := keys.pop()) not in needed and key not in self._held:
                 needed[key] = self._tasks[key]
                 keys.extend(needed[key].dependencies)
         return needed

@@ -58,11 +58,15 @@ class Partitioner:
         return [call(*each) for each in self._stage(query).views]
 
     def _pruned(self, query: Query, partitions: Sequence[Partition]) -> list[Partition]:
-        if (needed := self._needed[query]) is None:
+        if not (unused := self._unused(query)):
             return list(partitions)
-        names = query.build().collect_schema().names()
-        unused = [name for name in names if name not in needed and not name.startswith(HIDDEN)]
         return list(map(remote(lambda table: table.drop(unused, strict=False)), partitions))
+
+    def _unused(self, query: Query) -> list[str]:
+        if (needed := self._needed[query]) is None:
+            return []
+        names = query.build().collect_schema().names()
+        return [name for name in names if name not in needed and not name.startswith(HIDDEN)]
 
     def _stage(self, query: Query) -> _Stage:
         if query not in self._stages:
@@ -72,6 +76,9 @@ class Partitioner:
     def _read(self, query: Query) -> _Stage:
         if query not in self._sources:
             frame = query.build(has_labels=True).cast({LABEL: pl.Int64})
+            frame = (
+                frame.drop(self._unused(query)).collect().lazy()
+            )  # a plan has all of its columns
             return _Stage([self._graph.stored(remote(lambda: frame)())])
         schema = query.build().collect_schema()
         files = [_scan(file, frame.cast(schema)) for file, frame in self._sources[query]]
@@ -90,6 +97,8 @@ class Partitioner:
         inputs = [self.result(each) for each in query.inputs]
         if query.partial is not None:
             return self._merge(query, *query.partial, inputs[0])
+        if query.broadcasts and len(inputs[1]) > 1:
+            inputs[1] = self._gathered(inputs[1])
         views = self._align(query, inputs)
         is_shuffled = views is None
         views = views or self._by_keys(query, inputs)
@@ -103,6 +112,13 @@ class Partitioner:
             self._renumbered(partitions) if query.renumbers else partitions,
             [(output, *each) for output, each in zip(outputs, views, strict=True)],
         )
+
+    def _gathered(self, partitions: Sequence[Partition]) -> list[Partition]:
+        """Compute partitions, and merge them if filters and joins have left few enough rows."""
+        stored = [self._graph.stored(each) for each in partitions]
+        sizes = self._graph.values([self._graph.add(tasks.count_rows, each) for each in stored])
+        is_small = sum(sizes) <= PARTITION_ROWS
+        return [remote(lambda *tables: pl.concat(tables))(*stored)] if is_small else stored
 
     def _align(
         self, query: Query, inputs: list[list[Partition]]
