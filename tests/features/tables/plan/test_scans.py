@@ -239,14 +239,14 @@ def test_a_scan_warns_of_a_subtotal_as_the_reader_does(tmp_path):
     ("usual", "odd", "day"),
     [
         (["7.50", "8.25"], "7.5", "2024-01-01"),
-        (["7.25", "8.25"], "7.250", "Wednesday"),
+        (["7.250000", "8.250000"], "7.25", "Wednesday"),
         (["7.5", "7"], "7.50", "Wednesday"),
         (["7.25", "7.0"], "7", "2024-01-01"),
     ],
 )
 def test_an_unusual_cell_is_checked_after_many_usual_ones(tmp_path, usual, odd, day):
     rows = [f"{n},{usual[n % 2]},Department store {n % 9},{day}" for n in range(7000)]
-    rows[HIDDEN_ROW], rows[5000] = f"1,{odd},Department store 1,{day}", f"1,8.25,Total,{day}"
+    rows[HIDDEN_ROW], rows[5000] = f"1,{odd},Department store 1,{day}", f"1,{usual[0]},Total,{day}"
     (tmp_path / "t.csv").write_text("\n".join(["n,price,store,day", *rows, ""]))
     assert is_scanned(tmp_path)
     assert len(read_table(str(tmp_path), Options()).warnings) == 2

@@ -16,7 +16,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
 from pydantic import BeforeValidator
 
@@ -83,6 +83,14 @@ def step_spec(type: str, *, icon: str, tags: tuple[str, ...], **more: Any) -> No
     )
 
 
+class _Code(NamedTuple):
+    """`PandasCode` without the helpers' sources, which are slow to collect."""
+
+    lines: list[str]
+    frame: pd.DataFrame | None
+    hands_on: bool = False
+
+
 class TableStep(Node):
     """A node that makes a table of the one in ``msg.payload``."""
 
@@ -108,6 +116,11 @@ class TableStep(Node):
         Raises:
             ExpressionError: The step does not suit the tables.
         """
+        code = self.statements(tables, result)
+        return PandasCode(code.lines, code.frame, hands_on=code.hands_on)
+
+    def statements(self, tables: Sequence[Table], result: str) -> _Code:
+        """As `to_pandas`, for code that is not exported."""
         warning_count = len(tables[0].warnings)
         try:
             return self._code(tables, result)
@@ -118,7 +131,7 @@ class TableStep(Node):
         del tables[0].warnings[warning_count:]
         return self._code_for_objects(tables, result)
 
-    def _code_for_objects(self, tables: Sequence[Table], result: str) -> PandasCode:
+    def _code_for_objects(self, tables: Sequence[Table], result: str) -> _Code:
         """Return code that does with Python objects what pandas cannot with Arrow's types."""
         as_objects, as_declared = functions()["as_objects"], functions()["as_declared"]
         copies = [
@@ -128,9 +141,9 @@ class TableStep(Node):
         last = copies[0] if code.hands_on else result
         lines = [f"{each}_objects = as_objects({each})" for each in tables]
         lines += [*code.lines, f"{result} = as_declared({last}, {', '.join(map(str, copies))})"]
-        return PandasCode(lines, as_declared(code.frame, *(each.frame for each in copies)))
+        return _Code(lines, as_declared(code.frame, *(each.frame for each in copies)))
 
-    def _code(self, tables: Sequence[Table], result: str) -> PandasCode:
+    def _code(self, tables: Sequence[Table], result: str) -> _Code:
         table, *others = (Table(each.name, each.frame, tables[0].warnings) for each in tables)
         lines = []
         try:
@@ -144,7 +157,7 @@ class TableStep(Node):
                 f"This step failed on the table ({error}). Check the column types; you can "
                 'convert them with "clean table".'
             ) from error
-        return PandasCode(lines, table.frame, hands_on=table.name != result or not lines)
+        return _Code(lines, table.frame, hands_on=table.name != result or not lines)
 
     def _assignments(
         self, table: Table, others: Sequence[Table], result: str
@@ -174,7 +187,7 @@ class TableStep(Node):
     def _apply(self, values: Sequence[Any]) -> tuple[pd.DataFrame, list[str], str]:
         """Return what `apply` does, and the code that ran."""
         tables = [Table(f"table{at}", to_table(value)) for at, value in enumerate(values)]
-        code = self.to_pandas(tables, tables[0].name)
+        code = self.statements(tables, tables[0].name)
         assert code.frame is not None, "known tables have a known result"
         frame = code.frame.copy(deep=False) if code.frame is values[0] else code.frame
         functions()["with_string_types"](frame, [each.frame for each in tables])

@@ -229,7 +229,10 @@ def _add_column(layout: _Layout, name: str, rule: Rule, dtype: Any) -> None:
         cell, format = notation
         texts = column.str.replace(f"(?:{UTC})$", "") if hasattr(dtype, "tz") else column
         unit: Any = "ns" if "[ns" in str(dtype) else "us"
-        dates = texts.str.to_datetime(format, time_unit=unit, cache="%H" not in format)
+        dates = texts.str.head(19).str.to_datetime(format, time_unit=unit, cache="%H" not in format)
+        if "%S" in format:  # polars parses a format with a fraction several times more slowly
+            fraction = texts.str.slice(20).str.pad_end(9, "0").cast(pl.Int64)
+            dates += fraction.cast(pl.Duration("ns")).dt.cast_time_unit(unit)
         layout.conversions.append(
             dates.dt.replace_time_zone("UTC") if hasattr(dtype, "tz") else dates
         )
@@ -246,7 +249,7 @@ def _add_column(layout: _Layout, name: str, rule: Rule, dtype: Any) -> None:
 
 
 def _date_notation(formats: Sequence[str], dtype: Any) -> tuple[str, str] | None:
-    """Return the pattern of ISO dates, local or in UTC, and their format without the zone."""
+    """Return the pattern of ISO dates, local or in UTC, and the format of their whole seconds."""
     notations = {match and match.groups() for match in map(_ISO.fullmatch, formats)}
     if len(notations) > 1 or not (notation := notations.pop()):
         return None
@@ -258,7 +261,7 @@ def _date_notation(formats: Sequence[str], dtype: Any) -> tuple[str, str] | None
     fraction = "[0-9]{1,9}" if "[ns" in str(dtype) else "[0-9]{1,6}0{0,3}"
     cell = f"{_DAY}{gap}(?:[01][0-9]|2[0-3]):[0-5][0-9]"
     cell += f":[0-5][0-9](?:[.]{fraction})?" * bool(seconds) + f"(?:{UTC})" * bool(zone)
-    return cell, f"%Y-%m-%d{gap}%H:%M" + ":%S%.f" * bool(seconds)
+    return cell, f"%Y-%m-%d{gap}%H:%M" + ":%S" * bool(seconds)
 
 
 def _text(separator: str, alternative: str) -> str:

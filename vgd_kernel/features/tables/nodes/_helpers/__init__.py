@@ -12,8 +12,6 @@ from importlib import import_module
 from types import ModuleType
 from typing import Any
 
-from vgd_kernel.features.tables.nodes import _definitions
-
 HAS_NODES = False
 
 _MODULES = (
@@ -42,6 +40,8 @@ def functions() -> dict[str, Callable[..., Any]]:
 @lru_cache(maxsize=512)
 def definitions(code: str) -> tuple[str, ...]:
     """Return the imports and function definitions that a script with this code needs."""
+    from vgd_kernel.features.tables.nodes import _definitions  # too slow for the query process
+
     return tuple(_definitions.definitions([code], *_modules()))
 
 

@@ -83,7 +83,7 @@ def lower_join(step: JoinTables, left: Query, right: Query) -> Query:
     if step.how == "append":
         return lower_append(step, left, right)
     tables = [Table("first", left.sample), Table(TABLE, right.sample)]
-    match parse_python(step.to_pandas(tables, "first").lines[-1]).body:
+    match parse_python(step.statements(tables, "first").lines[-1]).body:
         case [ast.Assign(value=ast.Call(ast.Name("join_rows"), [_, second], keywords))]:
             options = {str(each.arg): ast.literal_eval(each.value) for each in keywords}
             probes = left.sample, Translator(right.sample).value(second)

@@ -45,7 +45,8 @@ def result_of(step: TableStep, probes: Sequence[pd.DataFrame]) -> pd.DataFrame:
 
 def code_of(step: TableStep, probe: pd.DataFrame, warnings: list[str] | None = None) -> list[str]:
     """Return the pandas expressions that a step writes, each for the whole next table."""
-    lines = step.to_pandas([Table(TABLE, probe, [] if warnings is None else warnings)], TABLE).lines
+    table = Table(TABLE, probe, [] if warnings is None else warnings)
+    lines = step.statements([table], TABLE).lines
     if lines and lines[0].startswith(f"{TABLE}_objects"):
         raise NotLowered("Only pandas can do this with columns of these types.")
     return [line.removeprefix(f"{TABLE} = ") for line in lines]

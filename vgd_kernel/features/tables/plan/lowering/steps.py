@@ -116,7 +116,13 @@ def _lower(step: TableStep, inputs: Sequence[Query]) -> Query:
     if not isinstance(step, FilterRows | SortRows):  # which change no column
         own = list(query.walk(set(inputs)))
         retyped = {name: change for each in own for name, change in each.may_retype.items()}
-        narrow = next_probe(step, [each.probes.narrow for each in inputs if each.probes], {})
+        narrows = [each.probes.narrow for each in inputs if each.probes]
+        is_as_wide = (
+            isinstance(step, JoinTables)
+            and step.how != "append"
+            and all(a.dtypes.equals(b.dtypes) for a, b in zip(narrows, samples, strict=True))
+        )  # to a join, empty cells make no difference
+        narrow = make_probe(wide, origins=narrows) if is_as_wide else next_probe(step, narrows, {})
         dtypes = {name: change(wide[name].dtype) for name, change in retyped.items()}
         wide = wide.astype(dtypes) if dtypes else wide
         probes = Probes(narrow, make_probe(wide, set(names), origins=samples))
