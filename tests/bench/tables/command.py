@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import math
+import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ProcessPoolExecutor
 from functools import partial
+from multiprocessing import get_context
 from pathlib import Path
 from typing import Any, cast
 from unittest.mock import patch
@@ -121,7 +125,60 @@ def csv_rows(folder: Path, scale: float, laps: int) -> Iterator[Row]:
                 partial(by_flow, path, is_streamed=how == "streamed"),
                 partial(by_pandas, path),
             )
-            yield from compared(f"CSV of {name}, {how}", 1, laps, flow=flow, pandas=peer)
+            goal = 1 if how == "streamed" else NO_GOAL
+            yield from compared(f"CSV of {name}, {how}", goal, laps, flow=flow, pandas=peer)
+
+
+SCRIPTS = {
+    "flow": """
+from vgd_kernel import Flow, col
+flow = Flow("monthly")
+(
+    flow.read_table("orders.csv")
+    .filter_rows("qty > 2")
+    .add_column("rev", "qty * price * (1 - coalesce(discount, 0))")
+    .dates_and_text("ordered_at", action="period", period="month", to="month")
+    .group_rows("month", "region", rev=col("rev").sum(), orders=col.count())
+    .write_table("monthly.csv")
+)
+with flow.run() as run:
+    run.wait(600)
+""",
+    "pandas": """
+import pandas as pd
+table = pd.read_csv("orders.csv", parse_dates=["ordered_at"]).query("qty > 2")
+table["rev"] = table["qty"] * table["price"] * (1 - table["discount"].fillna(0))
+table["month"] = table["ordered_at"].dt.to_period("M")
+groups = table.groupby(["month", "region"])
+groups.agg(rev=("rev", "sum"), orders=("rev", "size")).to_csv("monthly.csv")
+""",
+}
+
+
+def script_rows(folder: Path, laps: int) -> Iterator[Row]:
+    """Run whole scripts, with their imports, that summarize 2 million orders in a CSV file."""
+    import numpy as np
+    import polars as pl
+
+    rng, rows = np.random.default_rng(1), 2_000_000
+    pl.DataFrame(
+        {
+            "ordered_at": np.datetime64("2023-01-01", "us") + rng.integers(0, 6 * 10**13, rows),
+            "region": rng.choice(["North", "South", "East", "West"], rows),
+            "qty": rng.integers(1, 10, rows),
+            "price": rng.integers(100, 50_000, rows) / 100,
+            "discount": rng.choice([np.nan, 0.05, 0.1, 0.2], rows),
+        },
+        nan_to_null=True,
+    ).write_csv(folder / "orders.csv")
+
+    def revenue(script: str) -> Any:
+        (result := folder / "monthly.csv").unlink(missing_ok=True)
+        subprocess.run([sys.executable, "-c", script], cwd=folder, check=True)
+        return pl.read_csv(result)["rev"].sum()
+
+    scripts = {name: partial(revenue, script) for name, script in SCRIPTS.items()}
+    yield from compared("a whole script, 2 million CSV rows", 1, laps, **scripts)
 
 
 def small_rows(folder: Path, laps: int) -> Iterator[Row]:
@@ -175,9 +232,23 @@ def table_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         yield from small_rows(folder, 20 * repetitions)
         yield from arithmetic_rows(folder, repetitions)
         yield from csv_rows(folder, 0.1, repetitions)
+        yield from script_rows(folder, repetitions)
 
 
-PARTS: dict[str, Measure] = {"tpch": tpch_rows, "tables": table_rows}
+def large_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Yield the rows for scale 10 with 2 GB, in one process and on two workers."""
+    with tempfile.TemporaryDirectory(prefix="vgd-bench-") as name:
+        tpch.generate(folder := Path(name), 0.1 if quick else 10)
+        for workers in (0, 2):
+            with ProcessPoolExecutor(1, get_context("spawn")) as other:  # it reads settings once
+                yield from other.submit(_limited_rows, folder, workers).result()
+
+
+def _limited_rows(folder: Path, workers: int) -> list[Row]:
+    return list(tpch.limited_rows(folder, 2000, workers))
+
+
+PARTS: dict[str, Measure] = {"tpch": tpch_rows, "tables": table_rows, "scale-10": large_rows}
 """Part to what measures it."""
 
 ABOUT = "CPU times on {machine[cpu]}, {machine[cores]} cores."

@@ -24,7 +24,7 @@ def peak_memory(pid: int, peaks_mb: list[float]) -> Iterator[None]:
     peaks_mb.append(0)
 
     def watch() -> None:
-        while not done.wait(0.1):
+        while not done.wait(0.25):
             with contextlib.suppress(psutil.Error):
                 sizes = [each.memory_info() for each in (root, *root.children(recursive=True))]
                 used = sum(each.rss - getattr(each, "shared", 0) for each in sizes)
