@@ -75,7 +75,8 @@ class CellChecks:
         for name in (name for name in self._floats if name not in self._mixed):
             if name not in self._styles:
                 styles = spelling_styles(_cells(block[name]), self._decimal) or set()
-                self._styles[name] = min(filter(None, styles), key=str, default="short")
+                known = sorted((each for each in styles if each), key=str)
+                self._styles[name] = known[0] if known else "short"
             style = self._styles[name]
             self.has_exact_digits |= isinstance(style, str)
             self.usual[name] = float_pattern(self._decimal, style)
@@ -85,9 +86,7 @@ class CellChecks:
         for name, words in list(self._words.items()):
             shapes = block[name].drop_nulls().unique().str.replace_all("[0-9]", "0").unique()
             words.update(shapes.head(_MAX_WORD_BYTES + 1))
-            if len("".join(words)) <= _MAX_WORD_BYTES and _are_words(
-                pl.Series([*words], dtype=str)
-            ):
+            if len("".join(words)) <= _MAX_WORD_BYTES and _are_words(words):
                 self.usual[name] = "|".join(map(pl.escape_regex, words)).replace("0", "[0-9]")
             else:
                 self.usual.pop(name, None)
@@ -140,9 +139,9 @@ def _cells(column: pl.Series) -> pa.ChunkedArray:
     return pa.chunked_array([column.str.strip_chars(" ").to_arrow().cast(TEXT)])
 
 
-def _are_words(shapes: pl.Series) -> bool:
+def _are_words(shapes: set[str]) -> bool:
     """Return whether cells need no quotes, and are neither values nor totals with any digits."""
-    counts = kind_counts(cells := _cells(shapes))
+    counts = kind_counts(cells := _cells(pl.Series(list(shapes), dtype=pl.String)))
     is_text = counts["filled"] > 0 and not any(counts[kind] for kind in KINDS)
     return is_text and not count(matches(cells, rf'{TOTAL}|[,;|"\\]'))
 
