@@ -541,7 +541,7 @@ def _check_growth(left: Table, right_keys: pd.DataFrame, how: How, expects_many:
         f"{quoted(worst if isinstance(worst, tuple) else [worst])} appears {matches.max():,} "
         f"times in {quoted(names)} of the second table"
     )
-    advice = 'Add a key, or a "remove duplicates" step.'
+    advice = 'Add a key, or remove the duplicates with "unique rows".'
     if rows > max(MAX_ROWS, len(left.frame) + len(right_keys)):
         raise FieldError(f"{seen}. The limit is {MAX_ROWS:,} rows. {advice}", field="keys")
     if not expects_many:

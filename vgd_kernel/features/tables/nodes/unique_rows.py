@@ -7,7 +7,6 @@ from typing import Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.model import Label
@@ -26,18 +25,17 @@ class UniqueRows(TableStep):
 
     spec = step_spec(
         "unique rows",
-        label="remove duplicates",
         aliases=("unique and sample",),
         icon="copy",
         tags=(
             *("distinct", "duplicates", "deduplicate", "dedupe", "sample", "random", "head"),
             *("tail", "limit", "first", "last", "shuffle"),
-            "unique rows",
+            "remove duplicates",
             "duplicate row filter",
             "row sampler",
         ),
         labels=(
-            Label("remove duplicates", {"action": ["unique"]}),
+            Label("unique rows", {"action": ["unique"]}),
             Label("find duplicates", {"action": ["duplicates"]}),
             Label("sample {percent} %", {"action": ["share"]}),
             Label("{action} {count} rows"),
@@ -45,8 +43,8 @@ class UniqueRows(TableStep):
         form={
             "action": hint(
                 labels={
-                    "unique": "Remove duplicates",
-                    "duplicates": "Find duplicates",
+                    "unique": "Unique rows",
+                    "duplicates": "Duplicates only",
                     "first": "First rows",
                     "last": "Last rows",
                     "sample": "Random sample (row count)",
@@ -88,17 +86,8 @@ class UniqueRows(TableStep):
             case _:
                 names = table.need(self.columns, "columns")
                 arguments = [f"subset={literal(names)}"] if names else []
-                columns = (
-                    () if table.frame is None else (table.frame[x] for x in names or table.frame)
-                )
-                is_nested = any(map(functions()["is_nested"], columns))
-                keys = f"plain_keys({table})" if is_nested else table.name
                 if self.action == "duplicates":
-                    yield f"{table}[{keys}.duplicated({', '.join([*arguments, 'keep=False'])})]"
+                    yield f"{table}[{table}.duplicated({', '.join([*arguments, 'keep=False'])})]"
                     return
                 keep = {"first": [], "last": ['keep="last"'], "none": ["keep=False"]}[self.keep]
-                options = ", ".join(arguments + keep)
-                if is_nested:
-                    yield f"{table}[~{keys}.duplicated({options})]"
-                else:
-                    yield f"{table}.drop_duplicates({options})"
+                yield f"{table}.drop_duplicates({', '.join(arguments + keep)})"

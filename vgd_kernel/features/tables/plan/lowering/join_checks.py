@@ -129,7 +129,7 @@ class JoinChecks:
         )
         if rows > max(MAX_ROWS, first + parts["second"].max()):
             raise NotLowered(f"{seen}.")
-        advice = 'Add a key, or a "remove duplicates" step.'
+        advice = 'Add a key, or remove the duplicates with "unique rows".'
         return [] if self._many else [f"The join multiplies rows: {seen}. {advice}"]
 
     def _count_matches(self, joined: pl.LazyFrame, *_: pl.LazyFrame) -> pl.LazyFrame:
