@@ -7,6 +7,7 @@ from typing import Literal
 
 from pydantic import Field
 
+from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.model import Label
@@ -86,8 +87,17 @@ class UniqueRows(TableStep):
             case _:
                 names = table.need(self.columns, "columns")
                 arguments = [f"subset={literal(names)}"] if names else []
+                columns = (
+                    () if table.frame is None else (table.frame[x] for x in names or table.frame)
+                )
+                is_nested = any(map(functions()["is_nested"], columns))
+                keys = f"plain_keys({table})" if is_nested else table.name
                 if self.action == "duplicates":
-                    yield f"{table}[{table}.duplicated({', '.join([*arguments, 'keep=False'])})]"
+                    yield f"{table}[{keys}.duplicated({', '.join([*arguments, 'keep=False'])})]"
                     return
                 keep = {"first": [], "last": ['keep="last"'], "none": ["keep=False"]}[self.keep]
-                yield f"{table}.drop_duplicates({', '.join(arguments + keep)})"
+                options = ", ".join(arguments + keep)
+                if is_nested:
+                    yield f"{table}[~{keys}.duplicated({options})]"
+                else:
+                    yield f"{table}.drop_duplicates({options})"
