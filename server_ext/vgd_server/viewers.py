@@ -27,7 +27,7 @@ from tornado.websocket import WebSocketHandler
 
 from vgd_kernel.app import Platform
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.model.security.hidden_text import Hidden, is_ordinary, replaced, root_of
+from vgd_kernel.model.security.hidden_text import Hidden, is_ordinary, replaced, root_of, rule_of
 from vgd_kernel.model.security.hidden_values import likely_secrets, map_values, masked_value
 from vgd_kernel.model.security.redaction import REDACTED, SHORTEST, encoded_forms, without
 from vgd_kernel.services.inspection import describe
@@ -38,7 +38,7 @@ _BASE64 = re.compile(r"[A-Za-z0-9+/\n]{8,}={0,2}\n?")
 _COOKIE_VALUE = re.compile(r"(?:^|; ?)[\w.-]+=([^;]{8,})")
 _COMPUTED = re.compile(r"\.(?:results|parameters|payload|text|error|message|log)\b")
 _VERBATIM = re.compile(
-    r"((?:<|&lt;)s(?:cript|tyle)\b.*?/s(?:cript|tyle)|;base64,[\w+/=\n]+)", re.DOTALL
+    r"((?:<|&lt;)(?:script\b.*?/script|style\b.*?/style)|;base64,[\w+/=\n]+)", re.S
 )
 _LONGEST_INDEXED = 4096  # a longer value is data, and is recognized only by its start or whole
 
@@ -115,10 +115,8 @@ class Mask:
             return content
         try:
             data = json.loads(text)
-        except ValueError:  # patterns would break a page's scripts and images
-            parts = _VERBATIM.split(self.known(text, fragments=False))
-            parts[::2] = [self._scalar(place or ".text", part) for part in parts[::2]]
-            return "".join(parts).encode()
+        except ValueError:
+            return str(self._scalar(place or ".text", text)).encode()
         original = json.dumps(data)
         if isinstance(data, dict) and isinstance(answer := data.get("value"), dict):
             answer |= {"may_search": False} if "has_display" in answer else {}  # a node's data
@@ -128,6 +126,11 @@ class Mask:
         return content if masked == original else masked.encode()
 
     def _scalar(self, place: str, value: Any) -> Any:
+        is_output = isinstance(value, str) and not root_of(place) and not rule_of(place)
+        if is_output and _VERBATIM.search(value):  # the rules would break its scripts and images
+            parts = _VERBATIM.split(self.known(value, fragments=False))
+            parts[::2] = [self._scalar(place, part) for part in parts[::2]]
+            return "".join(parts)
         if _COMPUTED.search(place) and not isinstance(value, bool):  # also short ones and numbers
             for secret in (each for each in self._secrets if each in str(value)):
                 word = rf"(?<![\w.<])(?<!</){re.escape(secret)}(?!\w)"

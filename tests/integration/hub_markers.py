@@ -394,6 +394,13 @@ class Day:
                 "/flows/{path}",
                 "/jobs/{id}",
             } <= answered
+            for path, body in {  # they only read, although they are POST routes
+                "deployments/plain/reach": {"flow": []},
+                "deployments/plain/questions": {"question": "data.node", "node": "query"},
+                "deployments/plain/promotion/preview": {"to": "live"},
+                "jobs/check": {"target": "line/steps.flow.json"},
+            }.items():
+                yield path, http.post(path, json=body).content
             for run in (self.run, self.steps_run):
                 for file in (run["folder"] + "/run.json", *run["files"], "line/step.ipynb"):
                     yield file, http.get(f"files/{file}").content

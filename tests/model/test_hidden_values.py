@@ -158,8 +158,8 @@ def test_a_downloaded_flow_hides_the_query_in_a_name():
 
 
 def test_a_secret_in_code_is_listed_under_its_own_name():
-    code = 'api_key = "c0deFunc99KeyZz1"\nconnect("mysql://ada:tiger@plant")'
-    assert likely_secrets(cell(code)) == {"c0deFunc99KeyZz1": "api_key", "tiger": "connect"}
+    code = 'api_key: str = "c0deFunc99KeyZz1"\nconnect("mysql://ada:tiger@plant")'
+    assert likely_secrets(cell(code)) == {"c0deFunc99KeyZz1": "api_key", "tiger": "source"}
 
 
 @pytest.mark.parametrize(
@@ -193,6 +193,7 @@ CODE = [
     "d = {'a': 1,\n  'NAME':\n  VALUE}", "d['NAME'] = prefix + VALUE", "put('NAME', VALUE)",
     "x = os.environ.get('NAME') or VALUE", "NAME = (\n  'a'\n  VALUE\n)", "o.NAME = c ? VALUE : d;",
     "if (/'/.test(a)) { const NAME = VALUE; }", "f(() => { /* it's */ g({NAME: [VALUE]}); });",
+    "user, NAME = 'svc', VALUE", "const [NAME, user] = [VALUE, 'svc'];",
 ]  # fmt: skip
 TEXTS = [
     "NAME=VALUE&v={{payload}}", "grant=all&NAME=VALUE", "<login><NAME>VALUE</NAME></login>",
@@ -265,6 +266,7 @@ def test_a_planted_password_is_hidden_listed_and_not_repeated(seed):
         'function getToken() { return new Uint8Array(86400000).join("plant7/line2"); }',
         'get("https://a1b2c3.example:8443/api/v2/orders", headers={"Accept": "text/csv"})',
         'get("/a/${secret:url-0a1b2c3d4e}?k=${secret:k-5f6a7b8c9d}&q={{payload}}")',
+        r'sql("SELECT a.id,count(*) FROM t"); re.match(r"^[A-Z]{3}-\d{5}$", code)',
         'if token:\n    log("Logged in as ada@plant.example at 2026-01-01T08:00:00Z!")',
     ],
 )
@@ -287,6 +289,18 @@ def test_a_fragment_is_hidden_unless_it_is_a_word():
     )
     assert mask.known('"Zq7longa1B"... or onga1B2c3') == '"[secret]"... or [secret]'
     assert mask.known('"blue-horse"... temperature') == '"[secret]"... temperature'
+
+
+@pytest.mark.parametrize("literal", ['f"Fs7{{Qm}}2Lx9"', '"Fs7{Qm}2Lx9"'])
+def test_braces_in_a_key_need_not_be_a_placeholder(literal):
+    (mask := Mask()).learn([cell(f"api_key = {literal}")])
+    assert mask.known("saw Fs7{Qm}2Lx9") == "saw [secret]"
+
+
+def test_the_scripts_and_styles_of_a_page_stay():
+    page = b"<style>.token:hover{}</style><script>a='</style>';b={token:c}</script>"
+    for content in (page, json.dumps({"text/html": page.decode()}).encode()):
+        assert Mask().content(content) == content
 
 
 def test_the_usual_headers_of_a_response_stay():

@@ -49,14 +49,15 @@ def notebook_with_values():
 
 
 def typed_everywhere():
-    """Return a node of each type, with a URL in each text field and a value in each header."""
+    """Return a node of each type, with a value and a URL in each text field, and headers."""
     entries = []
     for type, node_class in installed().classes.items():
         entry = {"id": f"n{len(entries)}", "type": type, "wires": []}
         fields = {field.alias or name: field for name, field in node_class.model_fields.items()}
         texts = [name for name, field in fields.items() if field.annotation is str]
         for name in {*texts, "name", "info"} - {*entry, "z", "g"}:
-            entry[name] = f"https://plant.example/a?who={plain(f'{type} {name}')}"
+            value = plain(f"{type} {name}")
+            entry[name] = f"{value} https://plant.example/a?who={value}"
         if "headers" in fields:
             value = plain(f"{type} header")
             row = {

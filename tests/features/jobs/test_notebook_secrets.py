@@ -2,6 +2,7 @@
 
 import html
 import json
+from types import SimpleNamespace
 
 import nbformat
 import pandas as pd
@@ -14,7 +15,7 @@ from vgd_kernel.features.jobs.errors import FieldError
 from vgd_kernel.features.jobs.model import JobRun
 from vgd_kernel.features.jobs.run_report import RunReport
 from vgd_kernel.features.jobs.running.masking import masked
-from vgd_kernel.features.jobs.running.notebook_process import _at_line
+from vgd_kernel.features.jobs.running.notebook_process import _at_line, _line
 from vgd_kernel.features.jobs.running.server_jobs import _unmasked
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.store.runs import RunTable
@@ -141,6 +142,11 @@ def test_a_secret_is_masked_where_a_table_escapes_or_shortens_it(value):
         hidden = masked(text, [value]) + mask.known(text) + mask.known(html.escape(text))
         assert "Zq7" not in hidden
         assert hidden.count("north") == 3
+
+
+def test_a_chained_error_names_the_line_of_the_cell():
+    frames = ["File a.py:239\n--> 239 connect()", "Cell In[2], line 4\n----> 4 post()"]
+    assert _line(SimpleNamespace(traceback=frames)) == ", line 4 (post())"
 
 
 def test_a_shortened_line_or_status_shows_no_part_of_a_secret():

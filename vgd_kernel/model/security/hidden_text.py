@@ -45,6 +45,8 @@ _CODE_TOKEN = re.compile(  # Python with magics, JavaScript, JSONata and SQL
     rf"|{_LITERAL}|(?<=[(,=:]) ?/(?:\\.|[^/\\\n])+/|(?P<word>\w+)|[^ \t]",
     re.DOTALL | re.IGNORECASE | re.MULTILINE,
 )
+_NAME_PART = re.compile(r"(?i)header|cookie|param|query|pass|pw|secret|token|auth|key|x-|creden")
+_TARGETS = re.compile(r"[\w ,]{1,80}[\])] *= ")
 _ESCAPE = re.compile(r"\\(?:u[\da-fA-F]{4}|x[\da-fA-F]{2}|[\\'\"`/nrt])")
 _ENTITY = re.compile(r"&(?:amp;)*(?:amp|quot|lt|gt|#x27|#3[49]);")
 _BEFORE_KEY = re.compile(
@@ -63,12 +65,14 @@ _TO_END_OF_WORD = re.compile(r"""[^\s\0&]\S*?(?=&[\w.%$\[\]-]+=|</?\w+>|["'),.>]
 _SYNTAX = re.compile(  # separates the pieces of a run, and is rarely part of a password
     r"""(\$\{secret:[\w.-]+\}|\{\{+[#/^&]?[a-z_.]+\}\}+|</?[a-z][a-z:]*[1-6]?/?>|\\?"[:,]\\?"|"""
     r"""^[{\[(]*["']|["'][)\]},;>]*$|\b[a-z][a-z\d+]*://(?:[\w.:-]++(?![^/]*@))?|"""
-    r"(?:^|[?&;])(?:[A-Z]?[a-z_]{2,}(?:[A-Z][a-z]+)*=(?=[^=])|[a-z]=(?=\0))|(?:^|/)(?:[a-z]{3,}/)+|data:image/.*)"
+    r"(?:^|[?&;])(?:[A-Z]?[a-z_]{2,}(?:[A-Z][a-z]+)*=(?=[^=])|(?:[a-z]|[A-Z]{3,})=(?=\0))"
+    r"|(?:^|/)(?:[a-z]{3,}/)+|data:image/.*)"
 )
 _KNOWN = re.compile(  # times, colors, types, file names, addresses, formats and character classes
     r"(?<=\d)T\d\d:[\d:.]+Z?|#[\da-fA-F]{6}\b|(?:U?[Ii]nt|[Ff]loat|base|time|sha|SHA|utf)\d{1,3}"
     r"|^[\w./-]+\.(?:csv|xlsx|json|parquet|pdf|html|ipynb)$|@(?=[\w-]+\.)|(?<=\.md)#|(?<=\d\.)\d+\b"
     r"|(?:%[YymdHMSfzbBs]T?)+|a-[zf]|A-[ZF]|0-9|\$\{\w+\}|\\[dswb]|[#,]*0\.0+|:[,<>\d]*\.\d[f%]"
+    r"|\(\*\)|\{\d\d?(?:,\d*)?\}"
 )
 _READABLE = re.compile(
     r"(?=[A-Z]?[a-z]*[aeiouy]|[AEIOU])[A-Za-z][a-z]{2,}|\d{2,}|[A-Z]{4,}(?![a-z])"
@@ -163,16 +167,13 @@ def _decoded(
     plain, offsets, position = [], list[int](), 0
     for match in escape.finditer(text) if escape else ():
         code = re.sub("(?:amp;)+(?=.)", "", match[0]).replace("\\/", "/").replace("\\`", "`")
-        plain += [
-            text[position : match.start()],
-            html.unescape(code.encode().decode("unicode_escape")),
-        ]
+        character = html.unescape(code.encode().decode("unicode_escape"))
+        plain += [text[position : match.start()], character]
         offsets += range(position, match.start() + 1)
         position = match.end()
+    size = len(offsets)
     for part in hidden_in("".join(plain) + text[position:], place):
-        start, end = (
-            offsets[i] if i < len(offsets) else i - len(offsets) + position for i in part[:2]
-        )
+        start, end = (offsets[i] if i < size else i - size + position for i in part[:2])
         yield part._replace(start=offset + start, end=offset + end)
 
 
@@ -181,13 +182,16 @@ def _in_tokens(text: str, place: str) -> Iterator[Hidden]:
     is_code, root = place.startswith(CODE), root_of(place)
     outer = place.replace(CODE, TEXT, 1) if is_code and rule_of(place) else root
     levels, names, before, key = [("", outer)], outer, "\n", ""
-    for token in (_CODE_TOKEN if is_code else _TEXT_TOKEN).finditer(text):
+    tokens = (_CODE_TOKEN if is_code else _TEXT_TOKEN).finditer(text)
+    for token in tokens if root or _NAME_PART.search(text) else ():  # output may be large
         symbol, word, literal = token[0], token["word"], token["literal"]
         after = text[token.end() : token.end() + 3].lstrip(" ")[:1]
         bracket, outer = levels[-1]
+        is_unpacking = is_code and (not bracket or _TARGETS.match(text, token.end()))
         if literal is not None:
             is_key = _BEFORE_KEY.search(before) or (before[-1] in "{,([\n" and after == ":")
             own = root if is_key else re.sub(r"(?i)\.\w*(?:headers|cookies)$", "", names)
+            own = own if rule_of(own) or before[-1] in "=:" else root  # for its name in a warning
             escape = None if "r" in (token["prefix"] or "").lower() else _ESCAPE
             yield from _decoded(literal, token.start("literal"), own, escape)
             is_name = re.fullmatch(r"[\w-]+", literal) and (is_key or rule_of(literal) == "name")
@@ -203,14 +207,16 @@ def _in_tokens(text: str, place: str) -> Iterator[Hidden]:
             is_prose = not is_code and re.search(r"""[\w"']$""", before) and word != "value"
             word = re.sub(r"(?i)^(?:set|add)_?(?:header|cookie)$", "headers.set", word)
             word = {"params": "query"}.get(word, word) if (word, after) != ("query", "(") else ""
-            names = f"{outer if is_prose else names}.{word}"
+            if (before[-1], word) != (":", "str"):
+                names = f"{outer if is_prose else names}.{word}"
         elif symbol in "([{":
             is_block = symbol == "{" and before[-1] in ")>"
             levels.append((symbol, names := root if is_block else names))
         elif symbol in ")]}":
-            names = levels.pop()[1] + key * (symbol != "}") if len(levels) > 1 else root
-        elif symbol == "," and re.search(r"""\(["']$""", before):
-            pass  # a name, and then its value
+            outer = levels.pop()[1] + key * (symbol != "}") if len(levels) > 1 else root
+            names = names if after == "=" else outer
+        elif symbol == "," and (before[-2:] in ("('", '("') or is_unpacking):
+            pass  # a name and then its value, or one of several targets or values
         elif symbol in (",;" if is_code else ",;<>\n") or (
             symbol == "\n" and bracket in "{" and before[-1] not in ("=+\\" + ":" * bool(bracket))
         ):

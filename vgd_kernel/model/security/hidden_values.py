@@ -156,7 +156,10 @@ def likely_secrets(data: Any, flow: Iterable[Any] = (), *, certain: bool = False
             place = place.replace("env", "headers", 1)
         for part in _hidden(place, value):
             is_key = _KEY.fullmatch(part.value) and _ASSIGNS.match(place)
-            for text in PLACEHOLDER.split(part.value) if part.rule or is_key or not certain else ():
+            texts = PLACEHOLDER.split(part.value) if part.rule or is_key or not certain else []
+            if not certain and "secret" not in "".join(PLACEHOLDER.findall(part.value)):
+                texts += [part.value, re.sub(r"([{}])\1", r"\1", part.value)]  # braces may be text
+            for text in texts:
                 secret = re.sub(r"(?i)^(?:bearer|basic|token) ", "", text)
                 is_word = all(map(is_ordinary, secret.split())) and not _PASSPHRASE.search(secret)
                 is_long = len(secret) >= SHORTEST and not (part.rule == "query" and is_word)

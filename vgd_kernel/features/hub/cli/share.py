@@ -110,7 +110,8 @@ def _warn(client: Client, arguments: argparse.Namespace, name: str, *, move: boo
         if arguments.kind in ("job", "report") and any('"' in each["place"] for each in secrets):
             say("For a job's flow file, use `vgd share add flow FILE --move-secrets`.", error=True)
     elif arguments.json or not (sys.stdin.isatty() and sys.stdout.isatty()):
-        say("To move them to the secret store, add --move-secrets.", error=True)
+        which = "them" if all(secret["is_movable"] for secret in secrets) else "some of them"
+        say(f"To move {which} to the secret store, add --move-secrets.", error=True)
     elif input("Move them to the secret store first? [y/N] ").strip().lower() in ("y", "yes"):
         _warn(client, arguments, name, move=True)
 

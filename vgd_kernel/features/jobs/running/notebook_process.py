@@ -205,7 +205,8 @@ def _raise_for_errors(executed: Any, output: str) -> None:
 
 def _line(error: Any) -> str:
     """Return the location of an error in its cell; other languages get no line number."""
-    if match := _ARROW.search(_COLOURS.sub("", "\n".join(error.traceback))):
+    text = _COLOURS.sub("", "\n".join(error.traceback))  # a chained error starts in a library
+    if match := _ARROW.search(text, max(text.find("Cell In["), 0)):
         return _at_line(int(match[1]), match[2])
     lines = (error.source or "").strip().split("\n")
     if match := _NO_PYTHON.search(error.evalue):

@@ -100,7 +100,7 @@ def _step_s(least_s: float, interval_s: float) -> float:
 
 
 class PlotlyHandler(VGDHandler):
-    @allowed("deployments:read")
+    @allowed("deployments:read", verbatim=True)
     async def get(self) -> None:
         """Return the plotly.js that comes with the Python package, so that no CDN is needed."""
         code = await asyncio.to_thread(plotly_script)
