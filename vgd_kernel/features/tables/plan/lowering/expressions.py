@@ -243,7 +243,8 @@ class Translator:
         formula = nested(term := Term(value, formula=(left, symbol, right)))
 
         def call(batch: Any) -> pl.Series:
-            return pl.Series(float_formula(formula, batch), nan_to_null=True)
+            numbers = float_formula(formula, batch)
+            return pl.Series(numbers, nan_to_null=bool(np.isnan(numbers).any()))  # which is slow
 
         return replace(term, source=pl.map_batches(columns, call, pl.Float64, is_elementwise=True))
 
