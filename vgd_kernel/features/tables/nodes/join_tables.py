@@ -292,9 +292,9 @@ def appended(*tables: Table) -> Iterator[str]:
                     f'{which.removesuffix(" table")}. Convert it with "clean table".'
                 )
     yield f"append_rows({', '.join(map(str, tables))})"
-    for name, dtype in () if tables[0].frame is None else tables[0].frame.dtypes.items():
-        parts = [frame[name] for _, _, frame in filled if name in frame]
-        tables[0].warn(*type_warnings(str(name), parts, dtype))
+    for label, dtype in () if tables[0].frame is None else tables[0].frame.dtypes.items():
+        parts = [frame[label] for _, _, frame in filled if label in frame]
+        tables[0].warn(*type_warnings(str(label), parts, dtype))
 
 
 def _crossed(left: Table, right: Table) -> str:

@@ -90,7 +90,8 @@ def _below(before: pd.DataFrame, frame: pd.DataFrame) -> pd.DataFrame:
             f"column {quoted(without_zone[0])} has another time zone in the file. Convert it with "
             '"dates and text"'
         )
-    return append_rows(*frames)
+    both: pd.DataFrame = append_rows(*frames)
+    return both
 
 
 def _append_csv(frame: pd.DataFrame, data: bytes, path: Path, options: Options) -> list[str]:

@@ -31,7 +31,8 @@ def common_dtype(*columns: Any) -> Any:
     kinds = {"d" if is_arrow_decimal(each) else each.dtype.kind for each in columns}
     if kinds == {"M"}:  # times with and without a zone are read off the clock
         zones = [getattr(getattr(each, "pyarrow_dtype", each), "tz", None) for each in dtypes]
-        unit = next((x for x in ("ns", "us", "ms") if any(f"[{x}" in y.name for y in dtypes)), "s")
+        units = (x for x in ("ns", "us", "ms") if any(f"[{x}" in each.name for each in dtypes))
+        unit: Any = next(units, "s")
         return pd.DatetimeTZDtype(unit, zones[0]) if all(zones) else np.dtype(f"M8[{unit}]")
     if kinds == {"O"} and all(isinstance(each, pd.ArrowDtype) for each in dtypes):
         return pd.ArrowDtype(common_arrow_type([each.pyarrow_dtype for each in dtypes]))

@@ -37,7 +37,7 @@ from vgd_kernel.model.python.syntax import parse_python
 def lower_code(step: TableStep, source: Query) -> Query:
     """Return the query for a step whose code does not depend on the rows."""
     query, probe = source, parsable(step, source.sample)
-    lines = code_of(step, probe, warnings := [])
+    lines = code_of(step, probe, warnings := list[str]())
     if any(".assign(" in line for line in lines):
         query = _finding_gaps(step, source, "".join(lines))
     for at, line in enumerate(lines):
