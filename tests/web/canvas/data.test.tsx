@@ -96,6 +96,13 @@ describe('the data panel', () => {
     expect(screen.getByTestId('data-size').textContent).toBe('1,000,000 rows × 2 columns');
   });
 
+  it('has no search box for a viewer', async () => {
+    const outputs = [port(1, message(1, 'table'))];
+    await show({ ...TABLE, 'data.node': () => data({ outputs, may_search: false }) });
+    await screen.findByText('v0');
+    expect(screen.queryByTestId('data-search')).toBeNull();
+  });
+
   it('sorts, searches and summarizes a column by its position', async () => {
     await show(TABLE);
     await screen.findByText('v0');

@@ -413,6 +413,7 @@ async def test_a_viewer_gets_no_value_of_a_deployment_not_even_of_a_later_revisi
     await ask("ben", f"GET deployments/pumps/logs?args={search}", expect=403)
     assert part["start"] == "[secret]"
     assert "text/csv" in str(data)
+    assert data["may_search"] is False
     assert "[secret]" in (await poll)["messages"][0]["msg"]["payload"]
     assert PLAIN not in f"{frames}{data}{await poll}"
     for path in ("revisions/2", "logs"):
