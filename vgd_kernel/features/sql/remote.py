@@ -45,6 +45,7 @@ _READ_ONLY = {
 """Elsewhere only the first word of a statement is checked, and the transaction is rolled back."""
 
 _COMMAND_OK = 1  # libpq's status of a result
+_NUMERIC = 1700  # the OID of that type
 _CATALOGS = frozenset({"information_schema", "mysql", "performance_schema", "sys"})
 _REFUSED_AS_READ_ONLY, _CANCELLED = "25006", "57014"  # SQLSTATE
 _UNDEFINED_NAMES = ("42703", "42P01", "3F000")  # a column, a table or a schema
@@ -112,7 +113,8 @@ class ServerDriver:
         self._times: set[str] = set()  # MySQL's date and time columns among these and incoming ones
         self._kill = ""  # the statement that interrupts MySQL
         self._verbs: list[str] = []  # of the transaction so far
-        self._warnings: dict[int, str] = {}  # the first of each code, since they quote values
+        self._notices: set[str] = set()
+        self._warnings: dict[int | str, str] = {}  # the first of each code, since they quote values
 
     def connect(self) -> None:
         """See `Driver`; each transaction gets a connection that was just seen to work."""
@@ -208,12 +210,25 @@ class ServerDriver:
         except exc.DBAPIError as error:
             raise self._unreachable(error) from None
         self._raw, self._verbs = self._connection.connection.dbapi_connection, []
+        if self._engine.driver == "psycopg" and not self._connection.info.get("has_notices"):
+            self._raw.add_notice_handler(self._note)
+            self._connection.info["has_notices"] = True
         if self._settings and not self._connection.info.get("has_settings"):  # it is a new one
             for statement in self._settings:
                 self._connection.execute(sqlalchemy.text(self._bind(statement, ())[0])).close()
             self._connection.commit()
             self._connection.info["has_settings"] = True
         return self._connection
+
+    def _note(self, notice: Any) -> None:
+        if notice.severity_nonlocalized == "WARNING":
+            text = f"Server warning: {notice.message_primary}"
+            self._notices.add(self._warnings.setdefault(notice.sqlstate, text))
+
+    def take_notices(self) -> set[str]:
+        """Return the warnings that PostgreSQL has sent since the last call."""
+        notices, self._notices = self._notices, set()
+        return notices
 
     def execute(self, statement: Statement, values: Sequence[Any], most: int) -> Fetched:
         """See `Driver`; the rows of a query stay on the server until they are fetched."""
@@ -244,14 +259,21 @@ class ServerDriver:
                     mark = f":{key}" if isinstance(key, str) else f"? number {key + 1}"
                     fetched.warnings.add(f"The time zone of {mark} is ignored. {_NO_ZONES}")
             if result.returns_rows:
-                description = result.cursor.description
+                description, raw = (
+                    result.cursor.description,
+                    getattr(result.cursor, "pgresult", None),
+                )
                 fetched.columns = self._names(result, statement, fetched.warnings)
                 is_call = is_mysql and not statement.is_query  # it may have several results
                 fetched.rows = list((result.cursor if is_call else result).fetchmany(most))
                 while is_call and result.cursor.nextset():  # closing would swallow a later error
                     if result.cursor.description:
                         fetched.warnings.add(_FIRST_RESULT)
-                fetched.declared = list(_odd_types(description, fetched.rows, is_mysql=is_mysql))
+                types = list(_odd_types(description, fetched.rows, is_mysql=is_mysql))
+                for at, column in enumerate(description) if raw else ():
+                    if column[1] == _NUMERIC and raw.ftable(at):  # it is stored, so no quotient
+                        types[at] = "DECIMAL"
+                fetched.declared = types
         if is_mysql and re.search(r"(?i)\bavg\s*\(|(?<!\*)/(?!\*)", statement.text):
             for at, name in enumerate(fetched.columns):
                 decimals = (row[at] for row in fetched.rows if type(row[at]) is Decimal)

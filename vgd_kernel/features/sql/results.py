@@ -97,8 +97,11 @@ class Fetched:
 
     def _long_decimals(self, dialect: str) -> Iterator[str]:
         """Yield the columns with fractions that a float would round, apart from quotients."""
-        scale = _QUOTIENT_SCALE if dialect == "postgresql" else math.inf
         for at, name in enumerate(_distinct(self.columns) if isinstance(self.rows, list) else ()):
+            may_be_quotient = (
+                dialect == "postgresql" and "DECIMAL" not in self.declared[at : at + 1]
+            )
+            scale = _QUOTIENT_SCALE if may_be_quotient else math.inf
             cells = (row[at] for row in self.rows if row[at] is not None)
             decimals = takewhile(lambda cell: type(cell) is Decimal, cells)
             if any(not fits_float(x) and 0 < -x.as_tuple().exponent < scale for x in decimals):

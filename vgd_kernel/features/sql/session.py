@@ -377,6 +377,8 @@ class Session:
 
     def _with_warnings(self, fetched: Fetched, message: Bound) -> Fetched:
         fetched.schema = self._schema
+        if hasattr(self._driver, "take_notices"):
+            fetched.warnings |= self._driver.take_notices()
         has_zone = any(zone not in _UTC for table in message.tables for zone in table.zones)
         columns = ((x.data, *pair) for x in message.tables for pair in enumerate(x.columns.items()))
         for rows, at, (name, type) in columns:

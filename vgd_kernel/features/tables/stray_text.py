@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from vgd_kernel.features.tables.nodes._columns import numbers
@@ -25,11 +25,29 @@ def numeric_text_columns(value: Any) -> list[str]:
     ]
 
 
-async def with_numbers(ctx: Context, msg: Message, frame: Any, names: Iterable[str]) -> Any:
+async def with_numbers(ctx: Context, msg: Message, frame: Any, names: Sequence[str]) -> Any:
     """Return a copy with some columns as numbers, and warn about nonnumeric cells."""
     table = Table("table", frame)
     code = table.assign({name: await asyncio.to_thread(numbers, table, name, "") for name in names})
-    for warning in table.warnings:
+    converted = await asyncio.to_thread(evaluate, code, {table.name: frame})
+    silent = [name for name in names if not any(f'"{name}"' in each for each in table.warnings)]
+    readings = await asyncio.to_thread(list[str], _readings(frame, converted, silent))
+    warnings = [*table.warnings, *readings]
+    for warning in warnings:
         ctx.log(warning, level="warn")
-    add_warnings(msg, table.warnings)
-    return await asyncio.to_thread(evaluate, code, {table.name: frame})
+    add_warnings(msg, warnings)
+    return converted
+
+
+def _readings(frame: Any, converted: Any, names: Iterable[str]) -> Iterator[str]:
+    """Yield an example for each column whose text needed interpreting, as ``12%`` does."""
+    for name in names:
+        texts, values = frame[name].astype("string"), converted[name]
+        is_plain = texts.str.fullmatch(r"\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*")
+        is_read = (~is_plain.fillna(True) & values.notna()).to_numpy(bool)
+        if is_read.any():
+            text, value = texts[is_read].iloc[0], values[is_read].iloc[0]
+            yield (
+                f'Column "{name}" is text that was read as numbers, such as "{text}" as {value}. '
+                'To choose how, convert it with "clean table".'
+            )

@@ -1,6 +1,7 @@
 """One contract for the sql node: on each engine, the same result or an error that says why not."""
 
 import json
+import re
 from datetime import UTC, date, datetime
 from decimal import Decimal
 from uuid import UUID
@@ -782,6 +783,20 @@ def test_a_resumed_setup_keeps_only_what_belongs_to_the_connection():
     assert [statement.text for statement in setup.statements] == session
 
 
+@only("sqlite")
+def test_text_that_is_interpreted_as_a_number_is_named(desk):
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (s DECIMAL(12, 3))"
+    for cells, expected in ((["12%", "5%"], ['"12%" as 0.12']), (["12", "5.5"], [])):
+        warnings = warnings_of(desk, "", pd.DataFrame({"s": cells}), table=desk.table)[1]
+        assert re.findall(r'"\S+" as [\d.]*\d', " ".join(set(warnings))) == expected
+
+
+@only(POSTGRESQL)
+def test_a_warning_of_postgresql_is_passed_on(desk):
+    query = "DO $$BEGIN RAISE NOTICE 'fine'; RAISE WARNING 'rows were skipped'; END$$"
+    assert warnings_of(desk, query)[1] == ["Server warning: rows were skipped"]
+
+
 def test_a_float_that_becomes_text_keeps_its_digits_or_is_named(desk):
     desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (s VARCHAR(9), t TEXT)"
     frame = pd.DataFrame({"s": [4711, None], "t": "1.0"})
@@ -1318,8 +1333,7 @@ def stored_and_read(desk, name, frame):
 def test_random_typed_tables_come_back_equal_or_with_a_warning(desk, seeds):
     changes = {}
     for seed in seeds:
-        # PostgreSQL's decimals with so many places are taken for quotients, and become floats
-        table = typed_table(seed, without=("share",))
+        table = typed_table(seed)
         frame, remarks = stored_and_read(desk, f"typed{seed}", as_objects(from_arrow(table)))
         if frame is None:
             assert any(f'"{name}"' in remarks[-1] for name in table.column_names), (seed, remarks)
