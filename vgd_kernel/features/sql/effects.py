@@ -6,20 +6,25 @@ import re
 from dataclasses import dataclass, field, replace
 
 from vgd_kernel.features.sql.model import Database
-from vgd_kernel.features.sql.statements import Script, Statement, parse_script, words_of
+from vgd_kernel.features.sql.statements import (
+    Script,
+    Statement,
+    parse_script,
+    tokens_of,
+    unquoted,
+    words_of,
+)
 
 _REPEATABLE = re.compile(
     r"alter|analyze|attach|checkpoint|comment|create|detach|drop|grant|install|lock|optimize|pragma"
-    r"|refresh|reindex|rename|revoke|set|truncate|use|vacuum"
+    r"|refresh|reindex|revoke|set|truncate|use|vacuum"
 )
 _COUNTED = frozenset({"insert", "replace", "update", "delete", "merge"})
 _LASTING = _COUNTED | {"alter", "call", "copy", "create", "do", "drop", "rename", "truncate"}
 _TEMPORARY = re.compile(r"^create (?:or replace )?temp(?:orary)? \w+ (?:if not exists )?(\S+)")
 _TARGET = re.compile(r"\b(?:table|view|macro|into|update|from|on) (?:if (?:not )?exists )?(\S+)")
-_ACCUMULATES = re.compile(  # SET n = n + 1
-    r"""(?i)(?:\bset|\bupdate|,)\s*(?:\w+\.)?["`]?(\w+)["`]?\s*=(?=[^=;]*(?:[-+*/|(]|\bnot\b))"""
-    r"(?:(?!\bwhere\b)[^=;])*?(?<![:\w])(?<!excluded\.)(?<!values\()\1\b"
-)
+_CONSTANTS = re.compile(r"null|true|false|default|current_\w+|\d\w*|as|case|when|then|else|end")
+_AFTER_SET = frozenset({"from", "where", "returning", "order", "limit", "when"})
 _REMOVES = re.compile(
     r"\b(delete from|truncate(?: table)?|(?:drop|replace) table(?: if exists)?)(?: only)? "
     r"(\S+(?: , \S+)*)( .)?"
@@ -36,7 +41,7 @@ class Effects:
         deleted: The tables that it removes rows from.
         emptied: Those that lose all rows.
         functions: The functions that its queries call.
-        adds: Changing rows a second time may add rows or amounts twice.
+        adds: Changing rows a second time may give another result than the first.
         alters: It changes existing rows, which may reach other tables through keys and triggers.
         is_opaque: Its changes are unknown or are not counted, as with a procedure.
         reads_stored: Its writes may depend on stored tables.
@@ -107,7 +112,7 @@ def _add_writes(effects: Effects, statement: Statement, dialect: str) -> None:
     if statement.may_only_read and not changes:
         effects.functions.update(re.findall(r"(\w+) \(", text))
         return
-    if _REPEATABLE.fullmatch(statement.verb):
+    if _REPEATABLE.fullmatch(statement.verb) and " rename " not in text:
         effects.alters |= statement.verb != "create"
         return
     effects.is_opaque |= statement.verb not in _COUNTED
@@ -117,7 +122,30 @@ def _add_writes(effects: Effects, statement: Statement, dialect: str) -> None:
         effects.updated |= tables
         effects.alters = True
     inserts = statement.verb == "replace" or re.search(r"\binsert\b", text)
-    effects.adds |= bool((inserts and not _has_key(text)) or _ACCUMULATES.search(statement.text))
+    effects.adds |= bool(inserts and not _has_key(text)) or _sets_from_own_row(statement, dialect)
+    for table in re.findall(r"^delete from (\S+)", text):  # which rows it finds may change
+        effects.adds |= " limit " in text or text.split().count(table) > 1
+
+
+def _sets_from_own_row(statement: Statement, dialect: str) -> bool:
+    """Return whether a SET may read the table that it changes, as in ``SET n = n + 1``."""
+    tokens = tokens_of(re.sub(r"(?i)\bvalues\s*\([^()]*\)", "?", statement.text.lower()), dialect)
+    words = ["", *(unquoted(x) for x in tokens if not re.match(r"\s|--|/\*|#.", x)), ""]
+    own = re.search(r"(?:^ update| into) (?:\S+ \. )?(\S+)(?: as)? (\S+)", " ".join(words))
+    depth, is_in_set = 0, False
+    for at, word in enumerate(words[1:-1], 1):
+        before, after = words[at - 1], words[at + 1]
+        depth += (word in ("(", "case")) - (word in (")", "end"))
+        if word == "set" or (before, word) == ("key", "update"):
+            is_in_set = True
+        elif depth == 0 and word in _AFTER_SET:
+            is_in_set = False
+        elif is_in_set and re.match(r"\w", word) and not _CONSTANTS.fullmatch(word):
+            is_name = after in ("(", ".") or before in ("::", "as") or (after == "=" and not depth)
+            is_foreign = before == "." and own is not None and words[at - 2] not in own.groups()
+            if not (is_name or is_foreign):
+                return True
+    return False
 
 
 def _has_key(text: str) -> bool:

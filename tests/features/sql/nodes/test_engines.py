@@ -18,7 +18,7 @@ from waiting import wait_until
 from vgd_kernel import Flow
 from vgd_kernel.features.jobs.running.folder import APPENDS, warning_of
 from vgd_kernel.features.sql import sqlite
-from vgd_kernel.features.sql.effects import session_part
+from vgd_kernel.features.sql.effects import effects_of, session_part
 from vgd_kernel.features.sql.model import Database
 from vgd_kernel.features.sql.nodes.sql import Sql
 from vgd_kernel.features.sql.sqlite_times import compare_times
@@ -774,6 +774,30 @@ def test_exactly_once_writes_each_branch_that_merges_before_it(desk):
         run.send("go")
         run.wait(30)
     assert [row["id"] for row in desk.rows()] == [1, 2]
+
+
+@pytest.mark.parametrize(
+    ("query", "is_harmless"),
+    [
+        ("RENAME TABLE live TO old, new TO live", False),
+        ("ALTER TABLE live RENAME TO old", False),
+        ("ALTER TABLE t ADD COLUMN IF NOT EXISTS c INT", True),
+        ("UPDATE t SET prev = cur, cur = 20", False),
+        ("UPDATE t SET prev = cur; UPDATE t SET cur = 20", False),
+        ("UPDATE s.t AS x SET n = x.n + p.n FROM payload p WHERE p.id = x.id", False),
+        ("UPDATE t SET n = CASE WHEN n = 1 THEN 2 ELSE 3 END", False),
+        ("UPDATE t SET n = p.n, at = now(), s = CAST(:s AS text) FROM payload p WHERE n > 0", True),
+        ("UPDATE t SET s = 'n + 1', n = :n::int, t.x = NULL WHERE n = 1", True),
+        ("INSERT INTO t VALUES (1, 2) ON CONFLICT (id) DO UPDATE SET prev = t.cur", False),
+        ("INSERT INTO t VALUES (1, 2) ON CONFLICT (id) DO UPDATE SET n = excluded.n * 2", True),
+        ("DELETE FROM t WHERE id = (SELECT min(id) FROM t)", False),
+        ("DELETE FROM t ORDER BY id LIMIT 1", False),
+        ("DELETE FROM t WHERE id IN (SELECT id FROM payload)", True),
+    ],
+)
+def test_a_repeat_is_harmless_only_if_it_ignores_the_rows_that_it_changes(query, is_harmless):
+    effects = effects_of(query, Database("server", url="postgresql://host/name"))
+    assert (not (effects.adds or effects.is_opaque)) == is_harmless
 
 
 def test_a_resumed_setup_keeps_only_what_belongs_to_the_connection():

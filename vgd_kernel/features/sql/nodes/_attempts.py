@@ -103,9 +103,9 @@ class Attempts:
         if not (is_new and (effects.is_opaque or (effects.adds and not is_emptied))):
             return
         if not (ids and self._can_skip) or any(self._earlier.values()) or self._log.is_incomplete:
-            target = ", ".join(sorted(effects.written)) or "a database"
-            effect = f'added the same rows or amounts to {target} in the node "{self._name}"'
-            warn_of_repeat(self._ctx, effect)
+            target = ", ".join(f'"{x}"' for x in sorted(effects.written)) or "a database"
+            effect = f"added the same rows or made the same change to {target}"
+            warn_of_repeat(self._ctx, f'{effect} in the node "{self._name}"')
 
     def add_warnings(self, warnings: Sequence[str]) -> None:
         """Add warnings about changed values to the job's run, since nobody watches its log."""

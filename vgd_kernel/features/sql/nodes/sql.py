@@ -133,7 +133,8 @@ class Sql(NodeWithCredentials):
 
     **Output**: `payload` has the rows of the last statement; `msg.sql` has `columns`, `count` and
     `changed`. In a list of rows, decimals are numbers, a `DATE` is ISO text and intervals are
-    seconds. A DataFrame keeps dates, and integers beside NULLs. Its decimals are floats, unless
+    seconds. JSON takes a timestamp without a zone as local time, as in Node-RED.
+    A DataFrame keeps dates, and integers beside NULLs. Its decimals are floats, unless
     they are too large for that, an incoming table has decimals, or **Exact decimals** is on.
     The node warns of common changes to values, which *SQL and models on tables* lists.
 
