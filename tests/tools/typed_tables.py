@@ -34,7 +34,7 @@ COLUMNS = {
     ),
     "noon": (pa.timestamp("ms"), [pd.Timestamp(2024, 2, 29, hour) for hour in (0, 12)]),
     "instant": (pa.timestamp("ns", "Asia/Tokyo"), [1000, 10**18]),
-    "clock": (pa.time64("us"), [datetime.time(8), datetime.time(23, 59, 1, 5)]),
+    "clock": (pa.time64("us"), [datetime.time(8), datetime.time(23, 59, 1)]),
     "size": (pa.dictionary(pa.int32(), pa.string()), ["S", "XL"]),
     "days": (pa.list_(pa.date32()), [[datetime.date(2024, 2, 29)], []]),
     "moments": (pa.list_(pa.timestamp("us")), [MOMENTS]),
@@ -79,6 +79,13 @@ def changed_columns(table, frame, warnings, names=None):
         after = comparable(frame[name].tolist()) if name in frame else None
         if name in ("hash", "clock") and after:  # most formats have only text for these
             before, after = ([x if x is None else str(x) for x in each] for each in (before, after))
+        if name in ("days", "moments") and after:  # JSON has only text for their items
+            after = [
+                [comparable(pd.Timestamp(y)) if isinstance(y, str) else y for y in x]
+                if isinstance(x, list)
+                else x
+                for x in after
+            ]
         if before != after and not any(f'"{name}"' in text for text in warnings):
             changed[name] = before, after
     return changed

@@ -1,6 +1,8 @@
 """What a source declares is kept from read to write."""
 
 import datetime
+import sqlite3
+from contextlib import closing
 from decimal import Decimal
 from pathlib import Path
 
@@ -12,6 +14,7 @@ from pyarrow import parquet
 
 from vgd_kernel import Flow
 from vgd_kernel.features.tables.nodes._formats.options import Options
+from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.publishing import LocalPublishing
@@ -170,3 +173,31 @@ def test_written_partitions_are_replaced_or_appended_to():
     assert rows == [(1, 2023, "N/1"), (2, 2023, "S"), (3, 2024, None)]
     assert store([1])["v"].tolist() == [2]
     assert store([1, 2], append=True)["v"].tolist() == [2, 2, 3]
+
+
+def test_appended_partitions_get_the_types_of_the_folder_or_a_warning():
+    def store(**cells):
+        style = Style(appends=True, partition_by=("day",))
+        return write_partitions([pd.DataFrame([cells])], "o", style, LocalPublishing(), Options())
+
+    assert not store(day=1, kg=2.5, n=1, zip="01067")
+    assert not store(day=2, kg=2, n=None, zip=None)
+    assert parquet.read_schema("o/day=2/part-0.parquet").types == (
+        parquet.read_schema("o/day=1/part-0.parquet").types
+    )
+    warnings = store(day=3, n=1.5, zip=12345)
+    assert [text.split('"')[1] for text in warnings] == ["kg", "n", "zip"]
+    assert parquet.read_table("o/day=3/part-0.parquet")["n"].to_pylist() == [1.5]
+
+
+def test_set_and_declared_types_hold_on_a_day_without_values():
+    Path("t.csv").write_text("id,note\n1,\n")
+    assert isinstance(read("t.csv", types={"note": "text"}).frame["note"].dtype, pd.StringDtype)
+    with closing(sqlite3.connect("t.db")) as database:
+        database.executescript(
+            "CREATE TABLE t (a DECIMAL(10,2), b DECIMAL(10,2), zip TEXT);"
+            "INSERT INTO t VALUES (5, NULL, NULL);"
+        )
+    a, b, code = read("t.db", keeps_types=True).frame.dtypes
+    assert a == b == "float64"
+    assert isinstance(code, pd.StringDtype)

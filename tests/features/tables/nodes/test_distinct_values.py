@@ -195,3 +195,29 @@ def test_a_query_gives_the_warnings_that_need_no_rows():
         lowering.collect(
             query_of(TABLE[["big"]], [(CleanTable(rules=[{"action": "mean"}]), [])]), run
         )
+
+
+@pytest.mark.parametrize(
+    ("expression", "kind"),
+    [
+        ("case when kg < 60 then net when kg > 60 then 12.5 else 0 end", pa.decimal128(12, 2)),
+        ("net * if(kg > 60, 1.19, 1.07)", pa.decimal128(15, 4)),
+        ("round(net * (kg / 7), 2)", pa.decimal128(38, 2)),
+        ("sum(net)", pa.decimal128(38, 2)),
+        ("year(day)", pa.int64()),
+        ("if(kg > 60, null, paid)", pa.bool_()),
+    ],
+)
+def test_a_formula_has_one_type_on_every_day(expression, kind):
+    net = pa.array([Decimal("10.10"), Decimal(20)], pa.decimal128(12, 2))
+    day = [pd.Timestamp("2025-03-01").date(), None]
+    table = pa.table({"day": day, "kg": [40, 70], "net": net, "paid": [True, False]})
+    step = AddColumn(column="x", mode="expression", expression=expression)
+    for rows in (table, table[:1], table[:0]):
+        assert to_arrow(step.apply(from_arrow(rows))[0])["x"].type == kind
+
+
+def test_date_says_that_it_keeps_the_time():
+    step = AddColumn(column="x", mode="expression", expression="date(at)")
+    (warning,) = step.apply(pd.DataFrame({"at": [pd.Timestamp("2025-03-01 08:30")]}))[1]
+    assert 'keeps any time of day in column "at"' in warning

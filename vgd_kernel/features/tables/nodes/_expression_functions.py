@@ -97,7 +97,10 @@ def call(scope: Scope, name: str, arguments: Sequence[Value], span: Span | None)
         problem = f"{name} was called with {len(arguments)} argument{'s' * (len(arguments) != 1)}"
         raise scope.wrong(problem, f"Use {function.signature}.", span)
     if not isinstance(function.code, str):
-        return function.code(scope, arguments)
+        write, value = function.code, function.code(scope, arguments)
+        if name in ("if", "coalesce", "min", "max") and value.kind == "number":
+            scope.note_decimal_form(value, arguments, lambda exact: write(scope, exact))
+        return value
     return _from_template(scope, name, function.code, arguments)
 
 
@@ -179,10 +182,6 @@ def _if(scope: Scope, arguments: Sequence[Value]) -> Value:
     if then.constant is None or otherwise.constant is None:
         method, value = ("mask", otherwise) if then.constant is None else ("where", then)
         value = _with_gaps(scope, value)
-        if value.kind == "boolean":
-            raise scope.wrong(
-                "Cannot combine null with true or false", "Use false instead.", value.span
-            )
         return replace(value, code=f"{value.within()}.{method}({condition})", binding=Binding.ATOM)
     then, otherwise = _mixable(scope, then, otherwise)
     if then.is_single and otherwise.is_single and then.kind not in ("date", "duration"):
@@ -291,6 +290,10 @@ def _like_part(match: re.Match[str]) -> str:
 
 def _date(scope: Scope, arguments: Sequence[Value]) -> Value:
     if len(arguments) == 1:
+        name, frame = arguments[0].column, scope.table.frame
+        if name and frame is not None and frame[name].dtype.name.startswith("datetime"):
+            advice = "To drop the time, use date(year(…), month(…), day(…))."
+            scope.table.warn(f'date(…) keeps any time of day in column "{name}". {advice}')
         return _TO_DATE(scope, arguments)
     if len(arguments) != 3:
         problem = f"date was called with {len(arguments)} arguments"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from enum import IntEnum
 from typing import Any
@@ -119,6 +119,7 @@ class Scope:
         self.table = table
         self.field = field
         self.may_be_na = self.may_gain_na = False
+        self._decimal_forms: dict[str, Callable[[], Value]] = {}
 
     def wrong(self, problem: str, advice: str, span: Span | None) -> FieldError:
         """Return the error for a part of the expression."""
@@ -179,8 +180,24 @@ class Scope:
             return f"plain_numbers({value.code})"
         return self.series(number).code
 
+    def note_decimal_form(
+        self, choice: Value, options: Sequence[Value], write: Callable[[list[Value]], Value]
+    ) -> None:
+        """Let a choice among numbers such as 12.5 be decimals, in case it meets those later."""
+        marks = [isinstance(x.constant, float) or x.code in self._decimal_forms for x in options]
+        if any(marks) and not choice.is_decimal:
+            pairs = list(zip(options, marks, strict=True))
+            self._decimal_forms[choice.code] = lambda: write(
+                [
+                    Value(self.decimals(x), "number", is_decimal=True) if own else x
+                    for x, own in pairs
+                ]
+            )
+
     def decimals(self, value: Value) -> str:
         """Return what `exact` does for a value that is combined with decimals."""
+        if value.code in self._decimal_forms:
+            return self._decimal_forms[value.code]().code
         if value.is_single and value.is_decimal:
             return f"repeat_decimal({value.code}, {self.table}.index, 38)"
         if value.constant is UNDEFINED or value.constant is None:
@@ -197,7 +214,7 @@ class Scope:
         """Return the code of a value as a column of the table."""
         if value.is_day:
             return f'as_type({self.series(value).code}, "date32[pyarrow]")'
-        return value.array or value.code
+        return self.decimals(value) if value.is_decimal else value.array or value.code
 
     def to(self, kind: Kind, value: Value) -> Value:
         """Convert a value to a type, where users would expect an implicit conversion.

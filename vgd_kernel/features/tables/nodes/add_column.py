@@ -32,7 +32,8 @@ class AddColumn(TableStep):
 
     - **Operators**: `+ - * / // % ^`, `= != < <= > >=`, `and or not`, `in (1, 2)`
     - **As in SQL**: `between 1 and 3`, `is null`, `case when … then … else … end`, and `like` or
-      `ilike`, as in `name like "A%"`
+      `ilike`, as in `name like "A%"`. Unlike in SQL, a condition on a missing value is false, so
+      its negation is true, and `is null` includes empty strings
     - **Conditionals**: `if`, `coalesce`, `is_empty`, `min`, `max`
     - **Numbers**: `round` (as in Excel), `round_even` (ties to even),
       `floor`, `ceil`, `abs`, `sqrt`, `exp`, `log`, `log10`, `number`

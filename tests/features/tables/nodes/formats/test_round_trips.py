@@ -82,5 +82,5 @@ def test_other_formats_keep_the_values_or_warn(suffix, seeds, tmp_path):
             if changed := changed_columns(
                 expected, reading.frame, warnings + reading.warnings, names
             ):
-                changes[seed] = changed
+                changes[seed] = changed, reading.warnings
     assert not changes, "\n".join(map(str, changes.items()))

@@ -37,6 +37,7 @@ from vgd_kernel.features.tables.nodes._formats.script_reading import MEAN, TOTAL
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, Source, suffix_of
 from vgd_kernel.features.tables.nodes._formats.workbooks import read_workbook
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow
+from vgd_kernel.features.tables.nodes._helpers.strings import as_strings
 from vgd_kernel.system.live_files import SQLITE_HEADER, first_bytes
 
 _MARKS: dict[bytes, Format] = {
@@ -109,7 +110,7 @@ def read_file(source: Source, options: Options) -> Reading:
         _warn_of_subtotals(cells, typed, reading)
     reading.lines = cells.rows if format in ("csv", "excel") else ()
     cells.columns.clear()  # each column's memory is free as soon as pandas has it
-    series = {}
+    series, is_declared = {}, options.keeps_types and format == "sqlite"
     used = [
         at
         for at, (name, each) in enumerate(typed.items(), 1)
@@ -121,6 +122,9 @@ def read_file(source: Source, options: Options) -> Reading:
         values = typed.pop(name).values
         if at in used:
             series[name] = to_series(values)  # else a margin, or a separator at the end of rows
+            is_set = is_declared or options.types.get(name) == "text"
+            if is_set and series[name].dtype == object and not series[name].count():
+                series[name] = as_strings(series[name])
         if len(cells.rows) > _LARGE_ROWS:
             del values
             pa.default_memory_pool().release_unused()

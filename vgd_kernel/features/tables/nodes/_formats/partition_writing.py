@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pandas as pd
+import pyarrow as pa
 
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError, quoted
@@ -22,6 +23,7 @@ from vgd_kernel.features.tables.nodes._formats.partitions import (
 from vgd_kernel.features.tables.nodes._formats.script_writing import plain
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, partition_files, suffix_of
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow
 from vgd_kernel.features.tables.nodes._helpers.strings import spell_cell
 from vgd_kernel.features.tables.nodes._table import Table, kind_of
 from vgd_kernel.system.files import replace_file
@@ -48,6 +50,8 @@ def write_partitions(
     try:
         folder.mkdir(parents=True, exist_ok=True)
         old = set(filter(_is_table, partition_files(folder, options.guard)))
+        models = (x for x in old if style.appends and x.suffix == suffix and format == "parquet")
+        model = min(models, default=None)
         with tempfile.TemporaryDirectory(dir=folder, prefix=".draft-") as drafts:
             targets: dict[Path, Path] = {}
             for partition, rows in _partitions(batches, style.partition_by, warnings):
@@ -59,6 +63,8 @@ def write_partitions(
                 target.parent.mkdir(parents=True, exist_ok=True)
                 targets[target] = Path(drafts, f"{len(targets)}{suffix}")
                 warnings += write(rows, str(targets[target]), own, publishing, options)
+                if model:
+                    warnings += _conform(targets[target], model)
             for target, draft in targets.items():
                 replace_file(draft, target)
         for stale in () if style.appends else old - targets.keys():
@@ -70,6 +76,39 @@ def write_partitions(
     except OSError as error:
         raise TableError(f"Could not write {name}: {error.strerror or error}.") from error
     return list(dict.fromkeys(warnings))
+
+
+def _conform(draft: Path, model: Path) -> list[str]:
+    """Give a new Parquet file the types of an old one, where no value changes; warn of the rest."""
+    from pyarrow import parquet
+
+    try:
+        old, new = ({x.name: x.type for x in parquet.read_schema(path)} for path in (model, draft))
+    except pa.ArrowInvalid:  # the old file is damaged, which reading the folder reports
+        return []
+    if old == new:
+        return []
+    with draft.open("rb") as file:
+        table = parquet.read_table(file).replace_schema_metadata()
+    for at, name in enumerate(new):
+        with contextlib.suppress(pa.ArrowException, KeyError):
+            cells, kinds = table[name], (old[name], new[name])
+            is_empty = cells.null_count == len(cells)
+            cast = pa.nulls(len(cells), old[name]) if is_empty else cells.cast(old[name])
+            if is_empty or (len(set(map(_family, kinds))) == 1 and cast.cast(new[name]) == cells):
+                table, new[name] = table.set_column(at, name, cast), old[name]
+    parquet.write_table(table, draft)
+    return [
+        f"Column {quoted(name)} is {old.get(name, 'missing')} in the folder but "
+        f"{new.get(name, 'missing')} in the new rows, so other programs may misread it. Set its "
+        'type in "read table", and write the folder again.'
+        for name in old | new
+        if old.get(name) != new.get(name) and not name.startswith("__index_level_")
+    ]
+
+
+def _family(kind: Any) -> tuple[str, Any]:
+    return kind_of(from_arrow(pa.table({"": pa.nulls(0, kind)}))[""]), getattr(kind, "tz", None)
 
 
 def _is_table(path: Path) -> bool:

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import json
+import re
 import sqlite3
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -210,6 +212,10 @@ def read_database(path: Path, options: Options, reading: Reading) -> Cells:
         stored = declared.get(column.name, "").upper()
         kind = next((kind for word, kind in _DECLARED.items() if word in stored), None)
         column.is_text = kind is None
+        if options.keeps_types and re.match(r"(DECIMAL|NUMERIC) *\(\d+, *[1-9]", stored):
+            kind = pa.float64()  # SQLite stores 5.00 as an integer
+            with suppress(pa.ArrowInvalid):
+                column.values = column.values and column.values.cast(kind)
         if kind and column.texts is not None and column.texts.null_count == len(rows):
             column.values = column.values or pa.chunked_array([pa.nulls(len(rows), kind)])
     return Cells(columns, range(1, len(rows) + 1), decimal=".")

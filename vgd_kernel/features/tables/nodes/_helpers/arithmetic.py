@@ -211,7 +211,8 @@ def round_decimal(values: Any, digits: int = 0, half_even: bool = False, mode: s
         if (cast := cast_decimals(rounded, size, values.index)) is not None:
             return cast
     if values.dtype.kind != "f":
-        return pd.Series([exact(value) for value in values], index=values.index, dtype=object)
+        objects = pd.Series([exact(value) for value in values], index=values.index, dtype=object)
+        return as_decimals(objects, (38, max(digits, 0)))
     numbers, is_short = as_floats(values), values.dtype.itemsize < 8
     if is_short:
         numbers = numbers.astype("float32").astype(str).astype("float64")

@@ -94,6 +94,8 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
             cells = table[at].cast(pa.decimal128(38, field.type.scale))
         elif is_inferred_date and any(hasattr(cell, "hour") for cell in column.dropna()):
             cells = pa.array(pd.to_datetime(column, utc=True).dt.tz_localize(None))
+        elif pa.types.is_dictionary(field.type) and field.type.value_type == pa.null():
+            cells = pa.nulls(len(table), pa.dictionary(field.type.index_type, pa.string()))
         elif (is_stored := stored_nans(column)) is not None:
             cells = pa.array(column.to_numpy(), mask=column.isna().to_numpy() & ~is_stored)
         elif field.name in strings and field.type in _string_types() and table[at].nbytes < 2**31:

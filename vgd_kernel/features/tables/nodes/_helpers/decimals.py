@@ -43,7 +43,7 @@ def cast_decimals(values: Any, digits: Any, index: Any) -> Any:
         if pa.types.is_integer(array.type):
             array = array.cast(pa.decimal128(20))
         return pd.Series(pd.arrays.ArrowExtensionArray(array.cast(pa.decimal128(*digits))), index)
-    except ValueError:
+    except (ValueError, TypeError):
         return None
 
 

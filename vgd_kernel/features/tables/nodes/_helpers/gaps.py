@@ -81,7 +81,9 @@ def nan_as_empty(values: Any) -> Any:
 
 def keep_integers(values: Any) -> Any:
     """Return counts or date parts as integers, which pandas makes floats beside an empty cell."""
-    return values.astype("Int64") if values.dtype.kind == "f" else values
+    if values.dtype.kind == "f":
+        return values.astype("Int64")
+    return values.astype("int64") if values.dtype == "int32" else values
 
 
 __all__ = (

@@ -51,6 +51,8 @@ def for_json(cell: Any) -> Any:
         return str(spell_cell(cell))
     if isinstance(cell, bytes):
         return cell.decode(errors="backslashreplace")
+    if isinstance(cell, np.ndarray) and cell.dtype.kind == "M":
+        return for_json(list(pd.Series(cell)))
     if hasattr(cell, "tolist") and cell.dtype.kind not in "mM":
         return for_json(cell.tolist())
     return json.loads(pd.Series([cell]).to_json(orient="records", date_format="iso"))[0]
