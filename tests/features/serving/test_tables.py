@@ -137,6 +137,17 @@ def test_a_model_that_was_fitted_with_days_as_text_takes_dates(type):
     assert np.allclose(model(rows)["probabilities"], estimator.predict_proba(table))
 
 
+@pytest.mark.parametrize("convert", [lambda days: days.dt.date, lambda days: days.astype(str)])
+def test_a_model_that_was_fitted_with_timestamps_takes_days(convert):
+    days = pd.to_datetime(["2026-03-01", "2026-03-02"] * 10)
+    table = pd.DataFrame({"day": days, "age": [1, 2, 3, 4] * 5})
+    encoder = make_column_transformer((OneHotEncoder(handle_unknown="ignore"), ["day"]))
+    estimator = make_pipeline(encoder, LogisticRegression()).fit(table, [0, 1] * 10)
+    model = SklearnModel(*saved(estimator), ())
+    rows = plain(table.assign(day=convert(table.day)))
+    assert np.allclose(model(rows)["probabilities"], estimator.predict_proba(table))
+
+
 @pytest.mark.parametrize("cells", [[1, 0, None, 1], ["true", "False", None, "TRUE"]])
 def test_a_model_that_was_fitted_with_booleans_takes_numbers_and_text(cells):
     vip = pd.Series([True, False, np.nan, True] * 5, dtype=object)

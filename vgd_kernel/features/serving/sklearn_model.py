@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import re
-from datetime import date
+from datetime import date, time
 from typing import Any
 
 import numpy as np
@@ -87,8 +87,8 @@ class SklearnModel:
                     row[at] = codes.get(row[at], row[at])
                 elif isinstance(row[at], str) and type(codes.get(row[at].lower())) is bool:
                     row[at] = codes[row[at].lower()]
-                elif type(row[at]) is date and str(row[at]) in codes:
-                    row[at] = str(row[at])
+                elif type(row[at]) in (date, str) and str(row[at]) in codes:
+                    row[at] = codes[str(row[at])]
         # NumPy and pandas infer types from all rows, so only rows of the same types share a call
         return in_groups(self._predict, cells, self._types)
 
@@ -216,6 +216,9 @@ def _spellings(categories: Any) -> dict[object, object]:
     codes |= {int(x): x for x in categories if type(x) is bool}  # some databases return 0 and 1
     codes |= {str(x).lower(): x for x in categories if type(x) is bool}  # and files have text
     codes |= {x: x for x in categories if isinstance(x, str) and len(x) == len("2026-03-01")}
+    if categories.dtype.kind == "M":  # a DATE column arrives as dates, or as their text
+        times = [x for x in categories.astype("datetime64[us]").tolist() if x is not None]
+        codes |= {str(x.date()): x for x in times if x.time() == time()}
     if any(x is None for x in categories) and not any(map(_is_missing, categories)):
         codes[None] = None
     return codes
