@@ -113,7 +113,7 @@ def test_a_syntax_error_in_javascript_is_bad_config_too(
     assert main(["run", str(flow), "--strict", "--json"]) == 2
     captured = capsys.readouterr()
     assert captured.out == ""
-    assert 'node "js" (function), field "func"' in captured.err.replace('\\"', '"')
+    assert 'node "function (js)", field "func"' in captured.err.replace('\\"', '"')
     assert main(["check", str(flow), "--json"]) == 1
     (problem,) = lines(capsys.readouterr().out)
     assert (problem["node"], problem["field"], problem["code"]) == ("js", "func", "config")
@@ -143,7 +143,7 @@ def test_an_unknown_type_is_named_and_left_out_while_the_rest_runs(
     assert main(["run", str(flow), "--inject", "set=1", "--until-idle", "--json"]) == 1
     captured = capsys.readouterr()
     assert len(lines(captured.out)) == 1
-    assert 'node "al" (alien), field "type": Unknown node type "alien"' in captured.err
+    assert 'node "alien (al)", field "type": Unknown node type "alien"' in captured.err
     assert flow.read_text("utf-8") == text
 
 
@@ -225,7 +225,7 @@ def test_a_node_that_raises_is_reported_and_the_run_goes_on(
     captured = capsys.readouterr()
     assert code == 1
     assert [line["msg"]["payload"] for line in lines(captured.out)] == [1]
-    assert 'error: node "py"' in captured.err
+    assert 'error: node "python (py)"' in captured.err
     assert "division by zero" in captured.err
 
 
@@ -242,7 +242,7 @@ def test_a_node_that_never_returns_is_interrupted_and_named(
     captured = capsys.readouterr()
     assert code == 1
     assert len(lines(captured.out)) == 1
-    assert 'node "py"' in captured.err
+    assert 'node "python (py)"' in captured.err
 
 
 def test_a_message_that_cannot_be_serialised_is_an_error_that_names_node_and_path(

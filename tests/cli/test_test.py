@@ -35,7 +35,7 @@ def test_a_case_does_not_pass_because_a_node_was_left_out(
     gone = {"id": "gone", "type": "no such type", "z": "tab", "wires": [["out"]]}
     file.write_text(json.dumps([tab, {**first, "wires": [["gone"]]}, gone, out]), "utf-8")
     assert main(["test", str(file)]) == 1
-    assert 'not run: Node "gone" (no such type) was skipped' in capsys.readouterr().out
+    assert 'not run: Node "no such type (gone)" was skipped' in capsys.readouterr().out
 
 
 def test_a_line_per_case_and_the_counts_are_printed(

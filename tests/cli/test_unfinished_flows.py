@@ -11,6 +11,7 @@ import pytest
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.jobs.cli import flow_process
+from vgd_kernel.features.jobs.running.folder import warning_of
 from vgd_kernel.features.jobs.running.parameters import TargetError
 
 HEATING: list[dict[str, Any]] = [
@@ -56,7 +57,7 @@ def test_the_rest_runs_and_the_node_is_named(
     assert main(["run", flow, "--inject", "go", "--until-idle"]) == int(kind not in TOLERATED)
     captured = capsys.readouterr()
     assert captured.out == "[heating] payload: 21\n"
-    assert 'node "draft"' in captured.err
+    assert ' (draft)"' in captured.err
     assert main(["run", flow, "--inject", "go", "--until-idle", "--strict"]) == 2
     assert capsys.readouterr().out == ""
 
@@ -70,7 +71,7 @@ def test_a_source_that_fails_a_moment_after_its_start_is_no_success(
     assert main(["run", flow, "--inject", "go", "--until-idle"]) == 1
     captured = capsys.readouterr()
     assert captured.out == "[heating] payload: 21\n"
-    assert 'Node "w" (watch) could not start' in captured.err
+    assert ' (w)" (watch) could not start' in captured.err
 
 
 @pytest.mark.parametrize("kind", ["JavaScript", "Python"])
@@ -102,6 +103,16 @@ def test_a_job_does_the_rest_and_fails_with_the_reason(
         flow = write(tmp_path / "a.flow.json", draft)
         task = {"folder": str(tmp_path), "parameters": {}, "target": str(flow)}
         reason = "could not start" if kind == "port" else "was skipped"
-        with pytest.raises(TargetError, match=f'"draft" .* {reason}'):
+        with pytest.raises(TargetError, match=rf' \(draft\)" .*{reason}'):
             flow_process.execute(task, Reports())  # type: ignore[arg-type]
     assert "[heating] payload: 21" in capsys.readouterr().out
+
+
+def test_a_run_has_the_warning_of_a_table_step(tmp_path: Path) -> None:
+    (tmp_path / "a.csv").write_text("n\n1\n2\nx\n")
+    fields = {"path": str(tmp_path / "a.csv"), "types": [{"column": "n", "type": "number"}]}
+    read = {"id": "read", "type": "read table", "z": "t2", "wires": [[]], **fields}
+    flow = write(tmp_path / "a.flow.json", read)
+    task = {"folder": str(tmp_path), "parameters": {}, "target": str(flow)}
+    flow_process.execute(task, Reports())  # type: ignore[arg-type]
+    assert warning_of(tmp_path).startswith('a.csv: Row 4, column "n"')

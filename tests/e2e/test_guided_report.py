@@ -88,6 +88,7 @@ def test_a_daily_report_takes_at_most_14_actions(lab: Lab, page: Page) -> None:
     user.area.get_by_test_id("tool-schedule").click()
     jobs = page.get_by_test_id("jobs")
     expect(jobs.get_by_test_id("job-next")).to_contain_text("every day")
+    assert violations(page, "a new job", "[data-testid=jobs]") == []
     jobs.get_by_test_id("job-save").click()
     job = jobs.get_by_test_id("job-untitled")
     expect(job).to_contain_text("every day")
@@ -102,6 +103,7 @@ def test_a_daily_report_takes_at_most_14_actions(lab: Lab, page: Page) -> None:
     report = page.frame_locator("[data-testid=report-page]:visible")
     expect(report.locator(".barlayer .point")).to_have_count(3)
     assert dict(report.locator(".js-plotly-plot").evaluate(BARS)) == pytest.approx(expected_sums())
+    assert violations(page, "a job with its run", "[data-testid=jobs]") == []
     picture(page, "guided-page")
     job.get_by_test_id("remove").click()  # other tests share this server
     job.get_by_test_id("remove-yes").click()
@@ -125,6 +127,14 @@ def overlap(one: Locator, other: Locator) -> bool:
     a, b = one.bounding_box(), other.bounding_box()
     return all(
         a[at] < b[at] + b[size] and b[at] < a[at] + a[size]
+        for at, size in (("x", "width"), ("y", "height"))
+    )
+
+
+def is_inside(inner: Locator, outer: Locator) -> bool:
+    a, b = inner.bounding_box(), outer.bounding_box()
+    return all(
+        b[at] <= a[at] and a[at] + a[size] <= b[at] + b[size]
         for at, size in (("x", "width"), ("y", "height"))
     )
 
@@ -155,8 +165,13 @@ def test_the_keyboard_adds_a_step_and_nothing_is_hidden(lab: Lab, page: Page) ->
     expect(editor.get_by_test_id("no-input-alone")).to_be_visible()
 
     last = editor.locator('.react-flow__node[data-id="last"]')
-    last.focus()
-    page.keyboard.press("Enter")
+    expect(editor.locator('.vgd-palette-list [tabindex="0"]')).to_have_count(1)
+    editor.locator('.react-flow__node[data-id="sort"]').press("Space")
+    last.press("Enter")
+    expect(editor.locator(".vgd-sidebar")).to_contain_text("Edit unique rows")
+    expect(editor.locator(".vgd-sidebar:focus-within")).to_have_count(1)
+    page.keyboard.press("Escape")
+    expect(last).to_be_focused()
     page.keyboard.press("n")
     chooser = editor.get_by_test_id("chooser")
     expect(chooser.get_by_role("option").first).to_contain_text("filter rows")
@@ -177,6 +192,14 @@ def test_the_keyboard_adds_a_step_and_nothing_is_hidden(lab: Lab, page: Page) ->
     stand_still(page)
     assert page.evaluate(HIDDEN_WIRES) == []
     assert violations(page, "a table in the data panel") == []
+    for mark in editor.locator(".vgd-missing-input").all():
+        assert not any(overlap(mark, badge) for badge in editor.locator(".vgd-badge:visible").all())
+    last.focus()
+    page.keyboard.press("Space")
+    editor.get_by_label("Steps for Station").press("Enter")
+    expect(editor.get_by_test_id("menu-column-filter")).to_be_visible()
+    assert violations(page, "the menu of a column") == []
+    page.keyboard.press("Escape")
     picture(page, "guided-wires")
 
 
@@ -191,4 +214,16 @@ def test_the_canvas_of_a_cell_fits_its_flow(lab: Lab, page: Page) -> None:
         wait_for_kernel(page)
         page.evaluate("window.jupyterapp.commands.execute('notebook:run-all-cells')")
         expect(page.locator(".vgd-cell-box")).to_have_css("height", height)
-        expect(page.locator(".vgd-node-label").first).to_have_text("out0")
+        drawn = page.locator(".vgd-cell-box .react-flow__node")
+        expect(drawn).to_have_count(rows)
+        stand_still(page)
+        assert all(is_inside(node, page.get_by_test_id("stage")) for node in drawn.all())
+    prepare(page)
+    assert violations(page, "the canvas of a cell") == []
+    drawn.first.focus()
+    page.keyboard.press("f")
+    editor = page.locator(".vgd-editor")
+    expect(editor).to_have_attribute("popover", "manual")
+    assert editor.bounding_box() == {"x": 0, "y": 0, "width": 1280, "height": 900}
+    page.keyboard.press("f")
+    expect(editor).not_to_have_attribute("popover", "manual")

@@ -262,7 +262,7 @@ async def test_a_handler_that_queues_without_end_is_interrupted_and_named(flow, 
         await bench.send("f", {})
         texts = [record.text for record in bench.of(LogRecord)]
         assert texts[0].startswith('node "Flood" (code) queued more than 20,000 messages')
-        assert any('node "b" (pass) had' in text for text in texts)
+        assert any('node "pass (b)" had' in text for text in texts)
 
 
 async def test_timers_are_never_dropped(flow, node):

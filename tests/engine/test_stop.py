@@ -74,7 +74,7 @@ async def test_a_task_that_does_not_end_is_named_and_left_behind(flow, node, mon
         await asyncio.sleep(0)
         await bench.run.stop()
         (record,) = bench.of(LogRecord)
-        assert 'node "h" (code) did not finish a task' in record.text
+        assert 'node "code (h)" did not finish a task' in record.text
         release.set()
         assert await bench.run.idle(60)
 

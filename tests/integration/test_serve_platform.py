@@ -111,7 +111,7 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
                 assert main(command) == code
                 (row,) = (row for row in capsys.readouterr().out.splitlines() if row[:4] == "mail")
                 assert "degraded" in row
-                assert 'Node "w" (watch) could not start' in row
+                assert 'Node "inbox (w)" (watch) could not start' in row
             assert client.deployment("mail")["state"] == "running"
             (folder / "inbox").mkdir()
             assert main(deploy) == 0

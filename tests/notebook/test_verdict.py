@@ -102,7 +102,7 @@ OUTCOMES = {
     "a branch not taken": ([GO, BRANCH, code("b", "return None", "join"), JOIN], ""),
     "a missing table": (
         [GO, TABLE, code("c", "return msg", "append"), node("append", "append tables")],
-        'Node "append" still waits for another table',
+        'Node "append tables (append)" still waits for another table',
     ),
     "an error while stopping": ([GO, CLOSING], "not flushed"),
     "nothing ran": ([PASSES], "No node ran"),
@@ -132,7 +132,7 @@ def test_a_notebook_the_command_a_job_and_its_history_agree(outcome, tmp_path, c
 
     task = {"folder": str(tmp_path), "parameters": {}, "target": str(file)}
     if reason:
-        with pytest.raises(TargetError, match=reason):
+        with pytest.raises(TargetError, match=re.escape(reason)):
             flow_process.execute(task, Reports())
     else:
         flow_process.execute(task, Reports())
@@ -162,7 +162,7 @@ def test_a_flow_with_a_source_that_repeats_is_listening():
 def test_a_step_that_still_waits_fails_the_run():
     with flow_of(node("a", "step", waits_for='"b"')).run() as run:
         run.wait()
-        assert run.verdict().reason == 'Node "a" still waits for "b".'
+        assert run.verdict().reason == 'Node "step (a)" still waits for "b".'
 
 
 def test_an_error_is_handled_by_a_caller_or_by_reading_the_logs_but_not_by_send(caplog):
@@ -175,7 +175,7 @@ def test_an_error_is_handled_by_a_caller_or_by_reading_the_logs_but_not_by_send(
         run.send("a")
         run.wait()
         assert run.verdict().state == "failed"
-        assert 'Warning in flow "test": node "a": ZeroDivisionError' in caplog.text
+        assert 'Warning in flow "test": node "python (a)": ZeroDivisionError' in caplog.text
         run.logs()
         assert run.verdict().state == "finished"
 
@@ -205,7 +205,7 @@ def test_the_history_of_a_notebooks_flow_follows_its_verdict(handling, tmp_path,
 
 def test_a_script_is_warned_of_skipped_nodes(caplog):
     with flow_of(PASSES, node("x", "no such type")).run():
-        assert 'Node "x" (no such type) was skipped' in caplog.text
+        assert 'Node "no such type (x)" was skipped' in caplog.text
 
 
 @pytest.mark.starts("python")

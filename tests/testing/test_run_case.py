@@ -109,7 +109,7 @@ async def test_an_error_that_nobody_catches_fails_a_case_unless_it_is_expected()
     given = [Given(node="double", msg={"payload": None})]
     result = await run_case(document(), doubled(given=given))
     assert len(result.failures) == 1
-    assert 'node "double": TypeError' in result.failures[0]
+    assert 'node "python (double)": TypeError' in result.failures[0]
     assert (await run_case(document(), doubled(given=given, errors=["TypeError"]))).passed
     result = await run_case(document(), doubled(given=given, errors=["TypeError", "Other"]))
     assert result.failures == ("the expected error 'Other' was not raised",)
@@ -147,7 +147,7 @@ async def test_a_case_that_does_not_end_is_given_up():
 async def test_a_flow_that_does_not_start_fails_its_cases():
     result = await run_case(document(code="return ("), doubled())
     assert not result.passed
-    assert result.failures[0].startswith('not run: node "double" (python), field "code"')
+    assert result.failures[0].startswith('not run: node "python (double)", field "code"')
 
 
 async def test_a_case_that_names_a_node_that_does_not_run_fails():

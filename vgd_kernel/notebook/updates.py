@@ -25,7 +25,7 @@ class Update:
 
     Attributes:
         document: The flow to run.
-        first: The ID of a changed step.
+        first: The ID of a changed step that follows no other.
         relayed: The messages to send, by the ID of their relay. They must not be modified.
     """
 
@@ -57,6 +57,7 @@ def plan_update(
     changed = [id for id in entries if id in runnable and id in stale]
     if not changed:
         return None
+    first = next((id for id in changed if senders[id].isdisjoint(changed)), changed[0])
     # the other steps of the last run take part, so that they keep their status and charts
     shown = [id for id in runnable if id in stale or data.node_data(id) is not None]
     running = set(reachable(shown, lambda id: senders[id] if id in pure else ()))
@@ -69,7 +70,7 @@ def plan_update(
         is_structure = entry["type"] in ("tab", "group", "subflow", "global-config")
         return entry if is_structure or entry["id"] in running else {**entry, "d": True}
 
-    return Update(FlowDocument(map(in_run, flow.entries())), changed[0], relayed)
+    return Update(FlowDocument(map(in_run, flow.entries())), first, relayed)
 
 
 def _is_pure(entry: Mapping[str, Any], registry: Registry) -> bool:

@@ -36,7 +36,7 @@ import { Conflicts } from './history/Conflicts.js';
 import { CellDialog } from './changes/CellDialog.js';
 import { ChangesComparison } from './changes/ChangesComparison.js';
 import { OverrideList } from './changes/Overrides.js';
-import { useFocusRecovery } from './focus.js';
+import { focusAfter, useFocusRecovery } from './focus.js';
 import { ContextMenu } from './menu/ContextMenu.js';
 import { useLongPress } from './menu/useLongPress.js';
 import { Messages } from './Notices.js';
@@ -172,12 +172,17 @@ function Inner(props: FlowEditorProps): JSX.Element {
         tabIndex={-1}
         onKeyDownCapture={event => {
           if (event.nativeEvent.isComposing) event.stopPropagation(); // Enter confirms IME input
+          const isRunKey = event.key === 'Enter' && (event.ctrlKey || event.metaKey);
+          if (isRunKey && (event.target as Element).matches('.react-flow__node')) {
+            event.stopPropagation(); // React Flow would deselect the node
+            if (handleKey(event, scope())) event.preventDefault();
+          }
         }}
         onKeyDown={event => {
           const used = handleKey(event, scope());
           if (used) {
             event.preventDefault();
-            if (event.key === 'Escape') root.current?.focus();
+            if (event.key === 'Escape') focusAfter(event.target as Element, root.current);
           }
           if (used || (host.keepKeys && !HELD.has(event.key))) event.stopPropagation();
           if (!used && host.keepKeys) offerKey(event.nativeEvent);

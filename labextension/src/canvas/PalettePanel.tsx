@@ -10,6 +10,7 @@ import { Icon } from './icons.js';
 import { NotebookTables } from './palette/NotebookTables.js';
 import { PaletteItem } from './palette/PaletteItem.js';
 import { usePreferences } from './palette/preferences.js';
+import { useRovingFocus } from './rovingFocus.js';
 import { loadIds, saveIds } from './storage.js';
 import { renderSlot, SLOTS } from './slots.js';
 
@@ -27,6 +28,7 @@ export const PalettePanel = memo(function PalettePanel(): JSX.Element {
   const [search, setSearch] = useState('');
   const [closed, setClosed] = useState(() => loadIds(CLOSED));
   const { favourites, recent } = usePreferences();
+  const roving = useRovingFocus(1);
   const matches = useMemo(
     () => (search.trim() ? ranked(palette, search) : null),
     [palette, search]
@@ -74,7 +76,7 @@ export const PalettePanel = memo(function PalettePanel(): JSX.Element {
           }}
         />
       </label>
-      <div className="vgd-palette-list">
+      <div className="vgd-palette-list" {...roving}>
         <NotebookTables search={search} />
         {matches
           ? matches.map((type, index) => (

@@ -19,6 +19,12 @@ export function leaveInput(input: HTMLElement, close: () => void): void {
   editor?.focus({ preventScroll: true });
 }
 
+/** Focuses the selected node after a form, so that Tab continues from it; otherwise the editor. */
+export function focusAfter(element: Element, root: HTMLElement | null): void {
+  const node = element.closest('.vgd-form') && root?.querySelector('.react-flow__node.selected');
+  (node instanceof HTMLElement ? node : root)?.focus({ preventScroll: true });
+}
+
 /** Focuses the editor when its focused element has left the page. */
 export function useFocusRecovery(root: RefObject<HTMLElement>): void {
   const last = useRef<Element | null>(null);
@@ -38,7 +44,8 @@ export function useFocusRecovery(root: RefObject<HTMLElement>): void {
   // runs after every render, when removed elements can be detected
   useEffect(() => {
     if (last.current?.isConnected !== false || focusedElement() !== document.body) return;
+    const removed = last.current;
     last.current = null;
-    root.current?.focus({ preventScroll: true });
+    focusAfter(removed, root.current);
   });
 }

@@ -10,19 +10,21 @@ export interface Roving {
   readonly onKeyDown: (event: KeyboardEvent) => void;
 }
 
-function buttonsOf(toolbar: HTMLElement | null): HTMLButtonElement[] {
-  const enabled = toolbar?.querySelectorAll<HTMLButtonElement>('button:not(:disabled)') ?? [];
-  return [...enabled].filter(button => getComputedStyle(button).display !== 'none');
+function buttonsOf(toolbar: HTMLElement | null): HTMLElement[] {
+  return [...(toolbar?.querySelectorAll<HTMLElement>('button, [role="button"]') ?? [])];
 }
+
+const isUsable = (button: HTMLElement): boolean =>
+  !button.matches(':disabled') && getComputedStyle(button).display !== 'none';
 
 /** Sets the Tab stop to the preferred button, the previous stop or the first enabled one. */
 function setTabStop(toolbar: HTMLElement | null, preferred?: Element | null): void {
   const buttons = buttonsOf(toolbar);
   const stop =
-    buttons.find(button => button === preferred) ??
-    buttons.find(button => button.tabIndex === 0 && button.hasAttribute('tabindex')) ??
-    buttons[0];
-  for (const button of toolbar?.querySelectorAll('button') ?? []) {
+    buttons.find(button => button === preferred && isUsable(button)) ??
+    buttons.find(button => button.getAttribute('tabindex') === '0' && isUsable(button)) ??
+    buttons.find(isUsable);
+  for (const button of buttons) {
     const index = button === stop ? '0' : '-1';
     if (button.getAttribute('tabindex') !== index) button.setAttribute('tabindex', index);
   }
@@ -56,8 +58,8 @@ export function useRovingFocus(columns = 0): Roving {
   return {
     ref,
     onKeyDown: event => {
-      const buttons = buttonsOf(ref.current);
-      const at = buttons.indexOf(event.target as HTMLButtonElement);
+      const buttons = buttonsOf(ref.current).filter(isUsable);
+      const at = buttons.indexOf(event.target as HTMLElement);
       const to: Readonly<Record<string, number>> = {
         ArrowRight: (at + 1) % buttons.length,
         ArrowLeft: (at - 1 + buttons.length) % buttons.length,

@@ -49,7 +49,8 @@ export function handleKey(event: KeyboardEvent, scope: Scope): boolean {
     actions.move(step);
     return true;
   }
-  const [first] = graph.selected;
+  const focused = (event.target as Element).closest<HTMLElement>('.react-flow__node');
+  const [first] = focused && graph.selected.size > 0 ? [focused.dataset['id']] : graph.selected;
   if (event.key === 'Enter' && first !== undefined && !hasOwnEnter(event.target)) {
     actions.open(first);
     return true;

@@ -24,7 +24,7 @@ def test_check_names_the_engine_and_the_reason(tmp_path, capsys):
     entries = [{"id": "t", "type": "tab", "label": "Pumps"}, FUNCTION | {"z": "t", "wires": [[]]}]
     (tmp_path / "a.json").write_text(json.dumps(entries))
     assert main(["check", str(tmp_path / "a.json")]) == 0
-    note = """The tab "Pumps" runs in Node-RED's runtime. The node "f" (function) uses `this`"""
+    note = """The tab "Pumps" runs in Node-RED's runtime. The node "function (f)" uses `this`"""
     assert note in capsys.readouterr().out
 
 

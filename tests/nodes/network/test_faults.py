@@ -149,4 +149,4 @@ async def test_a_webhook_that_cannot_reach_its_response_answers_at_once(open_flo
         request = "GET {} HTTP/1.1\nHost: localhost\nConnection: close\n\n"
         assert " 503 " in await fetch(flow.http_port, request.format("/a"))
         assert " 200 " in await fetch(flow.http_port, request.format("/b"))
-        assert 'Node "gone" (no such type) was skipped' in flow.logs("warn")[0]
+        assert 'Node "no such type (gone)" was skipped' in flow.logs("warn")[0]

@@ -137,7 +137,7 @@ def compile_flow(
                 configured[id] = parsed
             node_problems = tuple(problems)
         if node_problems:
-            findings[id] = node_problems
+            findings[id] = _labeled(node_problems, entry, registry)
     dropped = findings.keys() - configured.keys()
     nodes = {
         id: _planned(flow.nodes[id], entry, config, configured, dropped)
@@ -219,7 +219,7 @@ def patch_plan(
         problems += node_problems
         findings.pop(id, None)
         if node_problems:
-            findings[id] = tuple(node_problems)
+            findings[id] = _labeled(node_problems, raw, registry)
         if (parsed is None) != (id not in previous.nodes):
             return None
         if parsed is None and bool(node_problems) != (id in dropped):
@@ -232,6 +232,11 @@ def patch_plan(
     )
     nodes = previous.nodes | patched
     return Plan(nodes, flow, previous.environment, tuple(problems), findings, document, has_guests)
+
+
+def _labeled(problems: Iterable[Problem], entry: Entry, registry: Registry) -> tuple[Problem, ...]:
+    label = reported_name(entry, registry.get(entry["type"])) if "wires" in entry else ""
+    return tuple(replace(problem, label=label) for problem in problems)
 
 
 def _is_single(plan: Plan, entry: Mapping[str, Any], registry: Registry) -> bool:

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.document.node_names import display_name
+from vgd_kernel.model.document.node_names import is_generated_id
 from vgd_kernel.model.security.redaction import redact
 
 if TYPE_CHECKING:
@@ -75,14 +75,18 @@ def node_label(entry: Mapping[str, Any], cls: type[Node] | None) -> str:
 
 
 def reported_name(entry: Mapping[str, Any], cls: type[Node] | None) -> str:
-    """Return a node's name in errors and logs: its label, unless it has only a chosen ID."""
+    """Return a node's name in errors and logs: its label on the canvas.
+
+    An unnamed node's ID follows if the author chose it, or if the label is only the type:
+    ``msg.payload (out)``, ``python (python-2)``.
+    """
     id, label = str(entry["id"]), redact(node_label(entry, cls))
     stem = re.sub(r"\W+", "-", str(entry["type"]))
     has_label = cls is not None and label != (cls.spec.label or cls.spec.type)
     is_numbered = re.fullmatch(rf"{stem}(-\d+)?", id)  # as Python code numbers its nodes
-    if (has_label and is_numbered) or (cls and cls.spec.step):  # a step's label names its file
-        return str(entry.get("name") or label)
-    return display_name(id, str(entry.get("name") or ""), label)
+    is_clear = (has_label and is_numbered) or (cls and cls.spec.step)  # a step's label is its file
+    is_plain = is_clear or id in (stem, label) or is_generated_id(id)
+    return str(entry.get("name") or (label if is_plain else f"{label} ({id})"))
 
 
 @cache

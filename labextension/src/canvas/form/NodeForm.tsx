@@ -55,6 +55,7 @@ export function NodeForm(props: NodeFormProps): ReactNode {
       const first = find(`[data-testid="field-${firstFields.get(entry.id) ?? ''}"]`);
       firstFields.delete(entry.id);
       (first ?? find('.vgd-panel-body input, .vgd-panel-body select, textarea'))?.focus();
+      if (first instanceof HTMLInputElement) first.select(); // typing replaces an old name
     }
   }, [hidden, entry.id]);
   const scope = useMemo<FormScope>(

@@ -19,7 +19,10 @@ export function ProblemsPanel(): JSX.Element {
       {errors.length > 0 ? (
         <List causes={errors} label="Problems" />
       ) : (
-        <p className="vgd-quiet">No problems found. The flow is validated when it runs.</p>
+        <p className="vgd-quiet">
+          No problems found in the settings and wires, which are checked when the flow runs.
+          Warnings about data are in the data panel.
+        </p>
       )}
       {warnings.length > 0 ? (
         <>

@@ -144,6 +144,7 @@ class _Watcher:
         self.text = ""
         self.names: dict[str, str] = {}
         self.steps: set[str] = set()
+        self.table_steps: set[str] = set()
         self._folder = folder
         self._recorded_bytes = 0
         self._last_values: dict[str, Any] = {}
@@ -161,6 +162,9 @@ class _Watcher:
                 else:
                     self._last_values[name] = to_jsonable(value)
             case LogRecord(level="warn", node=node, text=text) if node in self.steps:
+                add_warning(self._folder, redact(text))
+            case LogRecord(level="warn", node=node, text=text) if node in self.table_steps:
+                self.table_steps.remove(node)  # the log has its further warnings
                 add_warning(self._folder, redact(text))
             case StatusChanged(node=node, text=text) if text:
                 self.text = f"{self.names.get(node, node)}: {text}"
@@ -232,6 +236,8 @@ async def _run(
     graph = Graph(document.entries(), installed())
     watcher.names = {id: graph.name(id) for id in graph.nodes}
     watcher.steps = set(filter(graph.is_step, graph.nodes))
+    kinds = {id: kind for id in graph.nodes if (kind := graph.kind(id))}
+    watcher.table_steps = {id for id, kind in kinds.items() if kind.spec.category == "data"}
     confined = under_policy(document, "jobs")
     run = stop.run = await start_run(confined, installed(), options, history=history)
     reporter = asyncio.ensure_future(_report_progress(run, watcher, reports))
