@@ -17,7 +17,8 @@ export function Chart({ picture, width, height, small }: ChartProps): JSX.Elemen
   const { series, unsupported } = picture;
   const title = small ? '' : picture.title;
   if (series.length === 0) {
-    const kinds = unsupported.length > 0 ? `a ${unsupported.join(', ')} figure` : 'an empty figure';
+    if (unsupported.length === 0) return <p className="vgd-quiet">There are no rows to plot.</p>;
+    const kinds = `a ${unsupported.join(', ')} figure`;
     return (
       <p className="vgd-quiet">
         The canvas cannot display {kinds}. Display it in a notebook cell instead.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import ChainMap
 from collections.abc import Callable, Collection, Iterable, Iterator
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -299,6 +300,7 @@ class Starter:
         return self._scheduler.one_by_one or node.id not in self._world.order.free
 
     def _leave_out(self, node: RunningNode, problems: tuple[Problem, ...]) -> None:
+        problems = tuple(replace(problem, label=node.display_name) for problem in problems)
         self.left_out[node.id] = problems
         for problem in problems:
             self._world.reports.problem(problem)

@@ -7,7 +7,12 @@ from typing import ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._columns import looks_like_numbers, read_date, read_number
+from vgd_kernel.features.tables.nodes._columns import (
+    cells,
+    looks_like_numbers,
+    read_date,
+    read_number,
+)
 from vgd_kernel.features.tables.nodes._expression import (
     ExpressionText,
     condition,
@@ -43,6 +48,7 @@ _TESTS = {
     "not empty": "is not empty",
 }
 _WITH_VALUE = [test for test in _TESTS if test.removeprefix("not ") not in ("in", "empty")]
+_BOOLEANS = ("true", "false")
 _BY_RULES = {"mode": ["rules"]}
 
 Test = Literal[
@@ -102,12 +108,26 @@ class Condition(Item):
 
     def _compared(self, scope: Scope, sign: str, column: Value, text: str) -> Value:
         is_order, table_is_unknown = sign not in ("==", "!="), scope.table.frame is None
+        if not is_order and text.lower() in _BOOLEANS and self._is_spoiled_boolean(scope.table):
+            column, text = call(scope, "lower", [column], None), text.lower()
         may_be_dates = table_is_unknown or (is_order and column.kind == "text")
         if may_be_dates and read_date(text) is not None:
             column = scope.to("date", column)
         elif is_order and read_number(text) is not None:
             column = scope.guarded(column)
         return operate(scope, sign, [column, self._typed(scope.table, text, is_order=is_order)])
+
+    def _is_spoiled_boolean(self, table: Table) -> bool:
+        """Return whether a true/false column is text because of a few cells, and warn of those."""
+        if table.frame is None or table.kind(self.column) != "text":
+            return False
+        column = table.frame[self.column]
+        is_boolean = column.astype("string").str.lower().isin(_BOOLEANS).to_numpy(bool)
+        is_other = column.notna().to_numpy() & ~is_boolean
+        if not 0 < is_other.sum() < is_boolean.sum():
+            return False
+        table.warn(f'Column "{self.column}" is not all true or false: {cells(column, is_other)}.')
+        return True
 
     def _typed(self, table: Table, text: str, *, is_order: bool = False) -> Value:
         """Return a form value as a constant; the comparison converts it to the column's type."""
