@@ -67,7 +67,8 @@ class NodePlan:
     @property
     def label(self) -> str:
         """Its name in errors and logs."""
-        return self.name or reported_name(self.entry, self.config and type(self.config))
+        cls = None if self.config is None else type(self.config)
+        return self.name or reported_name(self.entry, cls)
 
     @property
     def container(self) -> str:
