@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import operator
+import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any
@@ -50,7 +51,9 @@ def _read_formula(entry: Fields) -> Any:
 
 
 def _respelled(text: str) -> str:
-    """Return a formula as `formula_of` spells it, unless that changes its syntax tree."""
+    """Return a formula as `formula_of` spells it, unless it has SQL syntax or would change."""
+    if re.search(r"(?i)\b(case|between|i?like|is)\s", text):
+        return text
 
     def shape(syntax: Syntax) -> list[Any]:
         return [syntax.form, repr(syntax.value), *map(shape, syntax.parts)]

@@ -201,3 +201,8 @@ def test_set_and_declared_types_hold_on_a_day_without_values():
     a, b, code = read("t.db", keeps_types=True).frame.dtypes
     assert a == b == "float64"
     assert isinstance(code, pd.StringDtype)
+
+
+def test_a_boolean_below_an_empty_row_is_no_note():
+    Path("t.csv").write_text("paid,born\n,2024-02-29\n,\nFalse,\n")
+    assert read("t.csv").frame["paid"].tolist() == [pd.NA, False]

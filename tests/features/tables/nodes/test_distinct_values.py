@@ -16,6 +16,7 @@ from vgd_kernel.features.tables.nodes.add_column import AddColumn
 from vgd_kernel.features.tables.nodes.append_tables import AppendTables
 from vgd_kernel.features.tables.nodes.clean_table import CleanTable
 from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
+from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
 from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.model.convert.python_script import python_script
@@ -221,3 +222,14 @@ def test_date_says_that_it_keeps_the_time():
     step = AddColumn(column="x", mode="expression", expression="date(at)")
     (warning,) = step.apply(pd.DataFrame({"at": [pd.Timestamp("2025-03-01 08:30")]}))[1]
     assert 'keeps any time of day in column "at"' in warning
+
+
+def test_a_day_without_values_keeps_the_types():
+    table = from_arrow(
+        pa.table({"s": pa.nulls(1, "string"), "n": pa.array([1], "int8"), "b": [True]})
+    )
+    split, _ = DatesAndTexts(column="s", action="split", separator="-").apply(table)
+    assert to_arrow(split)["s"].equals(pa.chunked_array([pa.nulls(1, "string")]))
+    picks = [{"column": "n", "function": "min"}, {"column": "b", "function": "last"}]
+    result, _ = GroupRows(summaries=picks).apply(table.head(0))
+    assert to_arrow(result).schema.types == [pa.int8(), pa.bool_()]

@@ -218,7 +218,8 @@ class DatesAndTexts(TableStep):
             case "split":
                 arguments = f"{literal(self.separator)}, regex=False" if self.separator else ""
                 piece = self.piece - (self.piece > 0)
-                return f'.str.split({arguments}).str.get({piece}).astype("string").str.strip()'
+                parts = f'.astype("string").str.split({arguments})'  # else all NaN are floats
+                return f'{parts}.str.get({piece}).astype("string").str.strip()'
             case "extract":
                 has_group = check_pattern(self.pattern, "pattern").groups
                 pattern = literal(self.pattern if has_group else f"({self.pattern})")

@@ -391,7 +391,7 @@ def _classify(rows: Sequence[Row], body: Sequence[Row]) -> _Verdict:
         before = next(each for each in reversed(rows[:-1]) if filled(each))
         is_second = _is_summary(before) and is_plain_label(first)
         return "maybe note" if is_second or (_is_apart(rows) and not values) else "maybe total"
-    if len(places) == 1 and not is_value(row[places[0]]):
+    if len(places) == 1 and not (is_value(row[places[0]]) or first.lower() in ("true", "false")):
         if _is_apart(rows) or (len(row) == 1 and (_MARKUP.match(first) or _NOTE.match(first))):
             return "note"
         if _NOTE.match(first) or is_plain_label(first) or (places[0] in values and " " in first):

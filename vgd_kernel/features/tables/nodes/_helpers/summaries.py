@@ -119,6 +119,8 @@ def summarize_groups(table: Any, keys: list[str], /, **columns: Any) -> Any:
     groups: Any = pd.Categorical.from_codes(codes, result.index)
     for name, (source, function, *arguments) in columns.items():
         values = pd.Series(codes) if function == "size" else table[source]
+        if not len(table) and not keys and function in ("min", "max", "first", "last"):
+            values = allow_gaps(values)
         if function == "sum":
             cells = add_up(values, groups)
         elif function == "mean":
