@@ -38,5 +38,5 @@ def test_function_nodes_say_why_they_cannot_run_and_the_rest_runs():
         capture_output=True, text=True, check=False,
     )  # fmt: skip
     assert done.stdout.startswith("1 "), done.stderr
-    assert 'node "code"' in done.stdout
+    assert 'node "function (code)"' in done.stdout
     assert "is limited to 4 GB of address space (ulimit -v)" in done.stdout
