@@ -85,7 +85,7 @@ class Mask:
     def known(self, text: str, *, fragments: bool = True) -> str:
         """Return a text without the secrets that were learned, and without fragments of them.
 
-        A fragment stays if it is a word or two, because other text has those by chance.
+        A fragment stays if it is a host or a word or two, because other text has those by chance.
         """
         matches = {part for _, part in _fragments(text) if part in self._forms}
         text = without(text, {form for part in matches for form in self._forms[part]})
@@ -167,7 +167,7 @@ def _fragments(text: str) -> Iterator[tuple[int, str]]:
 
 
 def _is_common(fragment: str) -> bool:
-    words = fragment.strip(punctuation).split()
+    words = re.sub(r"\w*://[\w.:-]++(?![^/]*@)", "", fragment).strip(punctuation).split()
     return len("".join(words)) < 2 * SHORTEST and all(map(is_ordinary, words))
 
 

@@ -159,7 +159,7 @@ def test_a_downloaded_flow_hides_the_query_in_a_name():
 
 def test_a_secret_in_code_is_listed_under_its_own_name():
     code = 'api_key: str = "c0deFunc99KeyZz1"\nconnect("mysql://ada:tiger@plant")'
-    assert likely_secrets(cell(code)) == {"c0deFunc99KeyZz1": "api_key", "tiger": "source"}
+    assert likely_secrets(cell(code)) == {"c0deFunc99KeyZz1": "api_key", "tiger": "a possible key"}
 
 
 @pytest.mark.parametrize(
@@ -267,6 +267,7 @@ def test_a_planted_password_is_hidden_listed_and_not_repeated(seed):
         'get("https://a1b2c3.example:8443/api/v2/orders", headers={"Accept": "text/csv"})',
         'get("/a/${secret:url-0a1b2c3d4e}?k=${secret:k-5f6a7b8c9d}&q={{payload}}")',
         r'sql("SELECT a.id,count(*) FROM t"); re.match(r"^[A-Z]{3}-\d{5}$", code)',
+        'base64.b64encode(b"x")',
         'if token:\n    log("Logged in as ada@plant.example at 2026-01-01T08:00:00Z!")',
     ],
 )
@@ -301,6 +302,12 @@ def test_the_scripts_and_styles_of_a_page_stay():
     page = b"<style>.token:hover{}</style><script>a='</style>';b={token:c}</script>"
     for content in (page, json.dumps({"text/html": page.decode()}).encode()):
         assert Mask().content(content) == content
+
+
+def test_the_host_of_a_stored_url_stays_in_other_urls():
+    (mask := Mask()).learn([{"password": (url := "json://plant.example:8443/T04AB12/Zq7x")}])
+    other = "http://plant.example:8443/basic"
+    assert mask.known(f"{url} {other}") == f"[secret] {other}"
 
 
 def test_the_usual_headers_of_a_response_stay():

@@ -69,7 +69,7 @@ _SYNTAX = re.compile(  # separates the pieces of a run, and is rarely part of a 
     r"|(?:^|/)(?:[a-z]{3,}/)+|data:image/.*)"
 )
 _KNOWN = re.compile(  # times, colors, types, file names, addresses, formats and character classes
-    r"(?<=\d)T\d\d:[\d:.]+Z?|#[\da-fA-F]{6}\b|(?:U?[Ii]nt|[Ff]loat|base|time|sha|SHA|utf)\d{1,3}"
+    r"(?<=\d)T\d\d:[\d:.]+Z?|#[\da-fA-F]{6}\b|(?:U?[Ii]nt|[Ff]loat|base|\bb(?=64)|time|sha|SHA|utf)\d{1,3}"
     r"|^[\w./-]+\.(?:csv|xlsx|json|parquet|pdf|html|ipynb)$|@(?=[\w-]+\.)|(?<=\.md)#|(?<=\d\.)\d+\b"
     r"|(?:%[YymdHMSfzbBs]T?)+|a-[zf]|A-[ZF]|0-9|\$\{\w+\}|\\[dswb]|[#,]*0\.0+|:[,<>\d]*\.\d[f%]"
     r"|\(\*\)|\{\d\d?(?:,\d*)?\}"

@@ -31,6 +31,7 @@ from vgd_kernel.model.security.redaction import REDACTED, SHORTEST
 _COMPUTED = re.compile(r"\.(?:results|msg|payload)\b")
 _RECEIVER = re.compile(r"notify\.to$|undelivered")
 _CODE_FIELDS = ("code", "func", "initialize", "finalize", "query", "setup")
+_FREE_TEXT = ("", "source", "info", *_CODE_FIELDS)
 _KEY = re.compile(r"(?=\w*[a-z])(?=\w*[A-Z])(?=\w*\d)[^\W_]{12,}")
 _ASSIGNS = re.compile(r"\$code|\$text\.(?:env|rules|props|parameters)\.")
 _USES_SECRET = re.compile(r"(?:header|cookie|password|token).*", re.IGNORECASE)
@@ -164,7 +165,8 @@ def likely_secrets(data: Any, flow: Iterable[Any] = (), *, certain: bool = False
                 is_word = all(map(is_ordinary, secret.split())) and not _PASSPHRASE.search(secret)
                 is_long = len(secret) >= SHORTEST and not (part.rule == "query" and is_word)
                 if is_long or (part.rule == "name" and looks_secret(secret)):
-                    names.setdefault(secret, part.name)
+                    is_unnamed = part.rule != "query" and part.name in _FREE_TEXT
+                    names.setdefault(secret, "a possible key" if is_unnamed else part.name)
         return value
 
     map_values(data, note)
