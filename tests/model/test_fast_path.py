@@ -76,6 +76,7 @@ def test_identity_behavior_and_the_sandbox_are_differences(nodes):
         ("context.n = (context.n || 0) + 1; flow.total++", "context.n, flow.total"),
         ("context.global.a ??= []; context[msg.topic] = 1", "context.global.a, context[msg.topic]"),
         ("const p = {n: 0}; flow.set('all', [p]); flow.set('cur', p)", "all, cur"),
+        ("flow.set('busy', true); setTimeout(() => { flow.set('busy', false) }, 5)", "set: busy"),
         ("if (context.n === 1) msg.flow.rate = 'context.a = 1'; flow.set('a', msg.a)", ""),
     ],
 )

@@ -119,6 +119,7 @@ _NO_OBJECT = re.compile(
     r"|undefined|Object|Array|Date|Math|JSON|Buffer|Map|Set"
 )
 _RUNS_LATER = re.compile(r"\bset(?:Timeout|Interval)\b")
+_CALLS_BACK = r"\bset(?:Timeout|Interval)|\.(?:then|on|once)"
 _STORES_FUNCTION = re.compile(r"\$store_(\w*)\(\s*(?:async|function|(?:\w+|\([^()]*\))\s*=>)")
 _SETS_PROPERTY = re.compile(rf"({_SCOPE}{_MEMBER}){_ASSIGNS}")
 _SENDS_ORIGINAL = re.compile(r"\breturn[ \t]+(?!null\b)[\w\[{]|,\s*false\s*\)")
@@ -164,6 +165,10 @@ def restart_losses(entry: Entry, *, shows_copies: bool) -> Iterator[tuple[str, s
     source, modules = _code(entry)
     if names := sorted(set(_SETS_PROPERTY.findall(_LITERAL.sub(_blank, source)))):
         yield f"A restart does not restore {', '.join(names)}", "Use get() and set() instead."
+    later = _in_callbacks(_simplified(source), r"\bsetTimeout") if "setTimeout" in source else ()
+    if names := sorted({name[7:] for name in later if name.startswith("$store_")} - _ANY):
+        text = f"A restart ends pending timers, but restores what they set: {', '.join(names)}"
+        yield text, "If that is a lock, reset it in On Start."
     if shows_copies and (keys := sorted(_analyze(source, modules)[0].aliases - _ANY)):
         text = f"If the context keys {', '.join(keys)} share an object, a restart makes copies"
         yield text, "Store it once, and refer to it by ID."
@@ -286,9 +291,9 @@ def _analyze(source: str, modules: _Modules) -> tuple[_Use, Difference | None]:
     return use, _FOREIGN if is_foreign else None
 
 
-def _in_callbacks(code: str) -> Iterator[str]:
+def _in_callbacks(code: str, callee: str = _CALLS_BACK) -> Iterator[str]:
     """Yield the variables in the arguments of timers, promises and event listeners."""
-    for call in re.finditer(r"(?:\bset(?:Timeout|Interval)|\.(?:then|on|once))\s*\(", code):
+    for call in re.finditer(rf"(?:{callee})\s*\(", code):
         depth = 1
         for word in re.findall(rf"[()]|{_NAME}", code[call.end() :]):
             depth += (word == "(") - (word == ")")
