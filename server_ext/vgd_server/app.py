@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import logging
+import threading
 from collections.abc import Callable
 from functools import cache, partial
 from pathlib import Path
@@ -116,7 +117,20 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         return bool(self.settings[SETTING].has_work())
 
     async def stop_extension(self) -> None:
+        threading.Thread(target=_release_idle_threads, name="vgd-exit", daemon=True).start()
         await self.settings["vgd_moves"].close()
         await self.settings["vgd_intake"].close()
         await self.settings[SETTING].stop()
         await self.settings["vgd_forwarder"].close()
+
+
+def _release_idle_threads() -> None:
+    """Stop AnyIO's worker threads once the process exits; they finish their present call.
+
+    They wait for the task that first used them to end. Jupyter stops its event loop without ending
+    the tasks of open documents, so the process would wait for these threads forever.
+    """
+    threading.main_thread().join()
+    for thread in threading.enumerate():
+        if type(thread).__module__.startswith("anyio.") and hasattr(thread, "stop"):
+            thread.stop()

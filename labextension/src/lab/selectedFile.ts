@@ -36,7 +36,8 @@ export function activePath({ shell }: JupyterFrontEnd): string {
 export async function saveIfChanged({ shell }: JupyterFrontEnd, path: string): Promise<void> {
   for (const widget of shell.widgets('main')) {
     if (widget instanceof DocumentWidget && widget.context.localPath === path) {
-      if (widget.context.model.dirty) await widget.context.save();
+      const { context } = widget as DocumentWidget;
+      if (context.model.dirty) await context.save();
       return;
     }
   }

@@ -85,8 +85,8 @@ class SklearnModel:
                     row[at] = codes.get(None, row[at])
                 elif type(row[at]) in (int, float):
                     row[at] = codes.get(row[at], row[at])
-                elif isinstance(row[at], str) and type(codes.get(row[at].lower())) is bool:
-                    row[at] = codes[row[at].lower()]
+                elif isinstance(row[at], str) and type(codes.get(str(row[at]).lower())) is bool:
+                    row[at] = codes[str(row[at]).lower()]
                 elif type(row[at]) in (date, str) and str(row[at]) in codes:
                     row[at] = codes[str(row[at])]
         # NumPy and pandas infer types from all rows, so only rows of the same types share a call

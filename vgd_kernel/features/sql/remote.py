@@ -270,8 +270,8 @@ class ServerDriver:
                     if result.cursor.description:
                         fetched.warnings.add(_FIRST_RESULT)
                 types = list(_odd_types(description, fetched.rows, is_mysql=is_mysql))
-                for at, column in enumerate(description) if raw else ():
-                    if column[1] == _NUMERIC and raw.ftable(at):  # it is stored, so no quotient
+                for at, column in enumerate(description):
+                    if raw and column[1] == _NUMERIC and raw.ftable(at):  # stored, so no quotient
                         types[at] = "DECIMAL"
                 fetched.declared = types
         if is_mysql and re.search(r"(?i)\bavg\s*\(|(?<!\*)/(?!\*)", statement.text):
@@ -448,7 +448,7 @@ class ServerDriver:
         except self._engine.dialect.loaded_dbapi.Error as error:
             is_lost = self._engine.dialect.is_disconnect(error, self._raw, None)
             if self._connection is None or not is_lost:
-                error.statement = statement  # for `explain`, as on SQLAlchemy's errors
+                vars(error)["statement"] = statement  # for `explain`, as on SQLAlchemy's errors
                 raise
             self._connection.invalidate()
             raise exc.DBAPIError(None, None, error, connection_invalidated=True) from None
