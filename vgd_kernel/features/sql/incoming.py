@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, time, timedelta
 from typing import Any, NamedTuple
@@ -189,12 +189,26 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
         zones = [array.type.tz for array in arrays.values() if getattr(array.type, "tz", None)]
         if dialect == "duckdb":
             return Incoming(name, columns, pyarrow.table(arrays), is_optional, zones)
-        cells = [_cells(column, arrays[column], type, dialect) for column, type in columns.items()]
+        cells = [
+            (type == "JSON" and _json_cells(value, column))
+            or _cells(column, arrays[column], type, dialect)
+            for column, type in columns.items()
+        ]
     except SqlError as error:
         if not is_optional:
             raise
         return Incoming(name, {}, str(error), is_optional)  # it matters only if it is loaded
     return Incoming(name, columns, list(zip(*cells, strict=True)), is_optional, zones)
+
+
+def _json_cells(table: Any, column: str) -> list[str | None]:
+    """Return a column of Python objects as JSON. Arrow would give each the keys of all others."""
+    cells: Iterable[Any] = ()
+    if isinstance(table, list):
+        cells = (row.get(column) for row in table)
+    elif hasattr(table, "itertuples") and column in table and table[column].dtype == object:
+        cells = table[column]
+    return [None if scalar(cell) is None else as_json(cell) for cell in cells]
 
 
 def _arrays(table: Any) -> dict[str, Any]:
@@ -218,6 +232,8 @@ def _arrays(table: Any) -> dict[str, Any]:
     for name, cells in pairs:
         try:
             is_arrow = isinstance(cells, (pyarrow.Array, pyarrow.ChunkedArray))
+            if not is_arrow and _has_clock_zone(cells):  # Arrow's times would drop it
+                cells = [x.isoformat() if isinstance(x, time) else x for x in cells]
             array: Any = cells if is_arrow else pyarrow.array(cells, from_pandas=True)
         except (pyarrow.ArrowException, OverflowError, TypeError) as error:
             raise SqlError(
@@ -245,6 +261,12 @@ def _sql_type(type: Any, dialect: str) -> str:
     if getattr(type, "tz", None):
         return "TIMESTAMPTZ"
     return next((name for start, name in _TYPES.items() if str(type).startswith(start)), "TEXT")
+
+
+def _has_clock_zone(cells: Any) -> bool:
+    is_objects = isinstance(cells, list) or cells.dtype == object
+    first = next((x for x in cells if scalar(x) is not None), None) if is_objects else None
+    return isinstance(first, time) and first.tzinfo is not None
 
 
 def _cells(column: str, array: Any, type: str, dialect: str) -> list[Any]:

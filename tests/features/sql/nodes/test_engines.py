@@ -800,6 +800,27 @@ def test_a_repeat_is_harmless_only_if_it_ignores_the_rows_that_it_changes(query,
     assert (not (effects.adds or effects.is_opaque)) == is_harmless
 
 
+@only("sqlite", POSTGRESQL, MARIADB)
+@pytest.mark.parametrize("shape", [list, pd.DataFrame])
+def test_objects_keep_their_own_keys(desk, shape):
+    objects = [{"gift": True, "n": 1}, {"door": "B", "n": 2.5}, {}, None]
+    rows = [{"id": id, "j": each} for id, each in enumerate(objects)]
+    desk.ask("", shape(rows), table=f"{desk.table}_json")
+    stored = [row["j"] for row in desk.rows("SELECT j FROM @_json ORDER BY id")]
+    parsed = [json.loads(each) if isinstance(each, str) else each for each in stored]
+    assert json.dumps(parsed, sort_keys=True) == json.dumps(objects, sort_keys=True)
+
+
+@only(POSTGRESQL, MARIADB)
+def test_a_time_is_stored_as_it_is_or_named(desk):
+    is_mariadb, zoned = desk.engine == "mariadb", datetime.fromisoformat("2026-01-01 10:00+05:00")
+    type, cell = ("TIME", 34_200) if is_mariadb else ("TIMETZ", zoned.timetz())
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (t {type})"
+    warnings = warnings_of(desk, "", pd.DataFrame({"t": [cell]}), table=desk.table)[1]
+    assert ["HHMMSS" in each for each in warnings] == [True] * is_mariadb
+    assert is_mariadb or desk.rows("SELECT DISTINCT t::text FROM @") == [{"t": "10:00:00+05"}]
+
+
 def test_a_resumed_setup_keeps_only_what_belongs_to_the_connection():
     session = ["SET a = 1", "CREATE TEMP TABLE t AS SELECT * FROM s", "INSERT INTO t VALUES (1)"]
     lasting = ["DROP TABLE s", "CREATE TABLE s (a INT)", "INSERT INTO s SELECT * FROM t"]

@@ -27,6 +27,7 @@ _EXACT = {"double": "DOUBLE", "int64": "BIGINT$", "string": "TEXT|VARCHAR"}
 _DIGITS = {"TIMESTAMP_S": 0, "TIMESTAMP_MS": 3}
 _REPLACED = (  # a type, the values that it replaces, and how
     ("AUTO_INCREMENT$", r"0(\.0)?$", "replaces 0 with the next number. Use other IDs"),
+    (r"^TIME(\(|$)", r"-?[\d.]+$", "reads a number as the digits HHMMSS. Send a DataFrame or text"),
     ("^YEAR", r"[1-9]\d?(\.0)?$", "guesses the century. Send all four digits"),
     ("^BOOLEAN", r"-?(?![01](\.0)?$)[\d.]+$", "stores true for any number but 0"),
     ("NOT NULL$", r"(None|NaT|nan|<NA>)$", "may store the current time for an empty cell"),
