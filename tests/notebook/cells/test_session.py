@@ -123,6 +123,14 @@ def lab(monkeypatch, tmp_path):
     lab.restart()
 
 
+def test_a_cell_that_begins_by_configuring_its_tab_can_be_edited(lab):
+    flow = lab.run(
+        FLOW.replace("flow.inject", 'flow["tab"].configure(parameters={"DAY": "1"})\nflow.inject')
+    )
+    View(lab, flow).set("out", name="outcome")
+    assert 'debug(name="outcome")' in lab.sources["c"]
+
+
 def test_the_flow_changes_only_when_the_page_has_written_the_text(lab):
     flow = lab.run(FLOW)
     view = View(lab, flow)

@@ -289,13 +289,13 @@ class Replay(Values):
 
     def _look_up(self, code: ast.expr) -> NodeRef:
         key = self.of(code)
-        meant = self.fresh.get(self._meant.get(key, ""))
         try:
             node = self._invoke(Call("[]"), None, self.flow, [key], {})
         except UnknownNodeError:
-            if meant is None:
+            if self._meant.get(key) not in self.fresh:
                 raise
             node = None
+        meant = self.fresh.get(self._meant.get(key, ""))  # the lookup may have created the tab
         if self._meant.get(key) and (node is None or node.id != meant):
             if meant is None or not isinstance(code, ast.Constant):
                 raise UnknownNodeError(f'"{key}" would name another node')
