@@ -12,6 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from vgd_kernel.model import UNDEFINED
+from vgd_kernel.model.js.kinds import ErrorValue, ObjectValue
 from vgd_kernel.services.contexts.encoding import decode, encode, encode_context
 
 surrogates = st.text(st.characters(codec=None, min_codepoint=0xD7FE, max_codepoint=0xE001))
@@ -145,3 +146,8 @@ def test_a_context_value_keeps_its_shared_objects():
     assert back[1]["pump"] is back["all"][0] is not back["all"][1]
     assert back["rows"][0] is back["rows"][1]
     assert encode_context([{"n": 0}, {"n": 0}]) == encode([pump, pump])
+
+
+def test_a_lone_surrogate_does_not_cost_other_values_their_types():
+    value = ["\ud83d", ObjectValue.array("Uint16Array", [1]), ErrorValue("\ud83d")]
+    assert same(decode(encode_context(value)), value)

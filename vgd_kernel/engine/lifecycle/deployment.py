@@ -325,7 +325,7 @@ class Deployer:
         known = set(self._world.plan.problems)
         moved = [self._world.nodes[id] for id in sorted(planned.change.moved)]
         if names := ", ".join(str(node) for node in moved if node.plan.builtin_type == "function"):
-            text = "change their engine, so their timers end and On Start runs again"
+            text = "change their engine and restart, without their timers and context.x values"
             self._world.reports.log(None, "warn", f"Unmodified functions {text}: {names}.")
         deployed = await deploy(self._world, planned.change, self._starter, self._scheduler)
         self._entries, self._references = planned.entries, planned.references

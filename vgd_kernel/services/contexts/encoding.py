@@ -24,6 +24,8 @@ _INTEGER, _TUPLE, _SET, _FROZEN_SET, _DATETIME, _DATE, _TIME, _DELTA, _UNDEFINED
 _JAVASCRIPT = 32
 """Codes of the extensions: part of what is stored, never to be changed."""
 
+_TYPED = (ArrayValue, ErrorValue, ObjectValue)
+
 
 def encode(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
     """Encode a value; ``default`` replaces `extend`.
@@ -232,12 +234,12 @@ def restore(code: int, data: bytes, decode: Decode = decode) -> Any:
 
 def _encode_surrogates(value: Any, default: Callable[[Any], Any] | None) -> bytes:
     try:
-        return encode(escape_surrogates(value), default)
+        return encode(escape_surrogates(value, _TYPED * (default is _extend_javascript)), default)
     except RecursionError:
         raise ValueError("it is nested too deeply or contains itself") from None
 
 
-def escape_surrogates(value: Any) -> Any:
+def escape_surrogates(value: Any, skipped: tuple[type, ...] = ()) -> Any:
     """Return a value with strings that contain lone surrogates replaced by extensions."""
     import msgpack
 
@@ -247,10 +249,12 @@ def escape_surrogates(value: Any) -> Any:
         except UnicodeEncodeError:
             return msgpack.ExtType(_TEXT, value.encode("utf-8", "surrogatepass"))
         return value
-    if isinstance(value, ObjectValue) and not value:  # a Map or Set is encoded separately
+    if isinstance(value, skipped):  # encoded separately
         return value
     if isinstance(value, dict):
-        return {escape_surrogates(key): escape_surrogates(item) for key, item in value.items()}
+        return {
+            escape_surrogates(key): escape_surrogates(item, skipped) for key, item in value.items()
+        }
     if isinstance(value, list):
-        return [escape_surrogates(item) for item in value]
+        return [escape_surrogates(item, skipped) for item in value]
     return value
