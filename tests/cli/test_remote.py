@@ -7,7 +7,7 @@ from ports import closed_port
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.cli.options import read_pairs
-from vgd_kernel.cli.remote import print_rows, space
+from vgd_kernel.cli.remote import can_ask, print_rows, space
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.server_discovery import ServerPlace
 
@@ -119,3 +119,11 @@ def test_without_a_hub_there_are_no_spaces(monkeypatch, capsys):
     monkeypatch.delenv("VGD_HUB_SERVICE", raising=False)
     assert main(["flows", "--space", "@shared", "list"]) == 2
     assert "VGD_HUB_SERVICE" in capsys.readouterr().err
+
+
+def test_a_command_in_a_notebook_cell_asks_nothing(monkeypatch):
+    monkeypatch.setattr("sys.stdin.isatty", lambda: True)
+    monkeypatch.delenv("JPY_PARENT_PID", raising=False)
+    assert can_ask()
+    monkeypatch.setenv("JPY_PARENT_PID", "1")
+    assert not can_ask()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
@@ -70,6 +71,11 @@ def server() -> Client:
     if place is not None:
         return Client(place().url, place().token)
     return Client.connect(whole_environment(), near=Path.cwd())
+
+
+def can_ask() -> bool:
+    """Return whether a user can answer. A cell's ``!`` command has a terminal, but no input."""
+    return sys.stdin.isatty() and "JPY_PARENT_PID" not in whole_environment()
 
 
 def take_json(verbs: Iterable[argparse.ArgumentParser]) -> None:

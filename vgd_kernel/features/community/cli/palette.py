@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.cli.progress import Progress
-from vgd_kernel.cli.remote import print_rows, space, take_json
+from vgd_kernel.cli.remote import can_ask, print_rows, space, take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.community.palette.errors import PackageError
 
@@ -182,7 +182,7 @@ def confirm(question: str, arguments: argparse.Namespace) -> None:
     """
     if arguments.yes:
         return
-    if not sys.stdin.isatty():
+    if not can_ask():
         raise PackageError(
             "Confirmation is required, but there is no terminal. Add --yes to proceed."
         )

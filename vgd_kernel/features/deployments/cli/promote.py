@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import argparse
-import sys
 from typing import Any
 
 from vgd_kernel.cli import durations
 from vgd_kernel.cli.options import read_pair, read_pairs
-from vgd_kernel.cli.remote import print_rows, server
+from vgd_kernel.cli.remote import can_ask, print_rows, server
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.deployments.cli.formatting import promotion_lines
 from vgd_kernel.features.deployments.cli.rollout import add_plan, plan_of, report, runs_on_group
@@ -81,7 +80,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _confirm(target: str) -> bool:
-    if not sys.stdin.isatty():
+    if not can_ask():
         return False
     try:
         return input(f"Promote to {target}? [y/N] ").strip().lower() in ("y", "yes")

@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.cli.remote import print_rows, server, take_json
+from vgd_kernel.cli.remote import can_ask, print_rows, server, take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.hub.sharing import KINDS, LEVELS, secrets_warning
 from vgd_kernel.model.errors import VgdError
@@ -109,7 +109,7 @@ def _warn(client: Client, arguments: argparse.Namespace, name: str, *, move: boo
         say("These cannot be moved automatically. See `vgd secret --help`.", error=True)
         if arguments.kind in ("job", "report") and any('"' in each["place"] for each in secrets):
             say("For a job's flow file, use `vgd share add flow FILE --move-secrets`.", error=True)
-    elif arguments.json or not (sys.stdin.isatty() and sys.stdout.isatty()):
+    elif arguments.json or not (can_ask() and sys.stdout.isatty()):
         which = "them" if all(secret["is_movable"] for secret in secrets) else "some of them"
         say(f"To move {which} to the secret store, add --move-secrets.", error=True)
     elif input("Move them to the secret store first? [y/N] ").strip().lower() in ("y", "yes"):

@@ -10,7 +10,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.cli.remote import print_rows, save, server, take_json
+from vgd_kernel.cli.remote import can_ask, print_rows, save, server, take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.jobs.cli.job_backfill import (
     add_backfill_arguments,
@@ -195,7 +195,7 @@ def _approve(client: Client, job: dict[str, Any], arguments: argparse.Namespace)
         say(f"Job {job['name']} has no unapproved changes.", error=True)
         return _show_jobs(arguments, [job])
     say(f"Changed: {', '.join(review['files'])}\n{review['diff']}".strip(), error=True)
-    may_ask = not arguments.yes and sys.stdin.isatty()
+    may_ask = not arguments.yes and can_ask()
     if not (input("Approve? [y/N] ").lower() in ("y", "yes") if may_ask else arguments.yes):
         say("Nothing was approved. Add --yes to approve without a prompt.", error=True)
         return 1

@@ -6,6 +6,7 @@ import argparse
 import sys
 from collections.abc import Sequence
 
+from vgd_kernel.cli.remote import can_ask
 from vgd_kernel.cli.terminal import say
 
 
@@ -20,7 +21,7 @@ def confirm_retry(warnings: Sequence[str], arguments: argparse.Namespace) -> boo
     """Print the warnings, and return whether to continue. Only a user at a terminal is asked."""
     for warning in warnings:
         say(f"vgd: warning: {warning}", error=True)
-    is_interactive = sys.stdin.isatty() and sys.stdout.isatty() and not arguments.json
+    is_interactive = can_ask() and sys.stdout.isatty() and not arguments.json
     if not warnings or arguments.yes or not is_interactive:
         return True
     if input("Continue? [y/N] ").strip().lower() in ("y", "yes"):
