@@ -3,11 +3,13 @@
 import json
 
 import pytest
+from ports import free_port
 from waiting import until
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.measurement.live_frames import LiveFrames
+from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.errors import FlowInvalidError
 from vgd_kernel.services.contexts.persistence import FilePersister
 from vgd_kernel.services.inspection.contexts import context_questions
@@ -183,3 +185,15 @@ async def test_a_change_without_a_get_is_saved_and_keys_keep_their_order(make_pa
         assert (await flow.ask("f"))[0]["payload"] == "b,aobject"
         store = flow.run.contexts.stores["memory"]
         await until(lambda: store.last_known["t"]["b"] == {"n": 1})
+
+
+@pytest.mark.asyncio
+async def test_a_broker_restarts_when_its_nodes_change_their_engine(make_palette):
+    broker = {"id": "b", "type": "mqtt-broker", "broker": "127.0.0.1", "port": str(free_port())}
+    entries = [broker | {"autoConnect": False}, {"id": "m", "type": "mqtt out", "broker": "b"}]
+    async with make_palette().run([*entries, FUNCTION | {"func": ""}]) as flow:
+        before = flow.run._world.plan.document
+        deployed = await flow.run.deploy(FlowDocument([
+            entry | {"func": "this"} if entry["id"] == "f" else entry for entry in before
+        ]), "nodes")  # fmt: skip
+        assert {"b", "m"} <= set(deployed.stopped)

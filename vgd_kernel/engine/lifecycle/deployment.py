@@ -302,6 +302,13 @@ class Deployer:
         """Also restart the nodes that move between Python and Node-RED."""
         hosts = self._starter.hosts
         moved = hosts.islands.hosted ^ hosts.islands_of(change.plan, change.stopped).hosted
+        # a broker that kept its connection would compete with its copy on the other engine
+        nodes = self._world.nodes.items() if moved else ()
+        uses = {
+            id: n.plan.entry.get("broker") for id, n in nodes if n.type in ("mqtt in", "mqtt out")
+        }
+        brokers = {str(broker) for id, broker in uses.items() if id in moved}
+        moved |= brokers | {id for id, broker in uses.items() if broker in brokers}
         moved = frozenset(id for id in moved - change.stopped if id in self._world.nodes)
         if not moved:
             return change
