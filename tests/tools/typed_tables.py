@@ -64,6 +64,8 @@ def comparable(cell):
         return {key: comparable(item) for key, item in cell.items()}
     if pd.isna(cell):
         return None
+    if isinstance(cell, np.datetime64):
+        return comparable(pd.Timestamp(cell))
     if isinstance(cell, bool | np.bool_):
         return int(cell)
     if isinstance(cell, int | float | Decimal | np.number):

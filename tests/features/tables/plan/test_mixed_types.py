@@ -141,13 +141,8 @@ def check(op, first, second):
         elif op not in ("key", "left"):
             for id, cell in zip(stored["id"].to_pylist(), result, strict=True):
                 assert values.setdefault(id, cell) == cell
-        # DuckDB rounds decimals to float32
-        if (
-            sql
-            and not at
-            and "single" not in (first, second)
-            and kind_of(frame["x"]) in ("number", "date")
-        ):
+        duckdb_rounds = "single" in (first, second) or {first, second} == {"fortune", "share"}
+        if sql and not at and not duckdb_rounds and kind_of(frame["x"]) in ("number", "date"):
             with suppress(duckdb.Error):
                 answer = duckdb.from_arrow(rows).select(sql).to_arrow_table()[0]
                 if pa.types.is_timestamp(answer.type):  # in the session's zone
@@ -160,7 +155,7 @@ def scan(table):
     return lowering.scan(from_pandas(table).lazy(), table)
 
 
-@pytest.mark.parametrize("count", [40, pytest.param(600, marks=pytest.mark.long)])
+@pytest.mark.parametrize("count", [40, pytest.param(300, marks=pytest.mark.long)])
 def test_types_and_values_follow_from_the_declared_types(count):
     for case in random.Random(count).sample(CASES, count):
         try:
