@@ -191,7 +191,8 @@ async def test_a_resumed_run_does_not_append_its_rows_again(jobs, jp_root_dir):
 async def test_a_retry_of_failed_messages_does_not_empty_the_table_again(jobs, jp_root_dir):
     with contextlib.closing(sqlite3.connect(jp_root_dir / "a.db", isolation_level=None)) as db:
         db.executescript("CREATE TABLE t (n INT); CREATE UNIQUE INDEX one ON t (n)")
-        load = {"file": "a.db", "setup": "DELETE FROM t", "query": "INSERT INTO t VALUES (?)"}
+        setup = "DELETE FROM t; CREATE TEMP TABLE seen (n INT)"
+        load = {"file": "a.db", "setup": setup, "query": "INSERT INTO t VALUES (?)"}
         entries = flow(
             node("go", "inject", "each", payload="[1, 1, 2]", payloadType="json"),
             node("each", "split", "load"), node("load", "sql", **load),
@@ -199,7 +200,8 @@ async def test_a_retry_of_failed_messages_does_not_empty_the_table_again(jobs, j
         await jobs.add("a.flow.json", entries)
         failed = await jobs.run()
         db.execute("DROP INDEX one")
-        assert (await jobs.end(await jobs.retry(failed)))["state"] == "succeeded"
+        retried = await jobs.end(await jobs.retry(failed))
+        assert (retried["state"], "temporary tables" in retried["warning"]) == ("succeeded", True)
         assert db.execute("SELECT n FROM t ORDER BY n").fetchall() == [(1,), (1,), (2,)]
 
 

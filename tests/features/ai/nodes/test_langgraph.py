@@ -214,7 +214,7 @@ def test_a_mended_step_is_retried_and_the_others_are_not(durability):
     first >> flow.step("good") >> last
     first >> flow.step("slow") >> flow.step("bad", "1 / 0") >> last >> flow.out
     with flow.framed().run() as run:
-        with pytest.raises(CallError, match='"bad": ZeroDivisionError'):
+        with pytest.raises(CallError, match=r'\(bad\)": ZeroDivisionError'):
             run.call({"thread": "t"})
         assert results(run) == []
         (thread,) = run.threads()

@@ -32,6 +32,9 @@ _WRITING_FUNCTIONS = {
 _SET_UP = "is_set_up"
 """In the node's state, which a retry restores if it resends only the failed messages."""
 
+_TEMPORARY = re.compile(r"(?i)\btemp(orary)?\s+table\b")
+_STARTS_EMPTY = 'The temporary tables of the node "{}" lack the rows of the earlier attempt.'
+
 _MARK = "changed"
 """In place of a hash: the entry only says how a node has changed the database."""
 
@@ -70,6 +73,8 @@ class Attempts:
         if not self._has_begun:
             self._effects.is_opaque |= await self._calls_writing_function(connection)
             self._has_begun = True
+            if self.database.is_resumed and _TEMPORARY.search(self.database.setup):
+                self.add_warnings([_STARTS_EMPTY.format(self._name)])
             for table in self._effects.deleted:
                 self._record(table, _MARK)
         if not (ids and self._can_skip):

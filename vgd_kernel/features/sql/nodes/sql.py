@@ -470,7 +470,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
         if any(each.is_repeat for each in results) and ids_of.may_get_copies:
             results[0] = replace(results[0], warnings=[*results[0].warnings, _COPY_SKIPPED])
         attempts.add_warnings([text for each in results if each.changed for text in each.warnings])
-        if node.if_exists == "replace" and node.transaction == "sequence" and len(msgs) > 1:
+        if node.if_exists == "replace" and any(map(_is_later_part, msgs)):
             attempts.add_warnings([_LAST_PART])
             results[0] = replace(results[0], warnings=[*results[0].warnings, _LAST_PART])
         compared = [pair for each in values[:1] for pair in suspects(each, sql, database)]
@@ -666,6 +666,10 @@ def _open(database: Database, ask: AskModel, policy: Policy, service: FindServic
     databases: Databases = service(Databases)
     needs_worker = policy.confined and database.engine != "server"
     return databases.open(database, ask, policy, service(Sandboxes) if needs_worker else None)
+
+
+def _is_later_part(msg: Message) -> bool:
+    return isinstance(parts := msg.get("parts"), Mapping) and bool(parts.get("index"))
 
 
 def _sample(text: str) -> Any:
