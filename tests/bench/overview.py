@@ -12,10 +12,17 @@ from facts import origin
 
 BESIDE_NODE_RED = {
     "burst-change-10": "10 *change* nodes, in bursts",
+    "lap-change-10": "the same, one message at a time",
+    "burst-change-jsonata-10": "10 JSONata expressions, in bursts",
     "burst-function-10": "10 JavaScript functions, in bursts",
+    "burst-function-10-python": "the same in Python",
     "lap-modules-1": "a function that imports a module, one message at a time",
+    "context-jsonata-3000": "a JSONata lookup in a function's context value, CPU time",
+    "fanout-1000": "one message to 10 receivers",
+    "splitjoin-100000": "*split* and *join* of 100,000 items",
     "http-50": "an HTTP endpoint, 50 connections",
     "mqtt-q1": "MQTT in and out, QoS 1",
+    "tabs-1000-function-deploy": "deploying a file of 1,000 tabs",
     "start": "start to the first message",
 }
 
@@ -25,6 +32,33 @@ PAIRS = (
     *(
         (_TPCH, peer, "tables", "TPC-H, geometric mean: ", "flow", peer)
         for peer in ("polars", "DuckDB")
+    ),
+    (
+        "a formula on 6 million floats",
+        "polars",
+        "tables",
+        "a formula on floats: ",
+        "flow",
+        "polars",
+    ),
+    ("streaming a CSV file", "pandas", "tables", "CSV of polars, streamed: ", "flow", "pandas"),
+    ("loading it", "pandas", "tables", "CSV of polars, loaded: ", "flow", "pandas"),
+    *(
+        (task, peer, "cost", f"{task}: ", "VGD", peer)
+        for task, peer in (
+            ("a script on 1,000 rows", "pandas"),
+            ("a script on 2,000,000 rows", "pandas"),
+            ("vgd serve, to its first answer", "Node-RED"),
+        )
+    ),
+    ("100,000 rows from SQLite", "apsw", "sql", "SQLite: 100,000 rows, ", "node", "library"),
+    (
+        "writing 100,000 rows to PostgreSQL",
+        "pandas",
+        "sql",
+        "PostgreSQL: write 100,000 rows, ",
+        "Write to table",
+        "pandas to_sql",
     ),
     (
         "one row from PostgreSQL",

@@ -3,9 +3,9 @@
     python tests/bench/run.py [--only engine,burst,…] [--repetitions 5] [--quick] [--output DIR]
 
 Everything by default, about 30 minutes. A part is named whole or by its beginning (``engine``).
-The rows go to a file per kind in ``tests/bench/results`` (``cluster.json``), the tables into the
-README; rows of parts that are not measured stay as they are. ``--quick`` only shows that it works:
-its figures go nowhere unless ``--output`` says where.
+The rows go to a file per kind in ``tests/bench/results`` (``cluster.json``), the tables into
+RESULTS.md; rows of parts that are not measured stay as they are. ``--quick`` only shows that it
+works: its figures go nowhere unless ``--output`` says where.
 """
 
 from __future__ import annotations
@@ -115,7 +115,7 @@ def main() -> int:
             engine.command.measure_rows(
                 table, parts, repetitions=repetitions, quick=chosen.quick, output=folder / name
             )
-    readme = HERE / "README.md" if official else None
+    readme = HERE / "RESULTS.md" if official else None
     failed = 0
     if parts & set(nodered.parts.PARTS):
         output = folder / "nodered.json"
@@ -152,7 +152,7 @@ def main() -> int:
                 print(f"missed: {row.name}")
                 failed += 1
     if readme is not None:
-        put_table(readme, "overview", overview.table(folder))
+        put_table(HERE / "README.md", "overview", overview.table(folder))
     return 1 if failed else 0
 
 

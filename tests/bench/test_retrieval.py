@@ -31,4 +31,4 @@ def test_a_folder_in_the_format_of_xquad_is_measured(tmp_path, monkeypatch):
 
 def test_the_page_shows_the_committed_results():
     rows = json.loads((HERE / "results/retrieval.json").read_text("utf-8"))
-    assert table(rows) in (HERE / "README.md").read_text("utf-8")
+    assert table(rows) in (HERE / "RESULTS.md").read_text("utf-8")

@@ -62,9 +62,10 @@ def cpu_of(command: Sequence[str | Path], folder: Path) -> float:
 def ratio_rows(
     name: str, goal: float, ours: Sequence[float], peer: str, theirs: Sequence[float]
 ) -> Iterator[Row]:
-    yield middle_of(name, "s", NO_GOAL, ours)
+    yield middle_of(f"{name}: VGD", "s", NO_GOAL, ours)
+    yield middle_of(f"{name}: {peer}", "s", NO_GOAL, theirs)
     ratios = [our / their for our, their in zip(ours, theirs, strict=True)]
-    yield middle_of(f"{name}, against {peer}", "times", goal, ratios)
+    yield middle_of(f"{name}: VGD to {peer}", "times", goal, ratios)
 
 
 def _write_orders(file: Path, count: int) -> None:

@@ -34,6 +34,7 @@ TEXTS = (
     "vgd_kernel/PUBLIC_API.md",
     "CHANGELOG.md",
     "tests/bench/README.md",
+    "tests/bench/RESULTS.md",
 )
 """Pages that are written by hand, at the same places as in the project, so that links hold."""
 
