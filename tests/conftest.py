@@ -2,6 +2,7 @@
 
 import atexit
 import gc
+import logging
 import os
 import shutil
 import tempfile
@@ -15,6 +16,7 @@ import httpx2
 import patience
 import programs
 import pytest
+from _pytest.logging import catching_logs
 from hypothesis import HealthCheck, settings
 
 from vgd_kernel.system.patches import defer_iri_grammar
@@ -53,6 +55,18 @@ vars(httpx._config.DEFAULT_TIMEOUT_CONFIG).update(connect=60, read=60, write=60,
 # else each client, and each call of httpx.get, reads all trusted certificates again: 50 ms
 for transports in (httpx._transports.default, httpx2._transports.default):
     transports.create_ssl_context = cache(transports.create_ssl_context)
+
+
+def _attach_under_lock(self, attach=catching_logs.__enter__):
+    """Pytest 9.2 iterates over all loggers without the lock that guards their dictionary.
+
+    That fails while a thread adds one, as the import of Dask does after a test's first deployment.
+    """
+    with logging._lock:
+        return attach(self)
+
+
+catching_logs.__enter__ = _attach_under_lock
 
 gc.disable()  # until the tests are collected: imports make little garbage
 

@@ -1,13 +1,16 @@
 """Each test is in exactly one tier, and a unit test needs nothing that a machine may lack."""
 
 import json
+import logging
 import os
 import subprocess
 import sys
+import threading
 from pathlib import Path
 
 import programs
 import pytest
+from _pytest.logging import catching_logs
 
 pytestmark = pytest.mark.starts("python")
 
@@ -96,3 +99,20 @@ def test_a_user_without_root_is_told_what_to_install(monkeypatch):
     monkeypatch.setattr(os, "geteuid", lambda: 1000)
     with pytest.raises(programs.MissingProgramError, match="sudo apt-get install a-deb b-deb"):
         programs.install("absent")
+
+
+def test_logs_are_captured_while_another_thread_adds_a_logger():
+    """The thread starts while pytest is attaching its handler, and gets time to finish."""
+    adding = threading.Thread(target=logging.getLogger, args=["vgd-test-added"])
+    silent = logging.getLogger("vgd-test-silent")
+
+    def add_handler(handler):
+        adding.start()
+        adding.join(0.1)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(silent, "propagate", False)
+        patch.setattr(silent, "addHandler", add_handler)
+        with catching_logs(logging.NullHandler()):
+            adding.join()
+    assert "vgd-test-added" in logging.root.manager.loggerDict
