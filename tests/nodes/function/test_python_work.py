@@ -1,10 +1,13 @@
 """Python code that runs beside the flow."""
 
+import asyncio
+from unittest.mock import Mock
+
 import pytest
 
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.services import HeavyWork
-from vgd_kernel.nodes.function._python_work import bound_to_loop
+from vgd_kernel.nodes.function._python_work import bound_to_loop, loading_first
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.heavy.pool import Pool
@@ -62,3 +65,24 @@ def test_code_that_needs_the_flow_is_refused_elsewhere(play):
     ) as found:
         play("python", {"code": "state['n'] = 1", "run_in": "process"}, {})
     assert found.value.problems[0].field == "run_in"
+
+
+@pytest.mark.asyncio
+async def test_a_message_that_arrives_as_the_module_code_ends_waits_its_turn():
+    handled, tasks = [], []
+
+    def spawn(work):
+        tasks.append(asyncio.create_task(work))
+
+    async def load(msg):
+        spawn(handle("first"))
+        await asyncio.sleep(0)
+        spawn(handle("second"))
+
+    async def receive(msg):
+        handled.append(msg)
+
+    handle = loading_first(Mock(spawn=spawn), load, receive)
+    await tasks[0]
+    await asyncio.gather(*tasks)
+    assert handled == ["first", "second"]

@@ -70,7 +70,7 @@ def loading_first(
         load: An asynchronous handler whose work is `PythonWork.load`.
         receive: The asynchronous handler for messages.
     """
-    is_loaded, has_fault = asyncio.Event(), False
+    is_loaded, in_order, has_fault = asyncio.Event(), asyncio.Lock(), False
 
     async def start() -> None:
         nonlocal has_fault
@@ -86,7 +86,8 @@ def loading_first(
 
     async def handle(msg: Message) -> None:
         nonlocal has_fault
-        await is_loaded.wait()
+        async with in_order:  # or a newcomer could pass the messages that are waking
+            await is_loaded.wait()
         await receive(msg)
         if has_fault:
             has_fault = False

@@ -455,11 +455,14 @@ def handler(node: Sql, ctx: Context) -> Receive:
         register_writer(database, ctx)
         ctx.report_starting("checking its database")
         ctx.spawn(check())
+    else:
+        is_checked.set()
 
     async def run(msgs: Sequence[Message]) -> list[Result]:
         nonlocal schema
         sql, values = node.statements(), []
         async with in_order:
+            await is_checked.wait()  # in the lock, or a newcomer could pass those that are waking
             for msg in msgs:
                 payload = await typed_payload(ctx, msg, sql, database, connection)
                 values.append(Arguments(msg.get("params", payload), payload, bool(inputs)))
@@ -497,7 +500,6 @@ def handler(node: Sql, ctx: Context) -> Receive:
     async def transact(msgs: Sequence[Message]) -> list[Result]:
         nonlocal has_failed
         if circuits is None:
-            await is_checked.wait()
             results = await run(msgs)
             if has_failed:
                 has_failed = False
