@@ -34,3 +34,22 @@ async def test_an_outbox_holds_a_pod_and_warns_a_user_until_it_is_empty(tmp_path
         (tmp_path / "away").mkdir()
         await service.scale("f", "main", 2)
         await until((tmp_path / "away/log").exists)
+
+
+async def test_scaling_down_waits_for_a_slow_receiver(tmp_path):
+    flow = [
+        TAB,
+        node("box", "outbox", "slow"),
+        node("slow", "delay", "out", pauseType="delay", timeout="0.3"),
+        node("out", "file", filename=str(tmp_path / "log"), appendNewline=True),
+    ]
+    async with run_platform(tmp_path, cluster={"workers": 1}) as platform:
+        service = platform.deployments
+        await service.put("f", flow, placement=Placement(replicas=2))
+        await until(lambda: service.describe("f")["state"] == "running")
+        (link,) = service.controller.links.values()
+        for number in range(6):
+            await link.request("send", name="f#1", node="box", msg={"payload": number})
+        await until((tmp_path / "log").exists)
+        assert "warnings" not in await service.scale("f", "main", 1)
+        assert (tmp_path / "log").read_text().split() == list("012345")

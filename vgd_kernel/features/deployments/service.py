@@ -53,7 +53,7 @@ from vgd_kernel.features.deployments.rollouts.service import Rollouts
 from vgd_kernel.features.deployments.rollouts.wave_rollout import has_group
 from vgd_kernel.features.deployments.sandboxes import DeploymentSandboxes
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
-from vgd_kernel.features.deployments.vitals import Vitals
+from vgd_kernel.features.deployments.vitals import Vitals, await_delivery
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.model.catalog.labels import node_label
@@ -587,7 +587,8 @@ class Deployments:
     async def scale(self, name: str, partition: str, replicas: int) -> dict[str, Any]:
         """Set a partition's replica count; the remaining replicas keep running.
 
-        The count also applies to later revisions, until it is changed again.
+        The count also applies to later revisions, until it is changed again. Surplus replicas
+        first get time to empty their outboxes.
 
         Raises:
             FlowError: The partition does not exist, or the count is invalid.
@@ -612,7 +613,7 @@ class Deployments:
         if copies > sum(part.placement.replicas for part in spec.parts):
             self.admit(name, copies, False)
         has_outbox = any(entry["type"] == "outbox" for entry in last.flow)
-        warnings = self._left_behind(name, partition, replicas) if has_outbox else []
+        warnings = await self._empty_outboxes(name, partition, replicas) if has_outbox else []
         async with self.rollouts.changing(name):
             self.rollouts.refuse_during(name)
             await asyncio.to_thread(
@@ -620,16 +621,22 @@ class Deployments:
             )
             return self._with_warnings(name, await self._changed(name), *warnings)
 
-    def _left_behind(self, name: str, partition: str, replicas: int) -> list[str]:
-        """Return a warning for each surplus replica whose worker has undelivered messages."""
-        waiting = {worker["name"]: worker["undelivered"] for worker in self.workers()["workers"]}
+    async def _empty_outboxes(self, name: str, partition: str, replicas: int) -> list[str]:
+        """Wait for the workers of surplus replicas to deliver; warn of each that does not."""
+        surplus = [
+            copy
+            for copy in self.describe(name)["partitions"]
+            if copy["name"] == partition and copy["replica"] >= replicas
+        ]
+        names = {copy["worker"] for copy in surplus}
+        cards = self.controller.machine.workers.values()
+        workers = {card.name: card.address for card in cards if card.name in names}
+        waiting = await await_delivery(self.controller.vitals, workers)
         return [
             f"Worker {copy['worker']} has {count:,} undelivered messages. Those in the outbox of "
             f"replica {copy['replica']} stay on its disk. Scale up again to deliver them."
-            for copy in self.describe(name)["partitions"]
-            if copy["name"] == partition
-            and copy["replica"] >= replicas
-            and (count := waiting.get(copy["worker"]))
+            for copy in surplus
+            if (count := waiting.get(copy["worker"]))
         ]
 
     async def drain(self, worker: str, *, on: bool) -> dict[str, Any]:

@@ -23,6 +23,9 @@ BEAT_S = 1.0
 QUIET_S = 12.0
 """Long enough for two more rounds of the periodic requests to a replica."""
 
+DELIVERY_STALL_S, DELIVERY_LIMIT_S = 5.0, 20.0
+"""How long scaling down waits for outboxes that do not shrink, and in all. Clients wait 30 s."""
+
 logger = logging.getLogger(__name__)
 
 
@@ -126,3 +129,27 @@ async def poll_vitals(
         # a worker that was busy for long has let its lease expire: renew it immediately
         if now_s - sent_s <= lease_s(link.card.uplink) / 2:
             await link.rest(BEAT_S)
+
+
+async def await_delivery(
+    vitals: Mapping[str, Vitals], workers: Mapping[str, str]
+) -> dict[str, int]:
+    """Wait while workers deliver the messages on their disks; return what each has left.
+
+    Args:
+        vitals: The live metrics of all workers, by address.
+        workers: The addresses of the workers to wait for, by name.
+    """
+    began_s = shrank_s = time.monotonic()
+    before = 0
+    while True:
+        heard = {name: vitals[at] for name, at in workers.items() if at in vitals}
+        left = {name: each.undelivered for name, each in heard.items() if each.undelivered}
+        now_s = time.monotonic()
+        if sum(left.values()) < before:
+            shrank_s = now_s
+        before = sum(left.values())
+        is_empty = not left and all(each.heard_s > began_s for each in heard.values())
+        if is_empty or now_s > min(shrank_s + DELIVERY_STALL_S, began_s + DELIVERY_LIMIT_S):
+            return left
+        await asyncio.sleep(BEAT_S / 10)
