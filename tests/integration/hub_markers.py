@@ -14,6 +14,7 @@ import itertools
 import json
 import re
 import threading
+from collections import defaultdict
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
@@ -333,12 +334,12 @@ class Day:
             people[role] = self.month.log_in(role)
         with ThreadPoolExecutor(len(people)) as pool:  # each request waits for four processes
             answers = pool.map(list, [self.read_everything(p, p is guest) for p in people.values()])
-        for role, read in zip(people, answers, strict=True):
-            plain_values = Search([PLAIN])
+        for role, read in zip(people, list(answers), strict=True):
+            plain_values, may_edit = Search([PLAIN]), role in ("admin", "operator", "editor")
+            read.extend(() if may_edit else self.try_every_change(people[role]))
             for path, body in read:
                 search.look(f"GET {path} as {role}", body)
                 plain_values.look(path, body)
-            may_edit = role in ("admin", "operator", "editor")
             assert bool(plain_values.found) == may_edit, (role, plain_values.found)
             items = [path for path in plain_values.found if re.match("jobs|deployments|the ", path)]
             assert bool(items) == (role in ("admin", "operator")), (role, items)
@@ -407,6 +408,18 @@ class Day:
                 report = f"{self.month.url}/services/vgd/reports/@plant/{run['job']}"
                 yield "the report", http.get(report).content
             yield from self.read_sockets(http, is_guest)
+
+    def try_every_change(self, person: Person) -> Iterator[tuple[str, bytes]]:
+        """Yield the answer of every other route; a runner's requests do start and stop things."""
+        values = {"name": "plain", "id": self.steps, "run": self.steps_run["id"]}
+        values = defaultdict(lambda: "1", values, path="plain.flow.json")
+        with self.http(person) as http:
+            for template, item in openapi.document()["paths"].items():
+                path = template.format_map(values)[1:]
+                for method in item.keys() & {"post", "put", "patch", "delete"}:
+                    answer = http.request(method, path, json={})
+                    assert answer.status_code != 500, (method, path, answer.text)
+                    yield f"{path} ({method})", str(answer.headers).encode() + answer.content
 
     def read_sockets(self, http: httpx.Client, is_guest: bool) -> Iterator[tuple[str, bytes]]:
         """Yield the frames of every WebSocket of the API's description."""
