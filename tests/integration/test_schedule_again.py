@@ -164,6 +164,7 @@ def test_unattended_code_adds_jobs_unless_it_asks_to_replace(session, caplog):
     (job,) = session.jobs().values()
     assert (job["id"], job["trigger"]["every_s"], job["retries"]["times"]) == (id, 120, 0)
     assert "duplicate" not in caplog.text
+    assert "lost these settings: retries." in caplog.text
     with caplog.at_level(logging.WARNING):
         run("120")
     assert len(session.jobs()) == 2

@@ -264,3 +264,11 @@ def test_plain_values_become_the_payload_column_of_a_frame(flow):
         run.send("start", 2)
         run.wait()
         assert run.frame("out")["payload"].tolist() == [2, 4]
+
+
+def test_a_name_wins_over_an_automatic_id():
+    flow = Flow()
+    flow.inject([1], once=True).json().change(payload="named").debug(name="json")
+    with flow.run() as run:
+        assert run.wait(30)
+        assert run.values("json") == ["named"]

@@ -238,7 +238,7 @@ class LiveRun(ExtendedRun):
         if not self._running:
             raise MessageError(STOPPED)
         self._was_sent_to = True
-        id = self.document.find(node)["id"]
+        id = self.document.find(node_values.meant(self.document, node))["id"]
         if msg is not None and not isinstance(msg, dict):
             msg = {"payload": msg}
         if reasons := engine_loop().call(self._run.reasons, id):
@@ -429,7 +429,7 @@ class LiveRun(ExtendedRun):
         Raises:
             UnknownNodeError: The node does not exist.
         """
-        entry = self.document.find(node) if node else None
+        entry = self.document.find(node_values.meant(self.document, node)) if node else None
         id = entry["id"] if entry else None
         if entry and entry["type"] != "debug" and self._running:
             engine_loop().call(self._tap, id)
@@ -552,7 +552,8 @@ class LiveRun(ExtendedRun):
     def _node_data(
         self, node: str, timeout_s: Duration, has_value: Callable[[NodeData], bool]
     ) -> NodeData:
-        id, retention = node_values.running_id(self.document, node), self.inspection.retention
+        id = node_values.running_id(self.document, node_values.meant(self.document, node))
+        retention = self.inspection.retention
 
         def read() -> NodeData:
             if retention.run_id != self._run.id:

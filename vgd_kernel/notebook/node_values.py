@@ -10,6 +10,7 @@ import keyword
 import re
 import sys
 from collections.abc import Container, Sequence
+from typing import Any
 
 from vgd_kernel.model import FlowDocument, Message
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
@@ -20,6 +21,15 @@ from vgd_kernel.services.inspection.retention import MAX_MESSAGES, Retention
 from vgd_kernel.services.inspection.snapshots import Snapshot
 
 _KEEP_ALL = "Run the flow again with flow.run(keep_data=True)."
+
+
+def meant(document: FlowDocument, node: Any) -> Any:
+    """Return the ID of the node with a name, if another's automatic ID hides it; else ``node``."""
+    entry = document.entry(node) if isinstance(node, str) and node in document else None
+    if entry is None or entry.get("name") or node != entry["type"].replace(" ", "-"):
+        return node
+    named = [each["id"] for each in document if each.get("name") == node]
+    return named[0] if len(named) == 1 else node
 
 
 def running_id(document: FlowDocument, node: str) -> str:

@@ -109,6 +109,24 @@ async def test_who_cannot_be_told_is_named_in_the_log_after_the_last_try(store, 
     )
 
 
+async def test_a_failure_that_waits_for_its_next_attempt_precedes_the_recovery(store):
+    topics = []
+
+    async def send(name, node, msg):
+        topics.append(msg["topic"].rpartition("/")[2])
+        if len(topics) == 1:
+            raise PeerError("not now")
+
+    notifier = Notifier(store[NoticeTable], ScheduleSettings(), send, waits_s=(0, 3600))
+    for on in ("failure", "recovery"):
+        notice = Notice(to="flow:plant/alarm", on=on, name="daily", run=RUN)
+        store[RunTable].end(RUN, Keep(), notices=[notice])
+        await notifier.look()
+        await until(lambda: topics)
+    await untold(store)
+    assert topics == ["failure", "failure", "recovery"]
+
+
 async def test_what_was_not_told_when_the_server_stopped_is_told_by_the_next_one(store):
     told = []
 

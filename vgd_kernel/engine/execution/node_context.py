@@ -494,8 +494,9 @@ def upstream_of(world: World, id: str) -> dict[str, UpstreamNode]:
             label = node_label(entries[id], type(config) if config and config.spec.step else None)
             disabled = (node_label(entries[s], None) for s in {*senders.get(id, ())} - {*enabled})
             nodes[id] = UpstreamNode(
-                label, config, tuple(enabled), id in senders, id in left_out, (*sorted(disabled),)
-            )
+                label, config, tuple(enabled), id in senders, id in left_out, (*sorted(disabled),),
+                tuple(wires_of(entries[id])),
+            )  # fmt: skip
             pending += enabled
     return nodes
 

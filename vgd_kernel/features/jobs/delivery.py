@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import html
 import logging
 from collections.abc import Awaitable, Callable, Sequence
@@ -73,16 +74,18 @@ class NotificationSender:
         self,
         notification: Notification,
         failed: Callable[[str], Awaitable[None] | None] | None = None,
+        hurry: asyncio.Event | None = None,
     ) -> bool:
         """Deliver a notification, and return whether every recipient got it.
 
         An email is retried only for the recipients that were refused temporarily. After each
-        incomplete attempt, ``failed`` gets the remaining problems.
+        incomplete attempt, ``failed`` gets the remaining problems. ``hurry`` ends the waiting.
         """
         to, final, reason = notification.shown_to or notification.to, [], ""
         is_unconfirmed = False
         for wait_s in self._waits_s:
-            await asyncio.sleep(wait_s)
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for((hurry or asyncio.Event()).wait(), wait_s)
             try:
                 rejections = await self._try(notification)
             except VgdError as error:

@@ -48,13 +48,14 @@ class Notifier:
         self._root = root
         self.sender = NotificationSender(settings, send, waits_s=waits_s)
         self._tasks: dict[int, asyncio.Task[None]] = {}
+        self._pending: dict[int, tuple[Notice, asyncio.Event]] = {}
 
     async def look(self) -> None:
         """Start sending the notifications that are new in the store."""
         for number, notice in (await asyncio.to_thread(self._table.all)).items():
             if number not in self._tasks:
                 task = asyncio.get_running_loop().create_task(self._send(number, notice))
-                self._tasks[number] = task
+                self._tasks[number], self._pending[number] = task, (notice, asyncio.Event())
 
     async def close(self) -> None:
         """Stop; the next server sends the remaining notifications."""
@@ -62,6 +63,7 @@ class Notifier:
 
     async def _send(self, number: int, notice: Notice) -> None:
         try:
+            await self._follow_outdated(number, notice)
             attachments, remarks = await self._attachments(notice)
             notification = Notification(
                 to=notice.to,
@@ -74,11 +76,21 @@ class Notifier:
                 id=hashlib.sha256(notice.model_dump_json().encode()).hexdigest()[:32],
             )
             record = partial(self._record, notice)
-            if await self.sender.deliver(notification, record):
+            if await self.sender.deliver(notification, record, self._pending[number][1]):
                 await record("")
             await asyncio.to_thread(self._table.remove, number)
         finally:
-            del self._tasks[number]
+            del self._tasks[number], self._pending[number]
+
+    async def _follow_outdated(self, number: int, notice: Notice) -> None:
+        """Finish earlier notifications of the opposite state now, so that none arrives later."""
+        for at, (earlier, hurry) in list(self._pending.items()):
+            is_same = (earlier.run.job, earlier.to) == (notice.run.job, notice.to)
+            is_opposite = (earlier.on == "failure") != (notice.on == "failure")
+            is_report = earlier.attach and earlier.on != "failure"  # it keeps all its attempts
+            if at < number and at in self._tasks and is_same and is_opposite and not is_report:
+                hurry.set()
+                await asyncio.wait([self._tasks[at]])
 
     async def _record(self, notice: Notice, problem: str) -> None:
         await asyncio.to_thread(self._write_problem, notice, problem)

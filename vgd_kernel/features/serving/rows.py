@@ -91,7 +91,11 @@ def features_of(
             )
         if missing := [name for name in names if name not in row and name not in unused]:
             expected = ", ".join(name for name in names if name not in unused)
-            raise DataError(f"The row is missing {', '.join(missing)}; expected {expected}.")
+            alike = [str(key) for key in row if str(key).lower() in map(str.lower, missing)]
+            advice = f" It has {', '.join(alike)}; correct their case." * bool(alike)
+            raise DataError(
+                f"The row is missing {', '.join(missing)}; expected {expected}.{advice}"
+            )
         return [None if name in unused else row[name] for name in names]
     values = row if isinstance(row, list) else [row]
     if len(values) != count:

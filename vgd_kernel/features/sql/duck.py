@@ -23,7 +23,7 @@ import pyarrow
 
 from vgd_kernel.features.sql.duck_bulk import SOURCE, as_select, as_table
 from vgd_kernel.features.sql.functions import ModelFunctions
-from vgd_kernel.features.sql.incoming import Incoming, as_json, quoted
+from vgd_kernel.features.sql.incoming import SHARED_KEYS, Incoming, as_json, quoted
 from vgd_kernel.features.sql.model import (
     BulkError,
     Database,
@@ -173,12 +173,18 @@ class DuckDriver:
                 declared, table = list(map(str, relation.types)), relation.to_arrow_table()
                 return Fetched(table.column_names, table, declared=declared)
         cursor = self._connection.execute(text, values)
-        columns, rows = [each[0] for each in cursor.description or ()], cursor.fetchmany(most)
+        columns, declared = ([str(x[at]) for x in cursor.description or ()] for at in (0, 1))
+        rows = cursor.fetchmany(most)
+        spans = [at for at, type in enumerate(declared) if type == "INTERVAL" and kind == "SELECT"]
+        if any(row[at] and abs(row[at].days) >= 28 for at in spans for row in rows):
+            table = self._connection.sql(text, params=values).to_arrow_table()  # it keeps months
+            for at in (at for at in spans if any(x and x.months for x in table[at].to_pylist())):
+                declared[at] = "MONTHS"
         if not statement.may_only_read or kind in _COUNTING:
             if columns in (["Count"], ["Success"]):
                 return Fetched(changed=rows[0][0] if rows and kind in _COUNTING else 0)
             return Fetched(columns, rows, len(rows) if kind in _COUNTING else 0)
-        return Fetched(columns, rows, declared=[str(each[1]) for each in cursor.description or ()])
+        return Fetched(columns, rows, declared=declared)
 
     def _for_columns(self, statement: Statement, rows: Rows) -> tuple[Statement, Rows]:
         """Convert what DuckDB would store as [a] for ["a"], or as the day in another time zone."""
@@ -246,7 +252,7 @@ class DuckDriver:
         self._loaded.discard(name)
         self._connection.unregister(name)
 
-    def write(self, target: str, table: Incoming, create: str) -> None:
+    def write(self, target: str, table: Incoming, create: str) -> list[str]:
         self.load(table._replace(name=SOURCE))
         typed = ", ".join(
             f"{quoted(name)}::{type} AS {quoted(name)}"
@@ -255,15 +261,21 @@ class DuckDriver:
             for name, type in table.columns.items()
         )
         self._connection.execute(f"{create} {target} AS FROM {SOURCE} SELECT {typed} LIMIT 0")
-        self._refuse_rounding(target, table)
+        stored = self._connection.sql(f"FROM {target} SELECT {table.names}").types
+        types, data = dict(zip(table.columns, map(str, stored), strict=True)), table.data
+        self._refuse_rounding(table, types)
+        as_text = {x: cells for x, cells in table.uneven.items() if types[x] in ("JSON", "VARCHAR")}
+        for name, cells in as_text.items():
+            data = data.set_column(data.column_names.index(name), name, pyarrow.array(cells))
+            self.load(Incoming(SOURCE, {}, data))
         self._connection.execute(f"INSERT INTO {target} ({table.names}) FROM {SOURCE}")
         self.unload(SOURCE)
+        return [SHARED_KEYS.format(name) for name in table.uneven if name not in as_text]
 
-    def _refuse_rounding(self, target: str, table: Incoming) -> None:
+    def _refuse_rounding(self, table: Incoming, types: dict[str, str]) -> None:
         """Raise if a column, which an earlier table may have created, has too few decimals."""
-        stored = self._connection.sql(f"FROM {target} SELECT {table.names}").types
-        table.check_types(dict(zip(table.columns, map(str, stored), strict=True)))
-        for (name, own), type in zip(table.columns.items(), map(str, stored), strict=True):
+        table.check_types(types)
+        for (name, own), type in zip(table.columns.items(), types.values(), strict=True):
             if own.startswith(("DOUBLE", "DECIMAL")) and re.fullmatch(
                 r"\w*INT(EGER)?|DECIMAL\(.*\)", type
             ):

@@ -20,7 +20,7 @@ _REPEATABLE = re.compile(
     r"|refresh|reindex|revoke|set|truncate|use|vacuum"
 )
 _COUNTED = frozenset({"insert", "replace", "update", "delete", "merge"})
-_LASTING = _COUNTED | {"alter", "call", "copy", "create", "do", "drop", "rename", "truncate"}
+LASTING = _COUNTED | {"alter", "call", "copy", "create", "do", "drop", "rename", "truncate"}
 _TEMPORARY = re.compile(r"^create (?:or replace )?temp(?:orary)? \w+ (?:if not exists )?(\S+)")
 _TARGET = re.compile(r"\b(?:table|view|macro|into|update|from|on) (?:if (?:not )?exists )?(\S+)")
 _CONSTANTS = re.compile(r"null|true|false|default|current_\w+|\d\w*|as|case|when|then|else|end")
@@ -86,7 +86,7 @@ def session_part(setup: Script) -> Script:
     statements = tuple(
         statement
         for statement, text in zip(setup.statements, texts, strict=True)
-        if statement.verb not in _LASTING or temporary & {*_TARGET.findall(text)[:1]}
+        if statement.verb not in LASTING or temporary & {*_TARGET.findall(text)[:1]}
     )
     return replace(setup, statements=statements)
 

@@ -27,6 +27,10 @@ NUMERIC = re.compile(r"(?i)\w*INT(EGER)?\b|DECIMAL|NUMERIC|DOUBLE|FLOAT|REAL")
 TEMPORAL = re.compile(r"(?i)DATE|TIMESTAMP")
 
 WIDEN = 'Change the stored column to DECIMAL or DOUBLE. For a new table, set types in "read table".'
+SHARED_KEYS = (
+    'The objects in column "{}" have different keys, and DuckDB gives each all of them, as NULL. '
+    "To keep them, write them to a JSON column with Write to table or placeholders."
+)
 _KEEP_TIME = 'Store it as TIMESTAMP, or keep only the day with "dates and text".'
 _CONVERT = 'Store it as TEXT, or convert it with "clean table".'
 
@@ -40,6 +44,7 @@ class Incoming(NamedTuple):
         is_optional: It is a list within an object, which may be meant as a parameter; a stored
             table with its name takes precedence.
         mentions: For a server, `Script.names` of the script that reads it.
+        uneven: For DuckDB, the JSON of the columns whose objects have different keys.
     """
 
     name: str
@@ -48,6 +53,7 @@ class Incoming(NamedTuple):
     is_optional: bool = False
     zones: Sequence[str] = ()
     mentions: Collection[str] = ()
+    uneven: Mapping[str, list[str | None]] = {}
 
     def check_types(self, stored: Mapping[str, str], *, casts: bool = False) -> None:
         """Raise `SqlError` if the stored type of a column would change a code, number or date."""
@@ -184,13 +190,19 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
     import pyarrow
 
     try:
-        arrays = _arrays(value)
+        arrays = _arrays(value, dialect)
         columns = {column: _sql_type(array.type, dialect) for column, array in arrays.items()}
         zones = [array.type.tz for array in arrays.values() if getattr(array.type, "tz", None)]
         if dialect == "duckdb":
-            return Incoming(name, columns, pyarrow.table(arrays), is_optional, zones)
+            nested = {x: _objects(value, x) for x in arrays if "struct<" in str(arrays[x].type)}
+            uneven = {
+                column: _as_json_cells(cells)
+                for column, cells in nested.items()
+                if cells and _count_keys(cells) != _count_keys(arrays[column].to_pylist())
+            }
+            return Incoming(name, columns, pyarrow.table(arrays), is_optional, zones, (), uneven)
         cells = [
-            (type == "JSON" and _json_cells(value, column))
+            (type == "JSON" and _as_json_cells(_objects(value, column)))
             or _cells(column, arrays[column], type, dialect)
             for column, type in columns.items()
         ]
@@ -201,17 +213,25 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
     return Incoming(name, columns, list(zip(*cells, strict=True)), is_optional, zones)
 
 
-def _json_cells(table: Any, column: str) -> list[str | None]:
-    """Return a column of Python objects as JSON. Arrow would give each the keys of all others."""
+def _objects(table: Any, column: str) -> list[Any]:
+    """Return a column if it has Python objects. Arrow would give each the keys of all others."""
     cells: Iterable[Any] = ()
     if isinstance(table, list):
         cells = (row.get(column) for row in table)
     elif hasattr(table, "itertuples") and column in table and table[column].dtype == object:
         cells = table[column]
-    return [None if scalar(cell) is None else as_json(cell) for cell in cells]
+    return [None if scalar(cell) is None else cell for cell in cells]
 
 
-def _arrays(table: Any) -> dict[str, Any]:
+def _as_json_cells(cells: list[Any]) -> list[str | None]:
+    return [None if cell is None else as_json(cell) for cell in cells]
+
+
+def _count_keys(cells: list[Any]) -> int:
+    return as_json(cells).count('": ')
+
+
+def _arrays(table: Any, dialect: str) -> dict[str, Any]:
     import pyarrow
 
     if isinstance(table, list):
@@ -245,6 +265,12 @@ def _arrays(table: Any) -> dict[str, Any]:
             array = pyarrow.array(labels.astype(object).astype("string"), pyarrow.string())
         if pyarrow.types.is_dictionary(array.type):
             array = array.cast(array.type.value_type)
+        if re.match(r"(duration|timestamp(?=.*tz=))\[m?s\b", str(array.type)):
+            zone = getattr(array.type, "tz", None)  # DuckDB would scale the filler of a NULL too
+            array = array.cast(pyarrow.timestamp("us", zone) if zone else pyarrow.duration("us"))
+        is_unsigned = array.type == pyarrow.uint64() and dialect != "duckdb"
+        if is_unsigned and any(x and x >= 2**63 for x in array.to_pylist()):  # BIGINT has a sign
+            array = array.cast(pyarrow.decimal128(20, 0))
         arrays[str(name)] = array
     return arrays
 
@@ -272,11 +298,12 @@ def _has_clock_zone(cells: Any) -> bool:
 def _cells(column: str, array: Any, type: str, dialect: str) -> list[Any]:
     cells: list[Any] = array.to_pylist()
     if type == "JSON":
-        return [None if cell is None else as_json(cell) for cell in cells]
+        return _as_json_cells(cells)
     is_native = dialect != "sqlite" and "arrow.uuid" not in str(array.type)
     if is_native or type in ("BIGINT", "BOOLEAN", "DOUBLE PRECISION"):
         return cells
-    if type.startswith("DECIMAL") and not all(map(fits_float, cells)):
+    is_decimal = type.startswith("DECIMAL")
+    if is_decimal and not all(fits_float(x) and abs(x or 0) < 2**63 for x in cells):
         raise SqlError(
             f'Column "{column}" has decimals with more digits than SQLite stores (15). Convert it '
             "to text, or use DuckDB."

@@ -188,7 +188,8 @@ class Databases(Protocol):
 
 def too_slow(limit_s: float) -> SqlError:
     return SqlError(
-        f"The SQL timed out after {limit_s:g} s. Optimize the query, or increase the timeout.",
+        f"The SQL timed out after {limit_s:g} s. Increase the timeout, optimize the query, or end "
+        "another session's transaction that locks its tables.",
         "sql-time",
     )
 

@@ -18,7 +18,8 @@ from typing import Any
 import sqlalchemy
 from sqlalchemy import exc
 
-from vgd_kernel.features.sql import mysql_tables
+from vgd_kernel.features.sql import mysql_tables, postgres_results
+from vgd_kernel.features.sql.effects import LASTING, session_part
 from vgd_kernel.features.sql.incoming import (
     WIDEN,
     Incoming,
@@ -30,7 +31,7 @@ from vgd_kernel.features.sql.incoming import (
 from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, too_slow
 from vgd_kernel.features.sql.postgres_parameters import describe, parameters_of, takes_json
 from vgd_kernel.features.sql.results import Fetched
-from vgd_kernel.features.sql.statements import Statement, aliases_of, tokens_of, unquoted
+from vgd_kernel.features.sql.statements import Script, Statement, aliases_of, tokens_of, unquoted
 from vgd_kernel.features.sql.times import time_warnings
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.redaction import conceal
@@ -45,7 +46,7 @@ _READ_ONLY = {
 """Elsewhere only the first word of a statement is checked, and the transaction is rolled back."""
 
 _COMMAND_OK = 1  # libpq's status of a result
-_NUMERIC = 1700  # the OID of that type
+_DECLARE = "DECLARE vgd_rows NO SCROLL CURSOR FOR "
 _CATALOGS = frozenset({"information_schema", "mysql", "performance_schema", "sys"})
 _REFUSED_AS_READ_ONLY, _CANCELLED = "25006", "57014"  # SQLSTATE
 _UNDEFINED_NAMES = ("42703", "42P01", "3F000")  # a column, a table or a schema
@@ -68,6 +69,10 @@ _IS_ESCAPE = "This server reads {} in a string as an escape. For a backslash, wr
 _IS_OR = "This server reads || as OR. To join text, use CONCAT()."
 _TIME_TYPE = re.compile(r"(?i)date|time|interval")
 _IS_ROUNDED = 'Column "{}" may be rounded: here, / and avg() add 4 digits. CAST inputs AS DOUBLE.'
+_RECREATED = (
+    "The connection was replaced, and the setup has created its temporary tables again. They lack "
+    "the rows that earlier messages added."
+)
 _FIRST_RESULT = "The procedure returned several results. Only the first one is sent on."
 _SETTING = re.compile(
     r"(?is)\A(\s|--[^\n]*\n|/\*.*?\*/)*+"
@@ -131,8 +136,12 @@ class ServerDriver:
         if url.drivername in ("mysql", "mariadb") and not importlib.util.find_spec("MySQLdb"):
             url = url.set(drivername=f"{url.drivername}+pymysql")
         options = self._psycopg_options(url) if url.drivername == "postgresql+psycopg" else {}
+        # `interrupt` opens a second connection, which lacks the temporary tables
+        pool = {"pool_use_lifo": True} if self._is_mysql else {}
         try:
-            self._engine = sqlalchemy.create_engine(url, connect_args=options, pool_pre_ping=True)
+            self._engine = sqlalchemy.create_engine(
+                url, connect_args=options, pool_pre_ping=True, **pool
+            )
         except (ImportError, exc.NoSuchModuleError) as error:
             raise SqlError(
                 f"No driver is installed for {url.drivername} ({error}). Install it with pip."
@@ -199,9 +208,10 @@ class ServerDriver:
         bound: Any = sqlalchemy.bindparam("names", _spellings(names), expanding=True)
         return self._connection.execute(sqlalchemy.text(query).bindparams(bound)).all()
 
-    def keep_settings(self, setup: Iterable[Statement]) -> None:
-        """Repeat the session settings among the setup's statements after each reconnect."""
-        self._settings = [each for each in setup if _SETTING.match(each.text)]
+    def keep_settings(self, setup: Script) -> None:
+        """Repeat the setup's session settings and temporary tables after each reconnect."""
+        statements = session_part(setup).statements
+        self._settings = [x for x in statements if _SETTING.match(x.text) or x.verb in LASTING]
 
     def _connected(self) -> sqlalchemy.Connection:
         self._release()
@@ -217,7 +227,8 @@ class ServerDriver:
             for statement in self._settings:
                 self._connection.execute(sqlalchemy.text(self._bind(statement, ())[0])).close()
             self._connection.commit()
-            self._connection.info["has_settings"] = True
+            self._notices.update(_RECREATED for each in self._settings if each.verb in LASTING)
+        self._connection.info["has_settings"] = True
         return self._connection
 
     def _note(self, notice: Any) -> None:
@@ -239,11 +250,8 @@ class ServerDriver:
         self._verbs.append(statement.verb)
         if self._database.dialect == "mssql":
             return self._execute_batch(text, parameters, most)
-        is_change = statement.verb in ("insert", "update", "delete")
-        if is_change and self._engine.driver == "psycopg" and "returning" not in text.lower():
-            with self._cursor(text) as cursor:
-                cursor.execute(_compiled(text, self._engine.dialect), parameters)
-                return Fetched(changed=max(cursor.rowcount, 0))
+        if self._engine.driver == "psycopg":
+            return self._execute_directly(statement, text, parameters, most)
         is_mysql = self._is_mysql
         misread = _misread(statement.text, self._mode) if is_mysql else ()
         options = {"stream_results": statement.is_query}
@@ -259,21 +267,14 @@ class ServerDriver:
                     mark = f":{key}" if isinstance(key, str) else f"? number {key + 1}"
                     fetched.warnings.add(f"The time zone of {mark} is ignored. {_NO_ZONES}")
             if result.returns_rows:
-                description, raw = (
-                    result.cursor.description,
-                    getattr(result.cursor, "pgresult", None),
-                )
-                fetched.columns = self._names(result, statement, fetched.warnings)
+                description = result.cursor.description
+                fetched.columns = self._names(list(result.keys()), statement, fetched.warnings)
                 is_call = is_mysql and not statement.is_query  # it may have several results
                 fetched.rows = list((result.cursor if is_call else result).fetchmany(most))
                 while is_call and result.cursor.nextset():  # closing would swallow a later error
                     if result.cursor.description:
                         fetched.warnings.add(_FIRST_RESULT)
-                types = list(_odd_types(description, fetched.rows, is_mysql=is_mysql))
-                for at, column in enumerate(description):
-                    if raw and column[1] == _NUMERIC and raw.ftable(at):  # stored, so no quotient
-                        types[at] = "DECIMAL"
-                fetched.declared = types
+                fetched.declared = list(_odd_types(description, fetched.rows, is_mysql=is_mysql))
         if is_mysql and re.search(r"(?i)\bavg\s*\(|(?<!\*)/(?!\*)", statement.text):
             for at, name in enumerate(fetched.columns):
                 decimals = (row[at] for row in fetched.rows if type(row[at]) is Decimal)
@@ -287,19 +288,41 @@ class ServerDriver:
                     fetched.warnings.add(self._warnings.setdefault(code, f"Server warning: {text}"))
         return fetched
 
-    def _names(self, result: Any, statement: Statement, warnings: set[str]) -> list[str]:
+    def _execute_directly(
+        self, statement: Statement, text: str, parameters: dict[str, Any], most: int
+    ) -> Fetched:
+        """Run a statement with psycopg alone, which takes a third of SQLAlchemy's time."""
+        sql = _compiled(text, self._engine.dialect)
+        with self._cursor(text) as cursor:
+            if statement.is_query:  # the binary protocol admits no second statement
+                cursor.execute(_DECLARE + sql, parameters, prepare=False, binary=True)
+                cursor.execute(f"FETCH {most} FROM vgd_rows; CLOSE vgd_rows", prepare=False)
+            else:
+                cursor.execute(sql, parameters)
+            columns, raw = cursor.description, cursor.pgresult
+            changed = 0 if statement.may_only_read and columns is not None else cursor.rowcount
+            fetched = Fetched(changed=max(changed, 0))
+            if columns is not None:
+                fetched.rows = cursor.fetchmany(most)
+                names = [column.name for column in columns]
+                fetched.columns = self._names(names, statement, fetched.warnings, raw)
+                fetched.declared = [postgres_results.odd_type(raw, at) for at in range(len(names))]
+            return fetched
+
+    def _names(
+        self, names: list[str], statement: Statement, warnings: set[str], raw: Any = None
+    ) -> list[str]:
         """Return the names of a result; an incoming column gets its capitals back.
 
         An alias stays in PostgreSQL's lowercase, because flows read that name.
         """
-        names = list(result.keys())
         aliases = aliases_of(statement.text) if self._database.dialect == "postgresql" else {}
         for at, name in enumerate(names):
             if folded(alias := aliases.get(name.lower(), "")) == name:
                 if alias != name:
                     warnings.add(_LOWERCASE.format(alias=alias, name=name))
             elif self._originals:
-                names[at] = self._originals.get((result.cursor.pgresult.ftable(at), name), name)
+                names[at] = self._originals.get((raw.ftable(at), name), name)
         return names
 
     def mysql_dialect(self) -> str:
@@ -521,7 +544,7 @@ class ServerDriver:
             if self._is_mysql:
                 text += " The statement may exceed the server's max_allowed_packet."
             return SqlError(f"The connection to {address} was lost: {text}", "sql-unreachable")
-        is_refusal = "FATAL" in text or any(f"({code}, " in text for code in _MYSQL_REFUSALS)
+        is_refusal = "FATAL" in text or any(f"(error {code})" in text for code in _MYSQL_REFUSALS)
         return SqlError(
             f"Could not connect to {address}: {text} Check the server and the URL.",
             "sql" if is_refusal else "sql-unreachable",
@@ -597,6 +620,9 @@ def _misread(sql: str, mode: str) -> list[str]:
 
 
 def _one_line(error: object) -> str:
+    match getattr(error, "args", ()):
+        case (int(code), str(text)):  # MySQL's drivers would show a tuple
+            error = f"{text} (error {code})"
     return " ".join(str(error).partition("\nLINE ")[0].split())
 
 

@@ -15,10 +15,19 @@ from vgd_kernel.features.sql.model import Database, Result, SqlError
 
 _PLAIN = frozenset({int, float, str, bytes, bool, type(None), datetime})
 
+RETURNED_AS = " is returned as "
+
 _AS_TEXT = "JSON text, where PostgreSQL returns lists and objects. Parse it in the next step."
 _USE_FRAME = "Set Result to a DataFrame to keep its type."
 _NO_DATETIME = f"text in SQLite's rows, not as a datetime. {_USE_FRAME}"
 _ROUNDED = 'Column "{}" has more digits than a float. Use a DataFrame and Exact decimals.'
+_CHANGES = {
+    "MONTHS": "has months, which become 30 days each (a year, 360 or 365)",
+    "JSON STRING": 'has JSON strings such as "1", which lose their quotes and so their type',
+    "JSON DECIMAL": "has JSON numbers with more digits than a float",
+}
+"""What a driver reports in place of a type if it has changed values."""
+
 _DIFFERENCES = {
     ("mysql", "BOOLEAN"): "0 or 1, because this server has no booleans. Convert it afterward.",
     ("mysql", "FLOAT"): "a number with only 6 digits. CAST it AS DOUBLE for all of them.",
@@ -144,7 +153,9 @@ class Fetched:
         for name, type in zip(columns, self.declared if len(rows) else (), strict=False):
             text = _DIFFERENCES.get((database.dialect, type.upper()))
             if text and (database.output == "rows" or _USE_FRAME not in text):
-                warnings.append(f'Column "{name}" is returned as {text}')
+                warnings.append(f'Column "{name}"{RETURNED_AS}{text}')
+            elif type in _CHANGES:
+                warnings.append(f'Column "{name}" {_CHANGES[type]}. To keep them, CAST it AS TEXT.')
         facts = self.changed, is_cut, self.is_repeat, warnings, self.schema
         return Result(columns, shaped, len(rows), *facts)
 

@@ -7,14 +7,13 @@ import re
 import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
-from datetime import timedelta
 from functools import lru_cache
 from itertools import takewhile, zip_longest
 from typing import Any, Protocol, TypeVar
 
 from vgd_kernel.features.sql.effects import session_part
 from vgd_kernel.features.sql.functions import Fetch, ModelFunctions
-from vgd_kernel.features.sql.incoming import Bound, Incoming, quoted
+from vgd_kernel.features.sql.incoming import SHARED_KEYS, Bound, Incoming, quoted
 from vgd_kernel.features.sql.model import BulkError, Database, SqlError, read_only_error, too_slow
 from vgd_kernel.features.sql.results import Fetched
 from vgd_kernel.features.sql.statements import Script, Statement, parse_script, summed_columns
@@ -53,8 +52,6 @@ _DELETES_AGAIN = (
 _CUT_NAME = 'Column "{name}" is named "{short}" on PostgreSQL, which keeps 63 bytes. Shorten it.'
 _NO_ZONE = 'Column "{}" keeps its clock time, but this server has no time zones. Convert it to UTC.'
 _PADDED = 'Column "{}" has trailing spaces, which this server ignores when it compares. Trim them.'
-_YEARS = re.compile(r"(?i)\b(years?|months?)'|\binterval\s+\S+\s+(year|month)|\bage\s*\(")
-_YEAR_LENGTH = "An interval's year is 365 days on PostgreSQL, and 360 in DuckDB. Subtract dates."
 
 _OUTSIDE_TRANSACTIONS = frozenset({"attach", "checkpoint", "detach", "pragma", "vacuum"})
 _IRREVERSIBLE = _OUTSIDE_TRANSACTIONS | {"call", "copy", "export", "force", "import", "install"}
@@ -257,7 +254,7 @@ class Session:
             elif is_in_memory or not (database.read_only or self._is_set_up):
                 self._set_up(setup)
                 if hasattr(driver, "keep_settings"):  # a server's connection may be replaced
-                    driver.keep_settings(setup.statements)
+                    driver.keep_settings(setup)
             if database.read_only:
                 driver.seal()
         except BaseException:
@@ -307,11 +304,12 @@ class Session:
         stands_alone = len(script.statements) == 1 and first.verb in _OUTSIDE_TRANSACTIONS
         try:
             if self.database.read_only or ids or not stands_alone:
-                driver.begin(
-                    only_reads=not (ids or self.database.table)
-                    and all(each.is_query for each in script.statements)
-                )
-                if first.verb != "set":  # SET TRANSACTION must be the first statement
+                only_reads = not (ids or self.database.table)
+                only_reads &= all(each.is_query for each in script.statements)
+                driver.begin(only_reads=only_reads)
+                # there, asking for the columns takes as long as a small query
+                is_lookup = only_reads and self.database.dialect in ("duckdb", "postgresql")
+                if first.verb != "set" and not is_lookup:  # SET TRANSACTION must come first
                     names = self.database.table.split(".") if self.database.table else script.names
                     self._schema = hash(repr(driver.schema_version(names)))
             results = [
@@ -368,9 +366,8 @@ class Session:
             fetched = self._for_rows(script, message.rows)
         last = script.statements[-1]
         fetched.drop_noise(summed_columns(last.text, self.database.dialect, fetched.columns))
-        rows = fetched.rows if type(fetched.rows) is list and _YEARS.search(last.text) else ()
-        if any(type(x) is timedelta and abs(x.days) >= 360 for row in rows for x in row):
-            fetched.warnings.add(_YEAR_LENGTH)
+        uneven = (name for table in message.tables if table.name in loaded for name in table.uneven)
+        fetched.warnings.update(map(SHARED_KEYS.format, uneven))
         for name in loaded:
             self._driver.unload(name)
         return self._with_warnings(fetched, message)

@@ -27,6 +27,7 @@ class UpstreamNode:
         is_wired: A wire leads to it, if only from a disabled node.
         is_left_out: It did not start.
         disabled: The labels of the disabled nodes that are wired to it.
+        wires: The output and the receiver's ID of each of its own wires.
     """
 
     label: str
@@ -35,6 +36,7 @@ class UpstreamNode:
     is_wired: bool = False
     is_left_out: bool = False
     disabled: tuple[str, ...] = ()
+    wires: tuple[tuple[int, str], ...] = ()
 
 
 class PlatformContext(Context, Protocol):

@@ -151,6 +151,23 @@ async def test_joined_lists_of_rows_are_attached(running, mailbox):
         assert not files_of(mailbox)
 
 
+async def test_joined_tables_are_not_named_after_the_last_topic(running, mailbox):
+    fork = {"type": "junction", "wires": [["n1", "n2"]]}
+    join = {"type": "join", "mode": "custom", "build": "array", "count": "2"}
+    async with running(fork, {"type": "junction"}, join, email(mailbox)) as send:
+        assert await send(payload=TABLE, topic="east") == ""
+    assert list(files_of(mailbox)) == ["attachment 1.csv", "attachment 2.csv"]
+
+
+async def test_values_beside_a_table_are_the_text_and_no_rows_are_a_header(running, mailbox):
+    async with running(email(mailbox)) as send:
+        for payload, text in (({"ok": TABLE, "bad": 3}, "bad: 3"), ([TABLE, "late"], "late")):
+            assert await send(payload=payload) == ""
+            assert mailbox.mails[-1][1].get_body().get_content().strip() == text
+        assert await send(payload=[], sql={"columns": ["a", "b"]}) == ""
+    assert files_of(mailbox)["table.csv"].decode("utf-8-sig") == "a,b\n"
+
+
 async def test_an_arrow_table_is_attached_and_lost_labels_are_named(running, mailbox):
     events = []
     async with running(email(mailbox), observer=events.append) as send:

@@ -16,6 +16,8 @@ from typed_tables import changed_columns, typed_table
 from waiting import wait_until
 
 from vgd_kernel import Flow
+from vgd_kernel.engine.state.custody import Custody
+from vgd_kernel.features.jobs.run_history.retry import _blames_data
 from vgd_kernel.features.jobs.running.folder import APPENDS, warning_of
 from vgd_kernel.features.sql import sqlite
 from vgd_kernel.features.sql.effects import effects_of, session_part
@@ -449,9 +451,11 @@ def test_a_zoned_time_is_stored_as_its_own_day(desk):
 
 
 @only("duckdb", POSTGRESQL)
-def test_the_length_of_a_year_and_padding_are_named(desk):
-    [warning] = warnings_of(desk, "SELECT interval '1 year' AS v")[1]
-    assert "365 days" in warning
+def test_the_length_of_a_month_and_padding_are_named(desk):
+    desk.rows("CREATE TABLE @_x AS SELECT interval '1 month' AS m, interval '1 year' AS y, 1 AS n")
+    [row], warnings = warnings_of(desk, "SELECT * FROM @_x")
+    assert (row["m"], row["n"]) == (30 * 86_400, 1)
+    assert [warning[:21] for warning in warnings] == [f'Column "{x}" has months' for x in "my"]
     query = "SELECT 'ab'::char(5) AS a, 'ab'::char(2) AS b, interval '400 days' AS c"
     [row], warnings = warnings_of(desk, query)
     assert [warning.split('"')[1] for warning in warnings] == ["a"] * (row["a"] != "ab")
@@ -765,14 +769,19 @@ def test_the_warnings_of_a_write_are_those_of_the_job(desk, tmp_path, monkeypatc
 
 
 @only("sqlite")
-def test_exactly_once_writes_each_branch_that_merges_before_it(desk):
+@pytest.mark.parametrize("is_deployed", [False, True])
+def test_exactly_once_writes_each_branch_that_merges_before_it(desk, monkeypatch, is_deployed):
+    is_available = property(lambda _: is_deployed, lambda *_: None)
+    monkeypatch.setattr(Custody, "is_available", is_available, raising=False)
     flow = Flow("branches")
-    start = flow.inject(name="go")
+    start = flow.add("junction", id="go")
     merged = flow.gather(start.change(payload=1), start.change(payload=2)).change(topic="t")
     merged.sql(f"INSERT INTO {desk.table} (id) VALUES (?)", exactly_once=True, **desk.config)
     with flow.run() as run:
-        run.send("go")
-        run.wait(30)
+        for _ in range(1 + is_deployed):  # the second is a redelivery
+            run.send("go", {"_msgid": "0123456789abcdef"})
+            assert run.wait(30)
+        assert not [line for line in run.logs() if line.level == "error"]
     assert [row["id"] for row in desk.rows()] == [1, 2]
 
 
@@ -800,9 +809,53 @@ def test_a_repeat_is_harmless_only_if_it_ignores_the_rows_that_it_changes(query,
     assert (not (effects.adds or effects.is_opaque)) == is_harmless
 
 
-@only("sqlite", POSTGRESQL, MARIADB)
+@only(POSTGRESQL)
+def test_json_that_changes_when_it_is_parsed_is_named(desk, tmp_path, monkeypatch):
+    monkeypatch.setenv(APPENDS_VARIABLE, str(tmp_path / APPENDS))
+    cells = ['"12"', '{"b": 0.12345678901234567891}', '"12 a"', '[0.30000000000000004, "1"]']
+    columns = ", ".join(f"'{cell}'::jsonb AS c{at}" for at, cell in enumerate(cells))
+    warnings = warnings_of(desk, f"SELECT {columns}")[1]
+    assert [warning.split('"')[1] for warning in warnings] == ["c0", "c1"]
+    assert warning_of(tmp_path) == " ".join(warnings)
+
+
+@only("duckdb")
+@pytest.mark.parametrize("later", ["json", "debug"])
+def test_a_timestamp_without_a_zone_is_named_before_it_becomes_json(desk, later):
+    flow = Flow()
+    query = "SELECT TIMESTAMP '2026-10-24 23:57' AS t, TIMESTAMPTZ '2026-10-24 23:57Z' AS z"
+    flow.inject(once=True).sql(query, engine="duckdb").change(topic="t") >> flow.add(later)
+    with flow.run() as run:
+        run.wait(30)
+        assert [line.text.split('"')[1] for line in run.logs()] == ["t"] * (later == "json")
+
+
+@only("duckdb")
+@pytest.mark.parametrize("query", ["", "SELECT * FROM payload"])
+def test_objects_that_get_the_keys_of_others_are_named(desk, query):
+    rows = [{"j": [{"a": 1}], "k": {"a": None}}, {"j": [{"b": 2}], "k": {"a": 1}}]
+    [warning] = warnings_of(desk, query, rows, table="" if query else "objects")[1]
+    assert '"j" have different keys' in warning
+
+
+@only(MARIADB)
+def test_an_error_of_mariadb_is_a_sentence(desk):
+    assert outcome(desk, "SELECT nothing").endswith("' (error 1054)")
+
+
+def test_each_refused_value_lets_a_retry_read_its_file_again(desk):
+    columns = "k INT UNIQUE, n INT NOT NULL CHECK (n < 9)"
+    desk.rows(f"CREATE TABLE @_x ({columns})")
+    for cells in ([(1, 1), (1, 2)], [(1, None), (2, 1)], [(1, 9)], [(1, 2**40)]):
+        frame = pd.DataFrame(cells, columns=["k", "n"])
+        assert _blames_data({"text": outcome(desk, "", frame, table=f"{desk.table}_x")})
+    assert not _blames_data({"text": outcome(desk, "SELECT * FROM absent")})
+
+
 @pytest.mark.parametrize("shape", [list, pd.DataFrame])
 def test_objects_keep_their_own_keys(desk, shape):
+    if desk.engine == "duckdb":  # its new column would be a STRUCT
+        desk.rows("CREATE TABLE @_json (id INT, j JSON)")
     objects = [{"gift": True, "n": 1}, {"door": "B", "n": 2.5}, {}, None]
     rows = [{"id": id, "j": each} for id, each in enumerate(objects)]
     desk.ask("", shape(rows), table=f"{desk.table}_json")
@@ -969,13 +1022,24 @@ def test_the_settings_of_the_setup_outlast_a_reconnect(desk):
         ),
     }[desk.engine]
     setup = f"{desk.config['setup']}; INSERT INTO {desk.table} (id) VALUES (1); -- zone\n{setting}"
+    setup += "; CREATE TEMPORARY TABLE tt (n INT); INSERT INTO tt VALUES (1)"
     desk.entry = lambda query, **config: {**desk.config, "query": query, **config}  # it keeps @@
-    with desk.start(query, setup=setup) as live:
+    with desk.start(f"{query} FROM tt", setup=setup) as live:
         [before] = call(live, payload={})["payload"]
+        assert not live.logs()
         desk.rows(end.format(before["id"]))
         [after] = call(live, payload={})["payload"]
+        assert ["temporary tables again" in line.text for line in live.logs()] == [True]
     assert after["id"] != before["id"]
     assert after["zone"] == before["zone"] in setting
+
+
+@only("duckdb")
+def test_times_in_seconds_may_be_missing(desk):
+    spans = pd.Series([1, None], dtype="timedelta64[s]")
+    moments = pd.Series(["2026-03-01", None], dtype="datetime64[ms]").dt.tz_localize("UTC")
+    rows = desk.rows("SELECT * FROM payload", pd.DataFrame({"d": spans, "t": moments}))
+    assert rows == [{"d": 1, "t": datetime(2026, 3, 1, tzinfo=UTC)}, {"d": None, "t": None}]
 
 
 def test_nan_in_a_list_is_null(desk):
@@ -1378,7 +1442,7 @@ def stored_and_read(desk, name, frame):
 def test_random_typed_tables_come_back_equal_or_with_a_warning(desk, seeds):
     changes = {}
     for seed in seeds:
-        table = typed_table(seed, without=("hash",))  # BIGINT has a sign
+        table = typed_table(seed)
         frame, remarks = stored_and_read(desk, f"typed{seed}", as_objects(from_arrow(table)))
         if frame is None:
             assert any(f'"{name}"' in remarks[-1] for name in table.column_names), (seed, remarks)
@@ -1456,3 +1520,14 @@ def test_documented_differences_in_rounding(desk):
     [row] = desk.rows(query, pd.DataFrame({"n": [1, 2], "x": 2.5}))
     expected = {"sqlite": [1, 2, 3], "duckdb": [1.5, 3, 3]}.get(desk.engine, [1.5, 3, 2])
     assert [*row.values()] == expected
+
+
+@only("sqlite")
+def test_decimals_that_write_table_stores_as_text_are_named(desk):
+    flow = Flow()
+    flow.add("junction", id="go").write_table("net.sqlite")
+    with flow.run() as run:
+        run.send("go", {"payload": pd.DataFrame({"net": [Decimal("9.50")], "code": ["9.50"]})})
+        assert run.wait(30)
+        [warning] = [line.text for line in run.logs() if line.level == "warn"]
+    assert 'CAST("net" AS REAL)' in warning

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.mail import MAX_BYTES, Attachment
+from vgd_kernel.features.jobs.nodes._text import as_text
 from vgd_kernel.features.jobs.report_attachments import file_stem
 from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX, Publishing
 from vgd_kernel.model import Context, Message
@@ -19,18 +20,31 @@ from vgd_kernel.model.runtime.folders import absolute_file
 from vgd_kernel.system.live_files import open_content
 
 
-def of_payload(msg: Message, title: str, suffix: str, ctx: Context) -> list[Attachment]:
-    """Return the report, tables, charts or bytes in the payload; none for any other value."""
+def of_payload(msg: Message, title: str, stem: str, suffix: str, ctx: Context) -> list[Attachment]:
+    """Return the payload's report, tables, charts or bytes; ``stem`` names the items of a list."""
     payload, filename = msg.get("payload"), Path(str(msg.get("filename") or "")).name
     if isinstance(payload, str) and filename.endswith(PAGE_SUFFIX):
         page = Attachment(filename, payload.encode(errors="replace"))
         return [page, _report_pdf(str(msg["pdf"]), ctx)] if msg.get("pdf") else [page]
     if isinstance(payload, bytes | bytearray):
         return [Attachment(filename or "attachment.bin", bytes(payload))]
+    sql = msg.get("sql")
+    if type(payload) is list and not payload and isinstance(sql, Mapping) and sql.get("columns"):
+        import pyarrow
+
+        payload = pyarrow.table({name: [] for name in sql["columns"]})  # a query without rows
     return [
         _no_rows(name) if type(value) is list and not value else _convert(value, name, suffix, ctx)
-        for name, value in _parts(payload, title)
+        for name, value in _parts(payload, title, stem)
     ]
+
+
+def other_values(payload: Any) -> list[str]:
+    """Return a line for each value beside the attached tables and charts of a list or object."""
+    if all(part is payload for _, part in _parts(payload, "", "")):
+        return []
+    pairs = payload.items() if isinstance(payload, Mapping) else (("", x) for x in payload)
+    return [f"{key}: " * (key != "") + as_text(x) for key, x in pairs if not _is_part(x)]
 
 
 def _no_rows(name: str) -> Attachment:
@@ -81,7 +95,7 @@ def _report_pdf(name: str, ctx: Context) -> Attachment:
     return of_file(name, ctx)
 
 
-def _parts(value: Any, name: str) -> list[tuple[str, Any]]:
+def _parts(value: Any, name: str, stem: str) -> list[tuple[str, Any]]:
     """Return the tables and charts in a value, or in the list or object that a join node made."""
     if _is_chart(value):
         return [(name, value)]
@@ -89,7 +103,7 @@ def _parts(value: Any, name: str) -> list[tuple[str, Any]]:
     if isinstance(value, Mapping):
         items = [(str(key), item) for key, item in value.items()]
     elif isinstance(value, list | tuple):
-        items = [(f"{name} {number}", item) for number, item in enumerate(value, 1)]
+        items = [(f"{stem} {number}", item) for number, item in enumerate(value, 1)]
     parts = [(key, item) for key, item in items if _is_part(item)]
     if any(type(item) is not list for _, item in parts):
         return parts

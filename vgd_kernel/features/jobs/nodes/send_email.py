@@ -19,6 +19,7 @@ from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.model.runtime.append_log import warn_of_repeat
 from vgd_kernel.model.runtime.folders import Input, inputs_named
+from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
 from vgd_kernel.model.security.credentials import NodeWithCredentials
 from vgd_kernel.model.security.guard import Reach, guard_of
@@ -58,7 +59,7 @@ class SendEmail(NodeWithCredentials):
 
     **Input**: `payload` is attached if it is a table (as CSV or Excel), a chart (as an interactive
     HTML page), a report (with its PDF, if it has one), bytes, or a list or object of tables and
-    charts from a *join* node. Any other payload is the text when **Message** is empty. `to` and
+    charts from a *join* node. Any other values are the text when **Message** is empty. `to` and
     `topic` fill an empty **To** and **Subject**. `attachments` adds files: paths, or objects with
     `filename` and `content`. Attachments are limited to 15 MB in total.
 
@@ -139,22 +140,33 @@ class SendEmail(NodeWithCredentials):
     def start(self, ctx: Context) -> Receive:
         """Send one email at a time, in a thread."""
         from vgd_kernel.features.jobs.mail import Mail, address_list
-        from vgd_kernel.features.jobs.nodes._attachments import of_file, of_list, of_payload
+        from vgd_kernel.features.jobs.nodes._attachments import (
+            of_file,
+            of_list,
+            of_payload,
+            other_values,
+        )
 
         deliver, is_html = self._transport(ctx), self.format == "html"
         subject_of = renderer(ctx, self.subject)
         body_of = renderer(ctx, self.message, is_html=is_html)
         suffix = ".xlsx" if self.tables == "excel" else ".csv"
-
+        has_merge = any(
+            len(node.senders) > 1 for id, node in platform(ctx).upstream().items() if id != ctx.id
+        )
         loop = asyncio.get_running_loop()
 
         def send(msg: Message, subject: str, body: str) -> int:
             to = self.to.strip() or msg.get("to")
             if not to:
                 raise FlowError("The email has no recipient. Fill in To, or set msg.to.")
-            files = of_payload(msg, as_text(msg.get("topic")) or subject, suffix, ctx)
+            title = as_text(msg.get("topic")) or subject
+            # a joined list has the topic of its last item only
+            stem = (subject if self.subject.strip() else "attachment") if has_merge else title
+            files = of_payload(msg, title, stem, suffix, ctx)
             if not self.message.strip():
-                body = "" if files else as_text(msg.get("payload"))
+                payload = msg.get("payload")
+                body = "\n".join(other_values(payload)) if files else as_text(payload)
                 body = escape(body).replace("\n", "<br>\n") if is_html else body
             if msg.get("attachments") is not None:
                 files += of_list(msg["attachments"], suffix, ctx)

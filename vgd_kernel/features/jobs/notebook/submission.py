@@ -80,6 +80,13 @@ class Submission:
             )
         elif replaced:
             job = self._update(replaced[0]["id"], target, JobPlan.model_fields.keys() - {"paused"})
+            omitted = JobPlan.model_fields.keys() - {"target", *self._plan}
+            if lost := sorted(x for x in omitted if replaced[0].get(x) != job.get(x)):
+                logging.getLogger(__name__).warning(
+                    'The job "%s" was replaced, and lost these settings: %s. Pass them to '
+                    "schedule() to keep them.",
+                    name, ", ".join(lost),
+                )  # fmt: skip
         else:
             job = self._server.create_job(target, **self._plan)
             self._warn_about(twins)

@@ -14,6 +14,7 @@ cannot be continued correctly is refused with the reason.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -37,6 +38,16 @@ Json = dict[str, Any]
 
 _AGAIN = "Resume the run instead: vgd job run JOB --resume RUN. That repeats nodes' side effects."
 """The advice when a retry is impossible; a new run would append the same rows again."""
+
+_REFUSED_VALUE = re.compile(
+    r"(?i)violates \S+( key)? constraint|constraint (\S+ )?failed|constraint error| at row \d"
+    r"|duplicate entry|cannot be null|out of range|conversion error|is stored as .* which would"
+)
+"""How databases refuse a value without quoting it."""
+
+
+def _blames_data(error: Json) -> bool:
+    return "bad_rows" in error or bool(_REFUSED_VALUE.search(error["text"]))
 
 
 class RetryError(FlowError):
@@ -230,7 +241,7 @@ class Retry:
                 each in changes or self._is_edited(each) for each in self._new.upstream([id])
             )
             and self._stored.nodes[id]["state"] == "failed"
-            and (self._new.is_pure(id) or any("bad_rows" in e for e in self._errors(id)))
+            and (self._new.is_pure(id) or any(map(_blames_data, self._errors(id))))
         ]
         files = {id: self._changed_files(id) for id in self._new.nodes if id not in later}
         readers = (*self._new.upstream(hopeless), *self._new.downstream(changes))

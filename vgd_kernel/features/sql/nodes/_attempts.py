@@ -79,9 +79,7 @@ class Attempts:
                 self._record(table, _MARK)
         if not (ids and self._can_skip):
             return ids
-        script = parse_script(self._sql, self.database.dialect)
-        digests = (_digest(bind(script, each, self.database)) for each in values)
-        for at, rows in enumerate(await asyncio.to_thread(list[str], digests)):
+        for at, rows in enumerate(await self.digests(values)):
             if (same := self._earlier.get(rows)) and not self._was_reset():
                 self._log.reach(write := same.pop(0))
                 ids[at] = write.after
@@ -89,6 +87,12 @@ class Attempts:
             else:
                 self._record("", rows, ids[at])
         return ids
+
+    async def digests(self, values: Sequence[Arguments]) -> list[str]:
+        """Return a hash of what each message writes."""
+        script = parse_script(self._sql, self.database.dialect)
+        digests = (_digest(bind(script, each, self.database)) for each in values)
+        return await asyncio.to_thread(list[str], digests)
 
     def after(self, ids: Sequence[str], results: Sequence[Result]) -> None:
         """Report what was skipped, and warn if skipping or repeating may have been wrong."""
@@ -122,17 +126,17 @@ class Attempts:
         """Warn if another node's change may have undone the skipped write, or changed its input."""
         self._ctx.log("Skipped what an earlier attempt of this run has written.")
         depends = self._effects.reads_stored or self._effects.is_opaque
-        for write in self._log.latest.values():
-            is_other = write.file == self._store and write.node != self._ctx.id
-            if is_other and (write.part == "altered:" or (depends and write.part == "added:")):
-                text = (
-                    f'The node "{self._name}" skipped what an earlier attempt wrote, although '
-                    f'"{write.before}" has changed the database again. Check that no rows are '
-                    "missing."
-                )
-                if text not in self._warned:
-                    self._ctx.log(text, level="warn")
-                self.add_warnings([text])
+        others = {
+            f'"{write.before}" has changed the database again.': None
+            for write in self._log.latest.values()
+            if write.file == self._store and write.node != self._ctx.id
+            if write.part == "altered:" or (depends and write.part == "added:")
+        }
+        skip = f'The node "{self._name}" skipped what an earlier attempt wrote.'
+        lines = [skip, *others, "Check that no rows are missing."]
+        if others and (text := "\n".join(lines)) not in self._warned:
+            self._ctx.log(" ".join(lines), level="warn")
+            self.add_warnings([text])  # the run shows each line once, however many nodes add it
 
     def _mark_changes(self) -> None:
         """Let the nodes that follow in this attempt know how the database has changed."""

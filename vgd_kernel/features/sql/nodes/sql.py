@@ -10,9 +10,11 @@ import contextlib
 import json
 import os
 import re
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cached_property, partial
+from datetime import datetime
+from functools import cache, cached_property, partial
+from itertools import repeat
 from pathlib import Path
 from typing import Any, ClassVar, Literal, Self
 
@@ -38,6 +40,7 @@ from vgd_kernel.features.sql.nodes._attempts import Attempts
 from vgd_kernel.features.sql.nodes._comparisons import dropped_rows, mismatches, suspects
 from vgd_kernel.features.sql.nodes._inputs import INSERTS, InputTables, stored_types, typed_payload
 from vgd_kernel.features.sql.nodes._losses import losses
+from vgd_kernel.features.sql.results import RETURNED_AS
 from vgd_kernel.features.sql.statements import parse_script
 from vgd_kernel.model import (
     Context,
@@ -77,8 +80,15 @@ from vgd_kernel.model.services import ConfigNodes
 _EMBEDDED = {"engine": ["sqlite", "duckdb"]}
 _LAST_PART = "Each part of the sequence replaces the table, so only the last remains. Join them."
 _COPY_SKIPPED = (
-    "Skipped a message whose ID was written before. Copies on branches that merge before this node "
-    "share their ID, so only one is written. Wire each branch directly to this node."
+    "Skipped a message whose ID was written before. It may be a copy from another branch that "
+    "merges before this node. To write every copy, wire each branch directly to this node."
+)
+_LOCAL_TIME = (
+    'Column "{name}" has no time zone, so "{type}" takes it as this machine\'s local time, and may '
+    "shift it to UTC. To send its clock time, CAST it AS TEXT (in MariaDB, AS CHAR)."
+)
+_JSON_WRITERS = frozenset(
+    {"file", "http request", "http response", "json", "mqtt out", "websocket out", "yaml"}
 )
 _SETS_NOTHING = "A read-only node skips its setup, including SET and USE. Qualify the table names."
 _SETS = re.compile(r"(?i)(^|;)\s*(set|use)\s")
@@ -133,8 +143,7 @@ class Sql(NodeWithCredentials):
 
     **Output**: `payload` has the rows of the last statement; `msg.sql` has `columns`, `count` and
     `changed`. In a list of rows, decimals are numbers, a `DATE` is ISO text and intervals are
-    seconds. JSON takes a timestamp without a zone as local time, as in Node-RED.
-    A DataFrame keeps dates, and integers beside NULLs. Its decimals are floats, unless
+    seconds. A DataFrame keeps dates, and integers beside NULLs. Its decimals are floats, unless
     they are too large for that, an incoming table has decimals, or **Exact decimals** is on.
     The node warns of common changes to values, which *SQL and models on tables* lists.
 
@@ -147,8 +156,8 @@ class Sql(NodeWithCredentials):
     **Exactly once**: a deployment may deliver a message again after a crash. With this option the
     node records each `_msgid` in the table `vgd_message_ids`, in the message's own transaction, for
     30 days. A duplicate is not written; it is sent on without rows and with `msg.sql.repeat`. This
-    works in SQLite, DuckDB and PostgreSQL. In a deployment, wire each branch directly to this node,
-    because copies of a message share its ID. A job's retry skips what an earlier attempt wrote.
+    works in SQLite, DuckDB and PostgreSQL. In a deployment, copies of a message on branches that
+    merge earlier are told apart by their values. A job's retry skips what an earlier attempt wrote.
 
     **At startup** SQLite and DuckDB are checked, with a dry run of the setup. If that fails, a
     deployment is degraded until a message succeeds. A server is first contacted by a message.
@@ -466,13 +475,17 @@ def handler(node: Sql, ctx: Context) -> Receive:
             for msg in msgs:
                 payload = await typed_payload(ctx, msg, sql, database, connection)
                 values.append(Arguments(msg.get("params", payload), payload, bool(inputs)))
-            ids = list(map(ids_of.next, msgs)) if node.exactly_once else []
+            contents = await attempts.digests(values) if ids_of.needs_content(node) else repeat("")
+            ids = list(map(ids_of.next, msgs, contents)) if node.exactly_once else []
             ids = await attempts.before(connection, values, ids)
         results = await connection.run(sql, values, ids)
         attempts.after(ids, results)
         if any(each.is_repeat for each in results) and ids_of.may_get_copies:
             results[0] = replace(results[0], warnings=[*results[0].warnings, _COPY_SKIPPED])
-        attempts.add_warnings([text for each in results if each.changed for text in each.warnings])
+        for each in results:  # a query's other types are no change of its values
+            attempts.add_warnings(
+                [x for x in each.warnings if each.changed or RETURNED_AS not in x]
+            )
         if node.if_exists == "replace" and any(map(_is_later_part, msgs)):
             attempts.add_warnings([_LAST_PART])
             results[0] = replace(results[0], warnings=[*results[0].warnings, _LAST_PART])
@@ -522,6 +535,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
 
     size = node.batch_size if node.transaction == "batch" else None
     batches, shown = Batches(ctx, transact, size, node.wait_s), -1
+    json_writer = cache(partial(_json_writer, ctx))
 
     async def work(msg: Message) -> Message | None:
         if inputs is None:
@@ -535,7 +549,8 @@ def handler(node: Sql, ctx: Context) -> Receive:
             msg.pop(SENDER, None)
         is_alone = node.transaction == "message"
         result = (await transact([msg]))[0] if is_alone else await batches.join(msg)
-        for warning in (each for each in result.warnings if each not in warned):
+        warnings = [*result.warnings, *_local_times(result.rows, json_writer())]
+        for warning in (each for each in warnings if each not in warned):
             warned.add(warning)
             ctx.log(warning, level="warn")
         is_load = not result.columns and (node.table or is_table(msg.get("payload")))
@@ -570,12 +585,23 @@ class WriteIds:
         """Whether it cannot tell a copy of a message from a second delivery."""
         return self._is_deployed and self._has_merge
 
-    def next(self, msg: Message) -> str:
+    @cached_property
+    def _has_fork(self) -> bool:
+        """Whether an output leads to the node by several wires, so that copies are the rule."""
+        upstream = self._ctx.upstream()
+        ports = [(id, port) for id, x in upstream.items() for port, to in x.wires if to in upstream]
+        return len(set(ports)) < len(ports)
+
+    def needs_content(self, node: Sql) -> bool:
+        """Return whether only their values tell the copies of a message apart."""
+        return node.exactly_once and self.may_get_copies and self._has_fork
+
+    def next(self, msg: Message, content: str) -> str:
         ctx, id = self._ctx, msg.get("_msgid")
         # only a deployment delivers a message twice, so elsewhere a known generated ID is a copy
         if not id or (not self._is_deployed and self._has_merge and _GENERATED.fullmatch(str(id))):
             id = ctx.new_id()
-        parts = ctx.id, msg.pop(SENDER, ""), id
+        parts = ctx.id, msg.pop(SENDER, ""), f"{id}{content}"
         return derived_id(*parts) + derived_id(*reversed(parts))
 
 
@@ -668,6 +694,26 @@ def _open(database: Database, ask: AskModel, policy: Policy, service: FindServic
     databases: Databases = service(Databases)
     needs_worker = policy.confined and database.engine != "server"
     return databases.open(database, ask, policy, service(Sandboxes) if needs_worker else None)
+
+
+def _json_writer(ctx: Context) -> str:
+    """Return the type of a later node that may write the result as JSON, or ""."""
+    reached = [ctx.id]
+    for sender in reached:
+        for id, config in platform(ctx).receivers(sender):
+            if (type := builtin_type(config)) in _JSON_WRITERS:
+                return type
+            if id not in reached and not isinstance(config, Sql):
+                reached.append(id)
+    return ""
+
+
+def _local_times(rows: Any, writer: str) -> Iterator[str]:
+    """Yield a warning for each timestamp column that JSON takes as local time, as Node-RED does."""
+    for name in rows[0] if writer and isinstance(rows, list) and rows else ():
+        first = next((row[name] for row in rows if row[name] is not None), None)
+        if isinstance(first, datetime) and first.tzinfo is None:
+            yield _LOCAL_TIME.format(name=name, type=writer)
 
 
 def _is_later_part(msg: Message) -> bool:

@@ -136,15 +136,21 @@ def write_rows(
     if not appends:
         database.execute(f"DROP TABLE IF EXISTS {table}")
     database.execute(f"CREATE TABLE IF NOT EXISTS {table} ({', '.join(columns)})")
+    as_text = []
     for _, name, stored, *_ in database.execute(f"PRAGMA table_info({table})").fetchall():
         for own in (own for own in frame.columns if own.lower() == name.lower()):
             refuse_changed_cells(frame[own], stored)
+            if stored == "TEXT" and pd.api.types.infer_dtype(frame[own]) == "decimal":
+                as_text.append(
+                    f'Column "{own}" has decimals, which were stored as exact text. SQL sorts and '
+                    f"compares them as numbers only with CAST({sql_name(own)} AS REAL)."
+                )
     inferred = enumerate((name, pd.api.types.infer_dtype(frame[name])) for name in frame.columns)
     times = {at: sql_name(name) for at, (name, kind) in inferred if kind.startswith("date")}
     rows, warnings = with_stored_time_format(rows, database, table, times)
     names, places = ", ".join(map(sql_name, frame.columns)), ", ".join("?" * len(columns))
     database.executemany(f"INSERT INTO {table} ({names}) VALUES ({places})", rows)  # noqa: S608 - names are quoted
-    return warnings
+    return warnings + as_text
 
 
 def refuse_other_sheets(path: str, title: str) -> None:
