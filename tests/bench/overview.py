@@ -8,7 +8,14 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from charts import bar_chart
 from facts import origin
+
+PARTS = (
+    *("burst", "lap", "functions", "contexts", "fanout", "splitjoin", "http", "mqtt", "tabs"),
+    *("start", "mesh-cores", "tpch", "tables", "cost-script", "cost-start", "sql", "vectors-peers"),
+)
+"""The parts that the comparisons come from."""
 
 BESIDE_NODE_RED = {
     "burst-change-10": "10 *change* nodes, in bursts",
@@ -84,9 +91,14 @@ class Comparison:
     row: dict[str, Any]
 
     @property
+    def gain(self) -> float:
+        """How many times better VGD does; below 1 for a loss."""
+        return self.ours / self.theirs if self.unit.endswith("/s") else self.theirs / self.ours
+
+    @property
     def verdict(self) -> str:
         """How VGD does, in words."""
-        gain = self.ours / self.theirs if self.unit.endswith("/s") else self.theirs / self.ours
+        gain = self.gain
         better, worse = ("smaller", "larger") if self.unit == "MiB" else ("faster", "slower")
         return f"{gain:.2g}x {better}" if gain >= 1 else f"**{1 / gain:.2g}x {worse}**"
 
@@ -108,6 +120,18 @@ def _comparisons(folder: Path) -> Iterator[Comparison]:
     for peer in ("chroma", "faiss"):
         ours, theirs = (engines[name]["all"]["p50_ms"] for name in ("VGD", peer))
         yield Comparison("search in 100,000 vectors", peer, ours, theirs, "ms", engines["VGD"])
+
+
+def charts(folder: Path) -> dict[str, str]:
+    """Return the charts of the results in a folder, by file name."""
+    rows: dict[str, list[tuple[str, float, str]]] = {"flows.svg": [], "data.svg": []}
+    for each in _comparisons(folder):
+        is_flow = each.peer == "Node-RED"
+        label = each.task.replace("*", "") + ("" if is_flow else f" ({each.peer})")
+        rows["flows.svg" if is_flow else "data.svg"].append(
+            (label, each.gain, each.verdict.strip("*"))
+        )
+    return {name: bar_chart(bars) for name, bars in rows.items()}
 
 
 def table(folder: Path) -> str:

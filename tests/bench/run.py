@@ -2,7 +2,8 @@
 
     python tests/bench/run.py [--only engine,burst,…] [--repetitions 5] [--quick] [--output DIR]
 
-Everything by default, about 30 minutes. A part is named whole or by its beginning (``engine``).
+Everything by default, about 30 minutes. A part is named whole or by its beginning (``engine``);
+``overview`` stands for the parts that README.md shows.
 The rows go to a file per kind in ``tests/bench/results`` (``cluster.json``), the tables into
 RESULTS.md; rows of parts that are not measured stay as they are. ``--quick`` only shows that it
 works: its figures go nowhere unless ``--output`` says where.
@@ -100,7 +101,8 @@ def main() -> int:
     parser.add_argument("--quick", action="store_true", help="show that it works")
     parser.add_argument("--output", type=Path, help="folder for the figures")
     chosen = parser.parse_args()
-    beginnings = tuple(filter(None, chosen.only.split(",")))
+    names = overview.PARTS if chosen.only == "overview" else chosen.only.split(",")
+    beginnings = tuple(filter(None, names))
     unknown = [begin for begin in beginnings if not any(part.startswith(begin) for part in PARTS)]
     if unknown:
         parser.error(
@@ -153,6 +155,8 @@ def main() -> int:
                 failed += 1
     if readme is not None:
         put_table(HERE / "README.md", "overview", overview.table(folder))
+        for name, chart in overview.charts(folder).items():
+            (folder / name).write_text(chart, "utf-8")
     return 1 if failed else 0
 
 

@@ -10,6 +10,8 @@ HERE = Path(__file__).parent
 
 def test_the_page_shows_the_committed_results():
     assert overview.table(HERE / "results") in (HERE / "README.md").read_text("utf-8")
+    for name, chart in overview.charts(HERE / "results").items():
+        assert (HERE / "results" / name).read_text("utf-8") == chart
 
 
 @pytest.mark.parametrize(

@@ -70,7 +70,8 @@ def write_sources(folder: Path) -> None:
         f"reference/{name}": text for module in (nodes, *REFERENCE) for name, text in module.pages()
     }
     pictures = {f"reference/{name}": text for name, text in nodes.pictures()}
-    written = {name: (ROOT / name).read_text("utf-8") for name in TEXTS}
+    charts = [file.relative_to(ROOT).as_posix() for file in ROOT.glob("tests/bench/results/*.svg")]
+    written = {name: (ROOT / name).read_text("utf-8") for name in (*TEXTS, *charts)}
     contents = CONTENTS.format(
         guide="\n".join(f"notebooks/{file.stem}" for file in notebooks.guide()),
         reference="\n".join(
